@@ -96,6 +96,13 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: ["copy", "credential", "authority", "checkpoint"],
     entryKinds: [],
   },
+  5: {
+    summary: "the log records every start of a VM",
+    commands: [],
+    fields: [],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a disk is the disk of its VM (`volume-record.ts`). */
@@ -123,7 +130,7 @@ export const relayLevel = 4;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 4;
+export const newestLevel: number = 5;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: MachineState): number {
