@@ -109,6 +109,7 @@ const specShape = shape(
     },
     ...{ priority: isCount(0, 1_000), preempt: isBoolean, startWithinMs: isCount(1, dayMs), cloudInit: isCloudInit },
     ...{ disks: isVmDisks, boot: isDiskBoot, description: isDescription, folders: areFolders, devices: areDevices },
+    cpu: isOneOf("host"),
   },
 );
 

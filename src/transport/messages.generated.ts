@@ -4191,6 +4191,7 @@ export interface VmCreateRequest {
   readonly disks: readonly NewDisk[];
   readonly folders: readonly SharedFolder[];
   readonly devices: readonly string[];
+  readonly cpu: string;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -4223,6 +4224,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   for (const item of message.disks ?? []) writer.nested(402, writeNewDisk, item);
   for (const item of message.folders ?? []) writer.nested(410, writeSharedFolder, item);
   for (const item of message.devices ?? []) writer.string(418, item);
+  if (message.cpu) writer.string(426, message.cpu);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -4255,6 +4257,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let disks: NewDisk[] | undefined;
   let folders: SharedFolder[] | undefined;
   let devices: string[] | undefined;
+  let cpu: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4345,12 +4348,15 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 418:
         (devices ??= []).push(reader.string("devices"));
         break;
+      case 426:
+        cpu = reader.string("cpu");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu };
 }
 
 export interface SharedFolder {

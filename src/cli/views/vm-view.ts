@@ -26,7 +26,16 @@ interface VmDetails
   extends
     Pick<
       VmSpec,
-      "publish" | "restart" | "bootDeadlineMs" | "labels" | "place" | "boot" | "description" | "folders" | "devices"
+      | "publish"
+      | "restart"
+      | "bootDeadlineMs"
+      | "labels"
+      | "place"
+      | "boot"
+      | "description"
+      | "folders"
+      | "devices"
+      | "cpu"
     >,
     Pick<VmRecord, "attempts"> {
   readonly healthCheck?: HealthCheck;
@@ -202,6 +211,7 @@ function machineFields(vm: VmView, details: VmDetails): readonly (readonly [stri
   return [
     ["driver", vm.driver],
     ["cpus", vm.cpus],
+    ["processor", details.cpu ?? null],
     ["memory", formatMebibytes(vm.memoryMib)],
     [
       "next start",

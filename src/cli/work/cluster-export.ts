@@ -49,6 +49,7 @@ function vmSettings(view: VmView): Settings {
     driver: view.driver === "qemu" ? undefined : view.driver,
     image: view.image === "default" || view.image === "" ? undefined : view.image,
     cpus: details.nextStart?.cpus ?? view.cpus,
+    cpu: details.cpu,
     memory: sizeText(details.nextStart?.memoryMib ?? view.memoryMib),
     disk: disks.length > 0 ? root && sizeText(root.diskMib) : view.diskMib === 0 ? undefined : sizeText(view.diskMib),
     volume: volumes.map(({ name, diskMib }) => `${name}=${sizeText(diskMib)}`),

@@ -43,6 +43,10 @@ export default class VmCreate extends DaemonCommand {
       default: 1,
       helpValue: "N",
     }),
+    cpu: Flags.option({ options: ["host"] as const })({
+      description:
+        "Give the guest all features of the processor of its worker. It then moves live only to workers that have them, too. [default: a model that all workers have]",
+    }),
     memory: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, memoryBounds) })({
       description: "Memory in MiB.",
       default: 128,
@@ -174,6 +178,7 @@ export function specOf(name: string, flags: VmFlags): Init<VmCreateRequest> {
     ...networkFields(network),
     folders: share.map(([folder, path]) => ({ name: folder, path })),
     devices,
+    cpu: flags.cpu ?? "",
     bootDeadlineMs,
     cloudInit: cloudInitOf(flags),
     ...lifeOf(flags),

@@ -22,6 +22,7 @@ const fixed: Readonly<Record<string, (spec: VmSpec) => unknown>> = {
   volume: (spec) => furtherDisks(spec).map(({ name, diskMib }) => ({ name, diskMib })),
   share: ({ folders }) => folders,
   device: ({ devices }) => devices,
+  cpu: ({ cpu }) => cpu,
   publish: ({ publish }) => publish,
   network: nicsOf,
   "boot-deadline": ({ bootDeadlineMs }) => bootDeadlineMs,

@@ -245,7 +245,7 @@ export function copyOfSpec(spec: VmSpec): VmSpec {
     network,
     nics,
   } = spec;
-  const { priority, preempt, startWithinMs, cloudInit, disks, boot, description, folders, devices } = spec;
+  const { priority, preempt, startWithinMs, cloudInit, disks, boot, description, folders, devices, cpu } = spec;
   return {
     ...{ name, driver, cpus, memoryMib, diskMib, image },
     ...(imageDigest === undefined ? {} : { imageDigest }),
@@ -272,5 +272,6 @@ export function copyOfSpec(spec: VmSpec): VmSpec {
     ...(description === undefined ? {} : { description }),
     ...(folders === undefined ? {} : { folders: folders.map((folder) => ({ name: folder.name, path: folder.path })) }),
     ...(devices === undefined ? {} : { devices: [...devices] }),
+    ...(cpu === undefined ? {} : { cpu }),
   };
 }

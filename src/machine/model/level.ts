@@ -99,7 +99,7 @@ export const levels: Readonly<Record<number, Level>> = {
   5: {
     summary: "the log records every start of a VM",
     commands: [],
-    fields: [],
+    fields: ["vm-create.spec.cpu"],
     tables: [],
     entryKinds: [],
   },
@@ -125,6 +125,9 @@ export const voterLevel = 4;
 
 /** From this level on, all members can relay entries to learners (`raft/relay.ts`). */
 export const relayLevel = 4;
+
+/** From this level on, the state records the processor and the QEMU of each worker. */
+export const processorLevel = 5;
 
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;

@@ -74,6 +74,8 @@ export interface VmSpec {
   readonly folders?: readonly SharedFolder[];
   /** Addresses of PCI devices of the worker that the guest controls. */
   readonly devices?: readonly string[];
+  /** The guest gets all features of its worker's processor. Default: a model that all workers have. */
+  readonly cpu?: "host";
 }
 
 /** A program that the worker runs in its own session, never through a shell. */

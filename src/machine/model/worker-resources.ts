@@ -34,13 +34,14 @@ const isPciAddress: Check = (value) =>
 export const areFolders: Check = isListOf(isShape(shape({ name: isFolderName, path: isFolderPath })), limit);
 export const areDevices: Check = isListOf(isPciAddress, limit);
 
-type Resources = Pick<VmSpec, "driver" | "folders" | "devices">;
+type Resources = Pick<VmSpec, "driver" | "folders" | "devices" | "cpu">;
 
 export function usesWorker({ folders, devices }: Pick<VmSpec, "folders" | "devices">): boolean {
   return folders !== undefined || devices !== undefined;
 }
 
-export function resourcesProblem({ driver, folders = [], devices = [] }: Resources): string | null {
+export function resourcesProblem({ driver, folders = [], devices = [], cpu }: Resources): string | null {
+  if (cpu !== undefined && driver !== "qemu") return `cannot choose the processor of a VM of the driver ${driver}`;
   if (folders.length + devices.length === 0) return null;
   if (driver !== "qemu") return `cannot share folders or devices with a VM of the driver ${driver}`;
   if (new Set(folders.map(({ name }) => name)).size < folders.length) return "has two folders with one name";

@@ -171,6 +171,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unk
     description: spec.description,
     folders: spec.folders,
     devices: spec.devices,
+    cpu: spec.cpu,
     nextStart: vm.next && { cpus: vm.next.cpus, memoryMib: vm.next.memoryMib },
     rollbacks: vm.rollbacks,
     attempts,

@@ -5,7 +5,7 @@ import { UserError } from "../../errors.ts";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
 import { commandProblem } from "../../machine/check-command.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
-import { levelOf, volumeLevel } from "../../machine/model/level.ts";
+import { levelOf, processorLevel, volumeLevel } from "../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
 import { parseName, parseWorkload } from "../../machine/model/names.ts";
 import { pinImage } from "../../machine/decisions/image.ts";
@@ -235,6 +235,7 @@ export function optionalFieldsOf({
   nics,
   folders,
   devices,
+  cpu,
 }: VmCreateRequest): Partial<VmSpec> {
   return {
     ...(publish.length === 0 ? {} : { publish: publish as unknown as NonNullable<VmSpec["publish"]> }),
@@ -253,6 +254,7 @@ export function optionalFieldsOf({
     ...(cloudInit === null ? {} : { cloudInit: cloudInitOf(cloudInit) }),
     ...(folders.length === 0 ? {} : { folders: folders.map(({ name, path }) => ({ name, path })) }),
     ...(devices.length === 0 ? {} : { devices }),
+    ...(cpu ? { cpu: cpu as "host" } : {}),
   };
 }
 
@@ -354,6 +356,7 @@ function createCommand(parts: VmServiceParts, request: VmCreateRequest): Extract
     ...optionalFieldsOf(request),
   };
   refuseTooSmall(spec);
+  if (spec.cpu !== undefined) requireLevel(parts, processorLevel, "VMs can choose their processor");
   const uuid = uuidOf(request.request);
   const volumes = request.disks.length === 0 ? {} : { volumes: request.disks };
   return { kind: "vm-create", spec, uuid, start, ...placeAskedFor(parts, "node", node), ...volumes };
