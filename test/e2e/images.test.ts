@@ -123,6 +123,32 @@ test("an imported image is fetched, verified and repaired by other nodes, and re
   expect(succeeded(await n1.cli(["events", "--kind", "image"])).stdout).toMatch(/imported[^]*held[^]*lost[^]*removed/);
 });
 
+test.skipIf(reason !== null)("a VM without --memory gets what its image needs, also from `apply`", async () => {
+  const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+  const disk = write("needs.raw", bootDisk("needs"));
+  const images = { large: ["--memory", "300"], tiny: ["--memory", "32"], unstated: [] };
+  for (const [name, flags] of Object.entries(images))
+    await n1.json(["image", "import", disk, "--name", name, ...flags]);
+  const file = write("needs.yaml", Buffer.from("vms:\n  filed: { image: large, start: false }\n"));
+  await n2.json(["apply", file]);
+  for (const name of Object.keys(images)) await n2.json(["vm", "create", name, "--image", name, "--no-start"]);
+  const { vms } = await n2.json(["vm", "list", "--consistent"]);
+  expect(vms).toMatchObject([
+    { name: "filed", memoryMib: 300 },
+    { name: "large", memoryMib: 300 },
+    { name: "tiny", memoryMib: 128 },
+    { name: "unstated", memoryMib: 512 },
+  ]);
+
+  // A VM keeps its version of the image, and so its memory.
+  await n1.json(["image", "import", disk, "--name", "large", "--memory", "400", "--new-version"]);
+  expect((await n2.json(["apply", file])).changes).toMatchObject([{ action: "none" }]);
+
+  await n1.json(["vm", "delete", "filed", ...Object.keys(images), "--wait"]);
+  for (const { name, builtIn } of (await n1.json(["image", "list", "--consistent"])).images)
+    if (!builtIn) await n1.json(["image", "remove", name]);
+});
+
 test.skipIf(reason !== null)(
   "a VM boots from a qcow2 disk, gets its size, and is up when it asks for a login",
   async () => {

@@ -39,7 +39,7 @@ export default class ImageImport extends DaemonCommand {
     }),
     cmdline: Flags.string({ description: "Additional arguments for the kernel command line.", helpValue: "WORDS" }),
     memory: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, memoryBounds) })({
-      description: "Minimum memory for a boot, in MiB.",
+      description: "Minimum memory for a boot, in MiB. VMs get this much by default.",
       helpValue: "SIZE",
     }),
     "new-version": Flags.boolean({

@@ -48,8 +48,7 @@ export default class VmCreate extends DaemonCommand {
         "Give the guest all features of the processor of its worker. It then moves live only to workers that have them, too. [default: a model that all workers have]",
     }),
     memory: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, memoryBounds) })({
-      description: "Memory in MiB.",
-      default: 128,
+      description: "Memory in MiB. [default: what the image needs, at least 128]",
       helpValue: "SIZE",
     }),
     disk: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, diskBounds) })({
@@ -152,7 +151,7 @@ export function specOf(name: string, flags: VmFlags): Init<VmCreateRequest> {
   const {
     driver,
     cpus,
-    memory: memoryMib,
+    memory: memoryMib = 0,
     disk: diskMib,
     image = { image: "default", imageDigest: "" },
     node = "",

@@ -48,6 +48,7 @@ import { ConsoleRecords } from "./access-record.ts";
 import { archiveHandlers } from "./archive-service.ts";
 import { consoleOf } from "./console-stream.ts";
 import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
+import { defaultMemoryMib, keptDigest, takesMemoryOfImage } from "./default-memory.ts";
 import { diskAdvice } from "./disk-advice.ts";
 import { refuseMoveFromDisk } from "./disk-moves.ts";
 import { ExecInputs } from "./exec-input.ts";
@@ -165,7 +166,11 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
   const inputs = new ExecInputs();
   const consoleRecords = new ConsoleRecords(monotonicClock);
   return {
-    create: (request, context) => changeVm(parts, request, createCommand(parts, request), context),
+    async create(request, context) {
+      // Another node may have imported the image a moment ago.
+      if (takesMemoryOfImage(request)) await readAs(parts, { consistent: true }, context);
+      return changeVm(parts, request, createCommand(parts, request), context);
+    },
     async start(request, context) {
       if (request.acceptDataLoss) await giveUpDisk(parts, request, context);
       return changeVm(parts, request, { kind: "vm-start", name: nameOf(request.name) }, context);
@@ -316,7 +321,8 @@ interface PlannedCreate extends Plan {
 /** Returns what a create would do now. A malformed request is refused as in a create. */
 export function planOf(parts: VmServiceParts, command: Extract<VmCommand, { kind: "vm-create" }>): PlannedCreate {
   const { spec: asked, node, volumes = [] } = command;
-  const pinned = pinImage(parts.replica.machine, asked);
+  const imageDigest = asked.imageDigest ?? keptDigest(parts.replica.machine, asked);
+  const pinned = pinImage(parts.replica.machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
   const spec = volumes.reduce(withNewDisk, "accepted" in pinned ? asked : pinned);
   const problem = commandProblem(
     { kind: "vm-create", spec, uuid: "planned", start: true },
@@ -349,7 +355,7 @@ function createCommand(parts: VmServiceParts, request: VmCreateRequest): Extract
     name: parseWorkload("vm", request.name),
     driver: driver satisfies DriverName,
     cpus: cpus === 0 ? 1 : cpus,
-    memoryMib: memoryMib === 0 ? 128 : memoryMib,
+    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.replica.machine, request) : memoryMib,
     diskMib,
     image: parseName(request.image === "" ? "default" : request.image, "image name"),
     ...(request.imageDigest === "" ? {} : { imageDigest: request.imageDigest }),
