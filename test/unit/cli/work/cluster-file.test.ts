@@ -40,7 +40,9 @@ test("settings are read as the flags of the commands read them", async () => {
   expect(request).toMatchObject({ cpus: 2, memoryMib: 1_024, diskMib: 10_240, preempt: true, start: false });
   expect(request.publish).toMatchObject([{ port: 8_080, guestPort: 80 }, { protocol: "udp" }]);
   expect(request.labels).toEqual(["app=web"]);
-  expect(db).toMatchObject({ kind: "vm", name: "db", flags: { cpus: 1, memory: 128 } });
+  expect(db).toMatchObject({ kind: "vm", name: "db", flags: { cpus: 1 } });
+  // The daemon knows what the image needs.
+  expect(specOf("db", db!.flags as unknown as VmFlags).memoryMib).toBe(0);
   expect(api).toMatchObject({ kind: "service", command: ["serve", "--port", "0080"], flags: { restart: "always" } });
 });
 
