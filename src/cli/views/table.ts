@@ -22,7 +22,7 @@ export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly
   const headings = columns.map(({ heading }): Shown => ({ text: heading, tone: "heading" }));
   const cells = rows.map((row) => columns.map(({ cell }) => show(cell(row))));
   const longest = columns.map((_, place) =>
-    Math.max(...[headings, ...cells].map((line) => width(line[place]?.text ?? ""))),
+    [headings, ...cells].reduce((most, line) => Math.max(most, width(line[place]?.text ?? "")), 0),
   );
   const widths = fitted(columns, longest, paint.columns ?? Infinity);
   const lines = [headings, ...cells].map((line) =>
