@@ -4,8 +4,7 @@ import { UserError, exitStatus } from "../../errors.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
-import { type PeerState, peerState } from "./cluster-wait.ts";
-import type { ReachedNode } from "./node-survey.ts";
+import { type ClusterSurvey, type PeerState, peerState } from "./cluster-wait.ts";
 import { type Cell, renderTable } from "../views/table.ts";
 
 /** From best to worst. `degraded`: the cluster works, but a member does not. */
@@ -28,24 +27,25 @@ interface GroupHealth {
 
 /** Each member reports its own state. The groups are those of the daemon that received the request. */
 export function clusterHealth(
-  nodes: readonly ReachedNode[],
+  survey: ClusterSurvey,
   warnings: readonly string[] = [],
 ): { readonly answer: Answer; readonly exit: number } {
+  const { nodes, wantedVoters } = survey;
   const asked =
     nodes.find(({ status }) => (status?.groups.length ?? 0) > 0 && status?.clusterId !== "")?.status ?? null;
   if (asked === null)
     throw new UserError("NOT_INITIALIZED", "the daemon is in no cluster", {
       next: "Run `blixard cluster init` or `blixard cluster join`.",
     });
-  const groups = asked.groups.map((group) => groupHealth(group, nodes));
-  const peers = asked.groups.flatMap((group) => nodes.map((node) => peerState(node, group, 0, false)));
+  const groups = asked.groups.map((group) => groupHealth(group, survey));
+  const peers = asked.groups.flatMap((group) => nodes.map((node) => peerState(node, group, wantedVoters)));
   const health = groups
     .map((one) => one.health)
     .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), "healthy");
   return { answer: healthAnswer({ health, groups, peers, warnings }, asked), exit: exits[health] };
 }
 
-function groupHealth(group: GroupStatus, nodes: readonly ReachedNode[]): GroupHealth {
+function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey): GroupHealth {
   const isVoter = new Set(group.members.filter(({ role }) => role === "voter").map(({ id }) => id));
   const voters = isVoter.size;
   const reports = nodes
@@ -54,7 +54,7 @@ function groupHealth(group: GroupStatus, nodes: readonly ReachedNode[]): GroupHe
   const answering = reports.length;
   const term = Math.max(0, ...reports.map((own) => own.term));
   const following = reports.filter((own) => own.leaderId !== "" && own.term === term).length;
-  const well = nodes.every((node) => peerState(node, group, 0, false).state === "formed");
+  const well = nodes.every((node) => peerState(node, group, wantedVoters).state === "formed");
   const health =
     answering * 2 <= voters ? "no quorum" : following * 2 <= voters ? "no leader" : well ? "healthy" : "degraded";
   return { group, health, voters, answering };

@@ -1,5 +1,6 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
+import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
@@ -8,7 +9,7 @@ import { type ReachedNode, surveyNodes } from "./node-survey.ts";
 import type { CheckResult } from "../session/poll.ts";
 
 export interface WaitGoals {
-  /** Minimum number of voters. Each must report itself as one. Null: not required. */
+  /** Minimum number of members that vote, or would if the cluster wanted more voters. Null: not required. */
   readonly formed: number | null;
   readonly leader: boolean;
   readonly caughtUp: boolean;
@@ -24,14 +25,27 @@ export interface PeerState {
   readonly lastError: string | null;
 }
 
+export interface ClusterSurvey {
+  readonly nodes: readonly ReachedNode[];
+  /** How many members should vote. 0: all. */
+  readonly wantedVoters: number;
+}
+
+export async function surveyCluster(asked: Connection, options: CallOptions): Promise<ClusterSurvey> {
+  const nodes = await surveyNodes(asked, options);
+  // The number matters only for learners, and a daemon without a cluster would refuse the call.
+  const hasLearners = nodes.some(({ memberRole }) => memberRole === "learner");
+  return { nodes, wantedVoters: hasLearners ? (await asked.cluster.clusterStatus({}, options)).wantedVoters : 0 };
+}
+
 /** Resolves when every goal is reached in every group of the daemon. Rejects with the last known state. */
 export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
   // The members must apply what was committed at the first check, because under load new entries always follow.
   let targets: ReadonlyMap<string, number> | undefined;
   return daemon.wait(async (asked, options) => {
-    const nodes = await surveyNodes(asked, options);
-    targets ??= commitIndices(nodes);
-    return checkGoals(nodes, goals, targets);
+    const survey = await surveyCluster(asked, options);
+    targets ??= commitIndices(survey.nodes);
+    return checkGoals(survey, goals, targets);
   }, goalText(goals));
 }
 
@@ -49,25 +63,25 @@ export function commitIndices(nodes: readonly ReachedNode[]): ReadonlyMap<string
  * status is certainly known.
  */
 export function checkGoals(
-  nodes: readonly ReachedNode[],
+  { nodes, wantedVoters }: ClusterSurvey,
   goals: WaitGoals,
   targets: ReadonlyMap<string, number>,
 ): CheckResult<Answer> {
   const groups = nodes.find(({ status }) => status !== null)?.status?.groups ?? [];
   if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
   const peers = groups.flatMap((group) =>
-    nodes.map((node) => peerState(node, group, targets.get(group.group) ?? 0, goals.caughtUp)),
+    nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
   );
-  const missing = groups.flatMap((group) => missingOf(group, peers, goals));
+  const missing = groups.flatMap((group) => missingOf(group, wantedVoters, peers, goals));
   if (missing.length > 0) return { done: false, state: missing.join("; ") };
   return { done: true, value: formedAnswer(groups, peers) };
 }
 
 /**
- * Returns the state of a member in a group, according to the daemon that received the request. With the goal
- * `caughtUp`, the member must have applied `target`.
+ * Returns the state of a member in a group, according to the daemon that received the request. The member must have
+ * applied `target`.
  */
-export function peerState(node: ReachedNode, group: GroupStatus, target: number, caughtUp: boolean): PeerState {
+export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: number, target = 0): PeerState {
   const { name, address, status, failure } = node;
   const place = { name: name || node.id, address, group: group.group };
   if (status === null) return { ...place, state: "failed", appliedIndex: null, lastError: failure };
@@ -75,21 +89,36 @@ export function peerState(node: ReachedNode, group: GroupStatus, target: number,
   if (own === undefined)
     return { ...place, state: "forming", appliedIndex: null, lastError: "it is not in the group yet" };
   const known = { ...place, appliedIndex: own.appliedIndex };
-  if (node.memberRole !== "voter" && node.memberRole !== "standby")
+  const isSpare = node.memberRole === "learner" && hasEnoughVoters(group, wantedVoters);
+  if (node.memberRole !== "voter" && node.memberRole !== "standby" && !isSpare)
     return { ...known, state: "forming", lastError: `it is a ${node.memberRole}` };
   if (voterIds(own) !== voterIds(group)) return { ...known, state: "forming", lastError: "it knows other voters" };
-  if (caughtUp && own.appliedIndex < target) {
+  if (own.appliedIndex < target) {
     return { ...known, state: "forming", lastError: `it has applied ${own.appliedIndex} of ${target}` };
   }
   return { ...known, state: "formed", lastError: null };
 }
 
-function missingOf(group: GroupStatus, peers: readonly PeerState[], goals: WaitGoals): readonly string[] {
-  const voters = group.members.filter(({ role }) => role === "voter").length;
+const countOf = ({ members }: GroupStatus, wanted: string): number =>
+  members.filter(({ role }) => role === wanted).length;
+
+/** Returns true if the learners stay learners until a voter fails. */
+function hasEnoughVoters(group: GroupStatus, wantedVoters: number): boolean {
+  return wantedVoters > 0 && countOf(group, "voter") >= wantedVoters;
+}
+
+function missingOf(
+  group: GroupStatus,
+  wantedVoters: number,
+  peers: readonly PeerState[],
+  goals: WaitGoals,
+): readonly string[] {
+  const spare = hasEnoughVoters(group, wantedVoters) ? countOf(group, "learner") : 0;
+  const count = countOf(group, "voter") + spare;
   const missing: string[] = [];
   if (goals.leader && group.leaderId === "") missing.push(`group ${group.group} has no leader`);
-  if (goals.formed !== null && voters < goals.formed)
-    missing.push(`group ${group.group} has ${voters} of ${goals.formed} voters`);
+  if (goals.formed !== null && count < goals.formed)
+    missing.push(`group ${group.group} has ${count} of ${goals.formed} ${spare === 0 ? "voters" : "members"}`);
   if (goals.formed === null && !goals.caughtUp) return missing;
   const notFormed = peers.filter((peer) => peer.group === group.group && peer.state !== "formed");
   return [

@@ -1,7 +1,7 @@
 import { expiryWarnings, signingWarnings } from "../../cli/work/certificate-expiry.ts";
 import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { surveyNodes } from "../../cli/work/node-survey.ts";
+import { surveyCluster } from "../../cli/work/cluster-wait.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
@@ -11,9 +11,10 @@ export default class ClusterHealth extends DaemonCommand {
 
   override async run(): Promise<number> {
     const { flags } = await this.parse(ClusterHealth);
-    const nodes = await this.daemon(flags).read((daemon, options) => surveyNodes(daemon, options));
+    const survey = await this.daemon(flags).read(surveyCluster);
+    const { nodes } = survey;
     const warnings = [...signingWarnings(nodes), ...expiryWarnings(nodes, this.ownCertificate, Date.now())];
-    const { answer, exit } = clusterHealth(nodes, warnings);
+    const { answer, exit } = clusterHealth(survey, warnings);
     await this.print(flags, answer);
     return exit;
   }

@@ -12,7 +12,8 @@ export default class ClusterWait extends DaemonCommand {
   ];
   static override flags = {
     formed: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a number of voters", 1, 99) })({
-      description: "Wait until there are at least this many voters, and every member knows them.",
+      description:
+        "Wait until there are at least this many voters, and every member knows them. If enough members vote, learners count, too.",
       atLeastOne: ["formed", "leader", "caught-up"],
       helpValue: "VOTERS",
     }),

@@ -90,8 +90,8 @@ const node = (id: string, own: GroupStatus | null, memberRole = "voter"): Reache
   failure: own === null ? "the connection was refused" : null,
 });
 const goals = { formed: 3, leader: true, caughtUp: true };
-const state = (nodes: readonly ReachedNode[], targets = new Map([["meta", 10]])): string => {
-  const look = checkGoals(nodes, goals, targets);
+const state = (nodes: readonly ReachedNode[], wantedVoters = 5, formed = 3): string => {
+  const look = checkGoals({ nodes, wantedVoters }, { ...goals, formed }, new Map([["meta", 10]]));
   return look.done ? "done" : look.state;
 };
 
@@ -112,6 +112,15 @@ describe("waiting for a cluster", () => {
     expect(state(seen)).toBe("group meta has 2 of 3 voters; n3 at 127.0.0.1:7103 forming: it is a learner");
   });
 
+  test("counts a learner as formed if enough members vote", () => {
+    const two = group({}, ["n1", "n2"]);
+    const seen = [node("n1", two), node("n2", two), node("n3", two, "learner")];
+    expect(state(seen, 2)).toBe("done");
+    expect(state(seen, 2, 4)).toBe("group meta has 3 of 4 members");
+    expect(state(seen, 0)).toContain("it is a learner");
+    expect(state([...seen.slice(0, 2), node("n3", { ...two, appliedIndex: 7 }, "learner")], 2)).toContain("7 of 10");
+  });
+
   test("reports a member with another configuration", () => {
     expect(state([node("n1", group()), node("n2", group({}, ["n1", "n2"])), node("n3", group())])).toContain(
       "n2 at 127.0.0.1:7102 forming: it knows other voters",
@@ -129,7 +138,7 @@ describe("waiting for a cluster", () => {
   });
 
   test("reports a daemon without a cluster", () => {
-    expect(checkGoals([node("n1", null)], goals, new Map())).toEqual({
+    expect(checkGoals({ nodes: [node("n1", null)], wantedVoters: 5 }, goals, new Map())).toEqual({
       done: false,
       state: "the daemon is in no cluster",
     });
@@ -143,8 +152,8 @@ describe("the health of a cluster", () => {
     return { ...reached, status: { ...reached.status, clusterId: "c" } as NodeStatusResponse };
   };
   const down = (id: string): ReachedNode => node(id, null);
-  const health = (nodes: readonly ReachedNode[]) => {
-    const { answer, exit } = clusterHealth(nodes);
+  const health = (nodes: readonly ReachedNode[], wantedVoters = 5) => {
+    const { answer, exit } = clusterHealth({ nodes, wantedVoters });
     return [(answer.json as { health: string }).health, exit];
   };
 
@@ -159,8 +168,17 @@ describe("the health of a cluster", () => {
     expect(health(nodes)).toEqual([wanted, exit]);
   });
 
+  test("does not suffer from a learner that is not needed as a voter, unless it fails", () => {
+    const { members } = group({}, ["n1", "n2"]);
+    const voters = [up("n1", { members }), up("n2", { members })];
+    const learner = { ...up("n3", { members }), memberRole: "learner" };
+    expect(health([...voters, learner], 2)).toEqual(["healthy", 0]);
+    expect(health([...voters, learner], 3)).toEqual(["degraded", 1]);
+    expect(health([...voters, { ...down("n3"), memberRole: "learner" }], 2)).toEqual(["degraded", 1]);
+  });
+
   test("shows the state of each member and group, with the last error", () => {
-    const { json } = clusterHealth([up("n1"), up("n2"), down("n3")]).answer;
+    const { json } = clusterHealth({ nodes: [up("n1"), up("n2"), down("n3")], wantedVoters: 5 }).answer;
     expect(json).toMatchObject({
       groups: [{ group: "meta", health: "degraded", leaderId: "n1", voters: 3, answering: 2 }],
       peers: [
@@ -174,6 +192,6 @@ describe("the health of a cluster", () => {
   test("is refused by a daemon that is in no cluster", () => {
     const alone = node("n1", group());
     const empty = { ...alone, status: { ...alone.status, clusterId: "" } as NodeStatusResponse };
-    expect(() => clusterHealth([empty])).toThrow("in no cluster");
+    expect(() => clusterHealth({ nodes: [empty], wantedVoters: 5 })).toThrow("in no cluster");
   });
 });
