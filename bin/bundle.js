@@ -108,7 +108,7 @@ function placesOf(root) {
         const module = relative(join(root, "src"), path).replace(/\.ts$/, ".js");
         return replaced(path, "ts", { "import.meta.url": `__at(${JSON.stringify(module)})` });
       });
-      builder.onLoad({ filter: /[\\/]node_modules[\\/](@grpc|grpc-health-check)[\\/].*\.js$/ }, ({ path }) => {
+      builder.onLoad({ filter: /[\\/]node_modules[\\/]@grpc[\\/].*\.js$/ }, ({ path }) => {
         const [, name, inner] = /.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)[\\/](.*)$/.exec(path);
         return replaced(path, "js", {
           __dirname: `__within(${JSON.stringify(name)}, ${JSON.stringify(dirname(inner))})`,

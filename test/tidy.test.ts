@@ -34,6 +34,7 @@ const sharedFiles = [
   "nic.ts",
   "own-directory.ts",
   "session-window.ts",
+  "start-thread.ts",
   "text-file.ts",
   "volume-layout.ts",
   "workload-name.ts",

@@ -39,15 +39,6 @@ export function parseRequirements(text: string): readonly Requirement[] | undefi
   return names.every(isRequirement) ? names : undefined;
 }
 
-/** Methods of the standard services. Every caller may check the health. Reflection describes all services. */
-const standard: readonly (readonly [path: string, Requirement])[] = [
-  ["/grpc.health.v1.Health/Check", "stranger"],
-  ["/grpc.health.v1.Health/List", "stranger"],
-  ["/grpc.health.v1.Health/Watch", "stranger"],
-  ["/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "admin"],
-  ["/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "admin"],
-];
-
 interface RestrictedMethod {
   readonly path: string;
   readonly may: readonly Requirement[];
@@ -60,10 +51,7 @@ export class Permissions {
   /** `node` is the name of this node, for error messages. */
   constructor(node: string, methods: readonly RestrictedMethod[]) {
     this.#node = node;
-    this.#bits = new Map([
-      ...standard.map(([path, may]) => [path, bits[may]] as const),
-      ...methods.map(({ path, may }) => [path, may.reduce((sum, each) => sum | bits[each], 0)] as const),
-    ]);
+    this.#bits = new Map(methods.map(({ path, may }) => [path, may.reduce((sum, each) => sum | bits[each], 0)]));
   }
 
   /** Returns the bits of the roles that may call the method; undefined if there is no such method. */

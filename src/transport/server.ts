@@ -1,7 +1,7 @@
 /** gRPC server of a daemon. Peers, commands, programs, health checks and reflection use the same port. */
 
 import {
-  type Server,
+  Server,
   ServerCredentials,
   type ServerWritableStream,
   type ServiceDefinition,
@@ -19,14 +19,13 @@ import { peerGoneS, serverOptions } from "./channel.ts";
 import { type SectionParts, serveSection } from "./disk-sections.ts";
 import { acceptDiskStream } from "./disk-stream.ts";
 import type { Security } from "./credentials.ts";
-import { GrpcServer } from "./grpc-server.ts";
+import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
 import type { StreamService } from "./http2/connection.ts";
 import { Listener } from "./http2/listener.ts";
 import type { Refusal } from "./http2/message-stream.ts";
 import type { HandshakeCounts } from "./tls/gate.ts";
 import type { AnyCall, UnaryMethod } from "./http2/unary-call.ts";
-import { addHealth, addReflection } from "./introspection.ts";
 import {
   clusterMethods,
   imageMethods,
@@ -41,6 +40,7 @@ import { OpenCalls } from "./open-calls.ts";
 import type { PeerService } from "./peer.ts";
 import type { Page } from "./pages.ts";
 import { Permissions } from "./permissions.ts";
+import { Reflection, reflectionMethods } from "./reflection.ts";
 import { serveStream } from "./served-stream.ts";
 import { type SessionLimits, serveSession } from "./served-session.ts";
 import type { CallContext, ServiceHandlers } from "./service.ts";
@@ -172,6 +172,8 @@ interface Context {
   readonly methods: Map<string, UnaryMethod>;
   /** Bidirectional streams of peers and programs by path. Only `Connection` serves them. */
   readonly duplex: Map<string, StreamService>;
+  /** Paths of the methods that grpc-js can serve. */
+  readonly relayed: Set<string>;
 }
 
 function serveUnary<Request, Response>(
@@ -247,21 +249,25 @@ function streamImplementations(
   return implementations;
 }
 
+function addService(
+  server: Server,
+  methods: Readonly<Record<string, AnyMethod>>,
+  handlers: object,
+  context: Context,
+): void {
+  server.addService(definitionOf(methods), {
+    ...unaryImplementations(methods, handlers, context),
+    ...streamImplementations(methods, handlers, context),
+  });
+  for (const { path } of Object.values(methods)) context.relayed.add(path);
+}
+
 function addServices(server: Server, { handlers, sessionLimits }: ServerOptions, context: Context): void {
   const { cluster, image, kv, service, task, vm, worker } = handlers;
-  server.addService(definitionOf(clusterMethods), {
-    ...unaryImplementations(clusterMethods, cluster, context),
-    ...streamImplementations(clusterMethods, cluster, context),
-  });
-  server.addService(definitionOf(imageMethods), {
-    ...unaryImplementations(imageMethods, image, context),
-    ...streamImplementations(imageMethods, image, context),
-  });
-  server.addService(definitionOf(workerMethods), unaryImplementations(workerMethods, worker, context));
-  server.addService(definitionOf(kvMethods), {
-    ...unaryImplementations(kvMethods, kv, context),
-    ...streamImplementations(kvMethods, kv, context),
-  });
+  addService(server, clusterMethods, cluster, context);
+  addService(server, imageMethods, image, context);
+  addService(server, workerMethods, worker, context);
+  addService(server, kvMethods, kv, context);
   const { path } = kvMethods.session;
   const serve: StreamService["serve"] = (stream) => {
     const report = (error: unknown): void => context.report(path, error);
@@ -283,18 +289,17 @@ function addServices(server: Server, { handlers, sessionLimits }: ServerOptions,
   addSections(vmMethods.readHeldDisk, (request, call) => vm.readHeldDisk(request, call), context);
   // Users may read a console in a pager. The console is stored in a file, so a waiting reader costs nothing.
   const patient = { ...context, patienceMs: Infinity };
-  server.addService(definitionOf(vmMethods), {
-    ...unaryImplementations(vmMethods, vm, context),
-    ...streamImplementations(vmMethods, vm, patient),
-  });
-  server.addService(definitionOf(serviceMethods), {
-    ...unaryImplementations(serviceMethods, service, context),
-    ...streamImplementations(serviceMethods, service, patient),
-  });
-  server.addService(definitionOf(taskMethods), {
-    ...unaryImplementations(taskMethods, task, context),
-    ...streamImplementations(taskMethods, task, patient),
-  });
+  addService(server, vmMethods, vm, patient);
+  addService(server, serviceMethods, service, patient);
+  addService(server, taskMethods, task, patient);
+}
+
+function addReflection(reflection: Reflection, { duplex, streams, report }: Context): void {
+  for (const { path } of reflectionMethods) {
+    const toRefusal = (error: unknown): Refusal => statusOf(error, path, report);
+    const register = (end: (error: unknown) => void): (() => void) => streams.add(end, path);
+    duplex.set(path, { serve: (stream) => reflection.serve(stream, { register, toRefusal }) });
+  }
 }
 
 function addSections<Request>(
@@ -311,7 +316,7 @@ function addSections<Request>(
 export async function createServer(options: ServerOptions): Promise<RunningServer> {
   // grpc-js writes errors to stderr that the daemon reports itself, with an error code.
   setLogVerbosity(logVerbosity.NONE);
-  const server = new GrpcServer({ ...serverOptions, "grpc.max_concurrent_streams": 4096 });
+  const server = new Server({ ...serverOptions, "grpc.max_concurrent_streams": 4096 });
   const { report = () => {}, readerPatienceMs: patienceMs = 10_000, pages = [], observer = () => () => {} } = options;
   const context: Context = {
     report,
@@ -321,23 +326,26 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
     observer,
     methods: new Map(),
     duplex: new Map(),
+    relayed: new Set(),
   };
+  const [health, reflection] = [new Health(services.map(serviceNameOf)), new Reflection()];
   addServices(server, options, context);
+  addService(server, healthMethods, health, context);
+  addReflection(reflection, context);
+  const methods = [...services, healthMethods].flatMap((service): readonly AnyMethod[] => Object.values(service));
   // The listener is responsible for TLS, so grpc-js always gets plain connections.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const listener = new Listener(options.security, {
-    permissions: new Permissions(options.node, [...services.flatMap((methods) => Object.values(methods)), ...pages]),
+    permissions: new Permissions(options.node, [...methods, ...reflectionMethods, ...pages]),
     pages,
     methods: context.methods,
     streams: context.duplex,
-    isRelayed: (path) => server.serves(path),
+    isRelayed: (path) => context.relayed.has(path),
     inject: (connection) => injector.injectConnection(connection),
     report: (error) => report("connection", error),
     limits: { ...defaultLimits, ...options.limits },
     unfinished: { bytes: 0 },
   });
-  const setServing = addHealth(server, services.map(serviceNameOf));
-  addReflection(server);
   return {
     bind: (address) => bind(listener, address),
     async bindSocket(address) {
@@ -356,8 +364,8 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
       streams: countNames(context.streams.paths, methodName),
       handshakes: listener.handshakes,
     }),
-    setServing,
-    close: (graceMs) => close(server, listener, context, graceMs),
+    setServing: (isServing) => health.setServing(isServing),
+    close: (graceMs) => close(server, listener, context, graceMs).finally(() => reflection.close()),
   };
 }
 

@@ -17,6 +17,7 @@ import { type Limits, isStranger } from "../limits.ts";
 import { type Page, PageRequest, answerPage, beginsPage } from "../pages.ts";
 import { type Permissions, rightsOf } from "../permissions.ts";
 import { toStatus } from "../status.ts";
+import { encodingRefusal, unpackerOf } from "./compression.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
   Http2Error,
@@ -220,6 +221,8 @@ export class Connection implements CallConnection, IncomingEvents {
     }
     const caller = request.client === undefined ? this.caller : readClient(this.caller, request.client);
     if (caller === null) return this.#refuse(stream, statusBlock(toStatus(forwardRefusal), false), last);
+    const unsupported = encodingRefusal(request.encoding);
+    if (unsupported !== undefined) return this.#refuse(stream, statusBlock(unsupported, false), last);
     const call = this.#callOf(stream, request, caller);
     if (call !== undefined) {
       if (last) call.requestEnded();
@@ -326,9 +329,10 @@ export class Connection implements CallConnection, IncomingEvents {
 
   /** Creates the call. Returns undefined if its method is not served here. */
   #callOf(stream: number, request: RequestFields, caller: Caller): ServedCall | undefined {
-    if (!request.isGrpc || !request.isPlain) return undefined;
+    if (!request.isGrpc || !request.isWellFormed) return undefined;
     const method = this.#parts.methods.get(request.path);
     if (method !== undefined) {
+      if (request.encoding !== "identity") return undefined;
       const call = new UnaryCall(stream, method, request.deadline, this, caller);
       this.#calls.set(stream, call);
       return call;
@@ -337,7 +341,7 @@ export class Connection implements CallConnection, IncomingEvents {
     if (service === undefined) return undefined;
     this.#mostSilent = Math.min(this.#mostSilent, service.silenceS ?? silentTicks);
     this.#isOfPeer ||= service.isForPeers === true;
-    const call = new StreamCall(stream, request.deadline, this);
+    const call = new StreamCall(stream, request.deadline, this, unpackerOf(request.encoding));
     this.#calls.set(stream, call);
     service.serve(call);
     return call;

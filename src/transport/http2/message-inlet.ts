@@ -1,17 +1,27 @@
 /** Receives the messages of a long stream, and extends the flow-control window as they are processed. */
 
+import type { Unpack } from "./compression.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { frameType, numberFrame } from "./frames.ts";
 import { MessageReader } from "./message-reader.ts";
 import type { Refusal } from "./message-stream.ts";
 
+/** A message that is not delivered yet. `unpack` is set if it is compressed. */
+interface Waiting {
+  readonly bytes: Buffer;
+  readonly unpack?: () => void;
+}
+
 export class MessageInlet {
+  compressed: ((bytes: Buffer) => void) | undefined;
   readonly #stream: number;
   readonly #writer: FrameWriter;
   readonly #deliver: (message: Buffer) => void;
   readonly #reader: MessageReader;
   #paused = false;
-  #waiting: Buffer[] = [];
+  /** A message is being unpacked, and later ones wait for it. */
+  #isUnpacking = false;
+  readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #unreturned = 0;
   readonly #returned: number;
@@ -36,6 +46,24 @@ export class MessageInlet {
     return this.#reader.held > 0;
   }
 
+  /**
+   * Accepts compressed messages. Each is unpacked when it is the next to be delivered, so a paused stream holds at most
+   * one in its full size. `refuse` is called if that fails.
+   */
+  acceptCompressed(unpack: Unpack, refuse: (reason: Refusal) => void): void {
+    const unpacked = (result: Buffer | Refusal): void => {
+      if (!Buffer.isBuffer(result)) return refuse(result);
+      this.#isUnpacking = false;
+      this.#waiting.unshift({ bytes: result });
+      this.#waitingBytes += result.length;
+      this.#deliverWaiting();
+    };
+    this.compressed = (bytes) => {
+      this.#wait({ bytes, unpack: () => void unpack(bytes).then(unpacked) });
+      this.#deliverWaiting();
+    };
+  }
+
   /** Processes received data. Returns a refusal if the stream must end. */
   read(piece: Buffer): Refusal | undefined {
     return this.#reader.read(piece);
@@ -44,7 +72,7 @@ export class MessageInlet {
   /** Counts received bytes, including padding, and returns their window in steps of a quarter. */
   returnWindow(bytes: number): void {
     this.#unreturned += bytes;
-    if (this.#paused || this.#unreturned < this.#returned) return;
+    if (this.#isBlocked || this.#unreturned < this.#returned) return;
     this.#writer.write(numberFrame(frameType.windowUpdate, this.#stream, this.#unreturned));
     this.#unreturned = 0;
   }
@@ -56,9 +84,8 @@ export class MessageInlet {
   }
 
   message(bytes: Buffer): void {
-    if (!this.#paused) return this.#deliver(bytes);
-    this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.length;
+    if (this.#isBlocked) this.#wait({ bytes });
+    else this.#deliver(bytes);
   }
 
   pause(): void {
@@ -67,10 +94,25 @@ export class MessageInlet {
 
   resume(): void {
     this.#paused = false;
-    while (!this.#paused && this.#waiting.length > 0) {
-      const next = this.#waiting.shift() as Buffer;
-      this.#waitingBytes -= next.length;
-      this.#deliver(next);
+    this.#deliverWaiting();
+  }
+
+  get #isBlocked(): boolean {
+    return this.#paused || this.#isUnpacking;
+  }
+
+  #wait(message: Waiting): void {
+    this.#waiting.push(message);
+    this.#waitingBytes += message.bytes.length;
+  }
+
+  #deliverWaiting(): void {
+    while (!this.#isBlocked && this.#waiting.length > 0) {
+      const { bytes, unpack } = this.#waiting.shift() as Waiting;
+      this.#waitingBytes -= bytes.length;
+      this.#isUnpacking = unpack !== undefined;
+      if (unpack === undefined) this.#deliver(bytes);
+      else unpack();
     }
     if (this.#unreturned > 0) this.returnWindow(0);
     this.#reportEnd();
@@ -78,7 +120,7 @@ export class MessageInlet {
 
   #reportEnd(): void {
     const ended = this.#ended;
-    if (ended === undefined || this.#waiting.length > 0) return;
+    if (ended === undefined || this.#waiting.length > 0 || this.#isUnpacking) return;
     this.#ended = undefined;
     ended();
   }

@@ -17,6 +17,8 @@ const nothing = Buffer.alloc(0);
 
 export interface MessageTaker {
   message(bytes: Buffer): void;
+  /** Takes a compressed message. Without it, such messages are refused. */
+  compressed?: ((bytes: Buffer) => void) | undefined;
 }
 
 export class MessageReader {
@@ -44,14 +46,17 @@ export class MessageReader {
     let [at, messages] = [0, 0];
     while (at + prefixBytes <= bytes.length) {
       const length = bytes.readUInt32BE(at + 1);
-      if (bytes[at] !== 0)
+      const takeCompressed = bytes[at] === 1 ? this.#taker.compressed : undefined;
+      if (bytes[at] !== 0 && takeCompressed === undefined)
         return { code: status.INTERNAL, details: "a message is compressed, but the headers do not say how" };
       if (length > this.#largest) return tooLarge(length, this.#largest);
       const end = at + prefixBytes + length;
       if (end > bytes.length) break;
       messages += 1;
       if (messages > 1 || end < bytes.length) keepMemory(bytes);
-      this.#taker.message(bytes.subarray(at + prefixBytes, end));
+      const message = bytes.subarray(at + prefixBytes, end);
+      if (takeCompressed === undefined) this.#taker.message(message);
+      else takeCompressed(message);
       at = end;
     }
     if (at === 0 && bytes !== piece) return undefined;

@@ -11,8 +11,10 @@ export interface RequestFields {
   readonly isPost: boolean;
   /** The request is a POST with the content type of gRPC. */
   readonly isGrpc: boolean;
-  /** The request is not compressed, and its timeout, if any, is valid. */
-  readonly isPlain: boolean;
+  /** The timeout of the request, if any, is valid. */
+  readonly isWellFormed: boolean;
+  /** The compression that its messages may have; `identity`: none. */
+  readonly encoding: string;
   /** The client for whom a node makes this request, as `writeCaller` returns it. */
   readonly client: string | undefined;
 }
@@ -25,7 +27,8 @@ export function requestIn(fields: readonly Field[]): RequestFields {
   let deadline = Infinity;
   let isPost = false;
   let hasGrpcType = false;
-  let isPlain = true;
+  let isWellFormed = true;
+  let encoding = "identity";
   let client: string | undefined;
   for (const { name, value } of fields) {
     if (name === ":path") path = path === undefined ? value : "";
@@ -34,9 +37,9 @@ export function requestIn(fields: readonly Field[]): RequestFields {
     else if (name === "content-type") hasGrpcType = value.startsWith("application/grpc");
     else if (name === "grpc-timeout") {
       const [, digits, unit] = timeoutForm.exec(value) ?? [];
-      if (unit === undefined) isPlain = false;
+      if (unit === undefined) isWellFormed = false;
       else deadline = Date.now() + Number(digits) * (unitMs[unit] as number);
-    } else if (name === "grpc-encoding" && value !== "identity") isPlain = false;
+    } else if (name === "grpc-encoding") encoding = value;
   }
-  return { path: path ?? "", deadline, isPost, isGrpc: isPost && hasGrpcType, isPlain, client };
+  return { path: path ?? "", deadline, isPost, isGrpc: isPost && hasGrpcType, isWellFormed, encoding, client };
 }

@@ -2,6 +2,7 @@
 
 import { status } from "@grpc/grpc-js";
 import type { Caller } from "../caller.ts";
+import type { Unpack } from "./compression.ts";
 import { aheadBytes, errorCode, firstWindow, flag, frameType, headerFrames, numberFrame } from "./frames.ts";
 import { MessageInlet } from "./message-inlet.ts";
 import { MessageSender } from "./message-sender.ts";
@@ -21,7 +22,8 @@ export class StreamCall implements ServedCall, MessageStream {
   ended = false;
   #over = false;
 
-  constructor(stream: number, deadline: number, connection: CallConnection) {
+  /** `unpack`: given if the client may compress its messages. */
+  constructor(stream: number, deadline: number, connection: CallConnection, unpack?: Unpack) {
     this.stream = stream;
     this.deadline = deadline;
     this.#connection = connection;
@@ -29,6 +31,7 @@ export class StreamCall implements ServedCall, MessageStream {
     this.#inlet = new MessageInlet(stream, connection.writer, aheadBytes, (message) => {
       if (!this.#over) this.#events?.message(message);
     });
+    if (unpack !== undefined) this.#inlet.acceptCompressed(unpack, (reason) => this.refuse(reason));
     connection.writer.write(numberFrame(frameType.windowUpdate, stream, aheadBytes - firstWindow));
   }
 
@@ -125,6 +128,7 @@ export class StreamCall implements ServedCall, MessageStream {
   #finish(): void {
     this.#over = true;
     this.#sender.clear();
+    this.#inlet.pause();
     this.#connection.finished(this);
   }
 

@@ -182,11 +182,12 @@ test.each(["stranger", "node", "former", "viewer", "operator", "admin"] as const
   },
 );
 
-test("every caller may check the health, and only administrators may read the schema", async () => {
+test("every caller may check the health, and every user may read the schema", async () => {
   const reflection = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
   for (const [caller, expected] of [
     [callers.stranger, status.UNAUTHENTICATED],
-    [callers.operator, status.PERMISSION_DENIED],
+    [callers.former, status.PERMISSION_DENIED],
+    [callers.viewer, status.OK],
     [callers.admin, status.OK],
   ] as const) {
     const client = rawClient((await serveTo(caller)).address);

@@ -1,12 +1,8 @@
-import { Client, Metadata, type MethodDefinition, type ServiceError, credentials } from "@grpc/grpc-js";
-import { loadSync } from "@grpc/proto-loader";
-import { service as healthService } from "grpc-health-check";
+import { Client, Metadata, type ServiceError, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { present } from "../../../src/assert.ts";
 import { UserError } from "../../../src/errors.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
-import { protoPath } from "../../../src/transport/wire.ts";
 import { errorOf, handlersOf, startRelay, startServer, until } from "./loopback.ts";
 
 function clientOf(address: string, timeoutMs = 25_000): Connection {
@@ -267,43 +263,4 @@ test("a server can listen on IPv6 and on localhost", async () => {
   expect((await clientOf(six.address).vm.list({})).vms).toEqual([]);
   const local = await startServer(handlersOf({ vm }), "localhost:0");
   expect((await clientOf(local.address.replace("127.0.0.1", "localhost")).vm.list({})).vms).toEqual([]);
-});
-
-test("the health service shows whether the daemon serves, and reflection lists the services", async () => {
-  const { address, server } = await startServer(handlersOf({}));
-  const client = new Client(`ipv4:${address}`, credentials.createInsecure());
-  onTestFinished(() => client.close());
-  const { path, requestSerialize, responseDeserialize } = present(
-    healthService["Check"],
-    "health has Check",
-  ) as MethodDefinition<object, object>;
-  const check = (service: string): Promise<unknown> =>
-    new Promise((resolve, reject) => {
-      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, { service }, (error, response) => {
-        if (error === null) resolve(response);
-        else reject(error);
-      });
-    });
-  // Services have methods; messages and enumerations have descriptors.
-  const names = Object.entries(loadSync(protoPath)).flatMap(([name, type]) =>
-    "fileDescriptorProtos" in type ? [] : [name],
-  );
-  expect(names).toContain("blixard.v1.Kv");
-  for (const service of ["", ...names]) expect(await check(service)).toMatchObject({ status: "NOT_SERVING" });
-  server.setServing(true);
-  for (const service of ["", ...names]) expect(await check(service)).toMatchObject({ status: "SERVING" });
-  const asIs = (bytes: Buffer): Buffer => bytes;
-  const reflection = client.makeBidiStreamRequest(
-    "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-    asIs,
-    asIs,
-  );
-  const answer = new Promise<Buffer>((resolve) => reflection.once("data", resolve));
-  // ServerReflectionRequest { list_services: "" }
-  reflection.write(Buffer.from([(7 << 3) | 2, 0]));
-  const services = (await answer).toString("latin1");
-  for (const name of names) expect(services).toContain(name);
-  const ended = new Promise((resolve) => reflection.once("status", resolve));
-  reflection.end();
-  expect(await ended).toMatchObject({ code: 0 });
 });
