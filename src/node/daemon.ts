@@ -18,6 +18,7 @@ import {
   openRunDirectories,
   openStorage,
   openTraceWithUpkeep,
+  serverCheck,
 } from "./host/concrete.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
 import { identify } from "./host/identify.ts";
@@ -160,7 +161,10 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   const replica = openReplica(group, loaded, config, stored.nodeId, trace);
   const identity = new OwnIdentity(storage, trace, stored);
   const keys = await openKeys(config.dataDir, stored.nodeId);
-  const security = nodeSecurity(stored.nodeId, keys, () => identity.clusterId, replica);
+  const security = {
+    ...nodeSecurity(stored.nodeId, keys, () => identity.clusterId, replica),
+    checkServer: serverCheck(config),
+  };
   const addressOf = (node: NodeId): string | null =>
     members(configurationInForce(replica.raft).configuration).find(({ id }) => id === node)?.address ?? null;
   const dialNode: DialNode = (node, timeoutMs, client) => {

@@ -3,7 +3,7 @@
  * and commands compute it from the address of the daemon.
  */
 
-import { type Stats, lstatSync, mkdirSync, readFileSync, readlinkSync } from "node:fs";
+import { type Stats, lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { UserError } from "../errors.ts";
@@ -11,6 +11,8 @@ import { isUnspecified } from "../loopback-address.ts";
 import { makeOwnDirectory } from "../own-directory.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
+import { type Security, insecure } from "./credentials.ts";
+import { checkServerOwner } from "./server-owner.ts";
 
 const rootsDirectory = "/run/blixard";
 /** Members of this group may administer the daemons of root. */
@@ -28,23 +30,34 @@ function ownDirectory(): string {
 }
 
 /**
- * Daemons in different network namespaces can have the same address, and often share /run. Only root can compare the
- * namespace with that of the machine.
+ * Returns whether this process is in the network namespace of the machine; undefined if it cannot see process 1. The
+ * link `/proc/1/ns/net` needs the right to trace that process. The files in `/proc/1/net` need none, and each namespace
+ * has its own.
  */
-function namespaceMark(): string {
+function isInFirstNamespace(): boolean | undefined {
   try {
-    const [own, first] = ["self", "1"].map((process) => readlinkSync(`/proc/${process}/ns/net`));
-    return own === first ? "" : `@${/\d+/.exec(own ?? "")?.[0]}`;
+    return statSync("/proc/self/net/dev").ino === statSync("/proc/1/net/dev").ino;
   } catch {
-    return "";
+    return undefined;
   }
 }
 
-/** A daemon that listens on every address can be found at 127.0.0.1. */
-function fileName(text: string): string {
+/**
+ * Daemons in different network namespaces can have the same address, and often share /run. So only a daemon in the
+ * namespace of the machine has the `plain` name. A daemon that listens on every address can be found at 127.0.0.1.
+ */
+function fileNames(text: string): { readonly plain: string; readonly marked: string } {
   const address = parseAddress(text);
   const named = isUnspecified(address.host) ? `127.0.0.1:${address.port}` : formatAddress(address);
-  return `${named}${namespaceMark()}.sock`;
+  return { plain: `${named}.sock`, marked: `${named}${namespaceMark()}.sock` };
+}
+
+function namespaceMark(): string {
+  try {
+    return `@${/\d+/.exec(readlinkSync("/proc/self/ns/net"))?.[0]}`;
+  } catch {
+    return "";
+  }
 }
 
 /** Returns why other users could have replaced a file or directory, or undefined if they could not. */
@@ -67,7 +80,10 @@ export function prepareSocketPath(address: string): string {
   if (directory === rootsDirectory) mkdirSync(directory, { recursive: true, mode: 0o755 });
   else makeOwnDirectory(directory);
   check(directory, 0o022);
-  const path = join(directory, fileName(address));
+  const { plain, marked } = fileNames(address);
+  const path = join(directory, isInFirstNamespace() === true ? plain : marked);
+  // Commands prefer this name, which a former daemon may have left.
+  if (isInFirstNamespace() === true) rmSync(join(directory, marked), { force: true });
   if (Buffer.byteLength(path) <= longestPath) return path;
   throw new UserError("INVALID_CONFIG", `${path} is too long for the path of a socket`, {
     next: "Set XDG_RUNTIME_DIR to a directory with a shorter path.",
@@ -79,10 +95,11 @@ export function prepareSocketPath(address: string): string {
  * have made the socket.
  */
 function findSocket(address: string): string | undefined {
-  const name = fileName(address);
+  const { plain, marked } = fileNames(address);
+  const names = isInFirstNamespace() === false ? [marked] : [marked, plain];
   for (const directory of new Set([ownDirectory(), rootsDirectory])) {
-    const path = join(directory, name);
-    if (!isSocket(path)) continue;
+    const path = names.map((name) => join(directory, name)).find(isSocket);
+    if (path === undefined) continue;
     check(directory, 0o022);
     check(path, 0o007);
     return path;
@@ -90,10 +107,26 @@ function findSocket(address: string): string | undefined {
   return undefined;
 }
 
+/** Security of a command at the port of a daemon, which must belong to a user whom the command trusts. */
+function portSecurity(): Security {
+  const { BLIXARD_DAEMON_UID: trusted = "" } = process.env;
+  if (trusted === "any") return insecure;
+  if (!/^\d*$/.test(trusted))
+    throw new UserError("INVALID_ARGUMENT", `BLIXARD_DAEMON_UID is ${JSON.stringify(trusted)}, not the id of a user`, {
+      next: "Set it to the number that `id -u NAME` prints, or to `any`.",
+    });
+  const next = (uid: number | null): string =>
+    `If this is your daemon, set BLIXARD_DAEMON_UID=${uid ?? "any"}. Otherwise end that program, and start the daemon.`;
+  return { ...insecure, checkServer: checkServerOwner({ uid: trusted === "" ? undefined : Number(trusted), next }) };
+}
+
 /** Connects to a daemon as a command does: through the Unix socket if there is one on this machine. */
 export function connectCommand(address: string, options: Omit<ClientOptions, "socket">): Connection {
   const connectTo = (other: string, timeoutMs: number): Connection => connectCommand(other, { ...options, timeoutMs });
-  return { ...connectClient(address, { ...options, socket: findSocket(address) }), connectTo };
+  return {
+    ...connectClient(address, { security: portSecurity(), ...options, socket: findSocket(address) }),
+    connectTo,
+  };
 }
 
 /** Returns false also for a path that this user may not read. */

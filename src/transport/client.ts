@@ -178,6 +178,8 @@ class Line {
   readonly #metadata = new Metadata();
   #client: Client;
   #connected = false;
+  /** Why the server was not accepted at the last attempt to connect. grpc-js passes on only the text of an error. */
+  #refusal: UserError | undefined;
 
   constructor(
     address: string,
@@ -187,7 +189,7 @@ class Line {
     this.#address = address;
     this.#timeoutMs = timeoutMs;
     const targets = [address, ...others].map((to): Target => {
-      return { address: to, open: () => openChannel(to, security, silenceMs, { node }) };
+      return { address: to, open: () => openChannel(to, this.#notingRefusals(security), silenceMs, { node }) };
     });
     if (socket !== undefined)
       targets.unshift({ address, open: () => openChannel(address, insecure, silenceMs, { socket }) });
@@ -278,6 +280,19 @@ class Line {
     });
   }
 
+  #notingRefusals(security: Security): Security {
+    const { checkServer } = security;
+    if (checkServer === undefined) return security;
+    return {
+      ...security,
+      checkServer: (socket) =>
+        checkServer(socket).catch((error: unknown) => {
+          this.#refusal = error instanceof UserError ? error : undefined;
+          throw error;
+        }),
+    };
+  }
+
   /** Returns false if there is no other target. */
   #tryNext(): boolean {
     const next = this.#targets.shift();
@@ -291,7 +306,7 @@ class Line {
   #explain(error: ServiceError, method: AnyMethod, timeoutMs: number): UserError {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
-    if (!this.#connected) return this.#unreachable(reasonOf(error.details));
+    if (!this.#connected) return this.#refusal ?? this.#unreachable(reasonOf(error.details));
     const isRead = reads.has(method);
     switch (error.code) {
       case status.DEADLINE_EXCEEDED:

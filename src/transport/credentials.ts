@@ -7,7 +7,7 @@ import { unreachable } from "../assert.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, local } from "./caller.ts";
 import type { Limits } from "./limits.ts";
-import { TlsChannelCredentials } from "./tls/channel-credentials.ts";
+import { ConnectorCredentials, tlsConnector } from "./tls/channel-credentials.ts";
 import { connectTls } from "./tls/connect.ts";
 import { type HandshakeCounts, createGate } from "./tls/gate.ts";
 
@@ -20,10 +20,18 @@ export interface TlsKeys {
 /** Returns the identity of the other side of an accepted connection that is not encrypted. */
 export type IdentifyPlain = (socket: Socket) => Caller | Promise<Caller>;
 
-/** Connections between the nodes of a cluster that has a certificate authority. */
-export interface TlsSecurity {
-  readonly kind: "tls";
+/** Rejects if nothing may be sent to the server of a connection that is not encrypted. */
+export type CheckServer = (socket: Socket) => Promise<void>;
+
+interface PlainConnections {
   readonly identify: IdentifyPlain;
+  /** Default: every server is accepted. */
+  readonly checkServer?: CheckServer | undefined;
+}
+
+/** Connections between the nodes of a cluster that has a certificate authority. */
+export interface TlsSecurity extends PlainConnections {
+  readonly kind: "tls";
   /** Returns null while this node has no key. Then it makes and accepts only plain connections. */
   readonly keys: () => TlsKeys | null;
   /** Returns true if this node connects to a member without encryption, because one of them has no key yet. */
@@ -41,7 +49,7 @@ export interface TlsSecurity {
 }
 
 /** Protection of connections, the same for clients and servers. */
-export type Security = { readonly kind: "insecure"; readonly identify: IdentifyPlain } | TlsSecurity;
+export type Security = ({ readonly kind: "insecure" } & PlainConnections) | TlsSecurity;
 
 export const insecure: Security = { kind: "insecure", identify: () => local };
 
@@ -105,9 +113,23 @@ export function openSocket(security: Security, options: OpenOptions): Socket {
   const keys = keysFor(security, options.node);
   if (security.kind === "insecure" || keys === null) {
     options.identified?.(local);
-    return connect({ ...target, noDelay: true });
+    const socket = connect({ ...target, noDelay: true });
+    if (security.checkServer !== undefined) holdUntilChecked(socket, security.checkServer);
+    return socket;
   }
   return connectTls(security, keys, target, options);
+}
+
+/** Neither writes nor reads before the check has accepted the server. */
+function holdUntilChecked(socket: Socket, check: CheckServer): void {
+  socket.pause().cork();
+  // `end` would send what a corked socket holds.
+  socket.end = () => socket.destroy();
+  const release = (): void => {
+    Reflect.deleteProperty(socket, "end");
+    socket.resume().uncork();
+  };
+  socket.once("connect", () => void check(socket).then(release, (error: Error) => socket.destroy(error)));
 }
 
 /** Returns the keys for a connection to `node`, or null if it is plain. */
@@ -140,7 +162,12 @@ export function isRevoked(security: Security, caller: Caller): boolean {
 /** Credentials with which a client of grpc-js connects to a server. `node`: the node that must answer. */
 export function createChannelCredentials(security: Security, node?: NodeId): ChannelCredentials {
   const keys = keysFor(security, node);
-  return security.kind === "insecure" || keys === null
-    ? credentials.createInsecure()
-    : new TlsChannelCredentials(security, keys, node);
+  if (security.kind === "tls" && keys !== null)
+    return new ConnectorCredentials(true, tlsConnector(security, keys, node));
+  const { checkServer } = security;
+  if (checkServer === undefined) return credentials.createInsecure();
+  return new ConnectorCredentials(false, async (socket) => {
+    await checkServer(socket.on("error", () => {}));
+    return socket;
+  });
 }

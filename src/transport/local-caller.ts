@@ -33,7 +33,7 @@ export function identifyOwner(open: boolean): (socket: Ends & Partial<Socket>) =
 }
 
 /** A connection within this machine has the same address at both ends, unless the client has chosen another one. */
-function isFromHere({ remoteAddress = "", localAddress = "" }: Ends): boolean {
+export function isFromHere({ remoteAddress = "", localAddress = "" }: Ends): boolean {
   return remoteAddress === localAddress || [remoteAddress, localAddress].some(isMappedLoopback);
 }
 

@@ -7,10 +7,10 @@
  */
 
 import { open, read } from "node:fs";
-import { isIPv4 } from "node:net";
 import { endianness } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import { parseIp } from "../ip-address.ts";
 
 const files = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Root needs two readings, see `acceptOwner`. A connection can be missed if the list changes while it is read. */
@@ -20,7 +20,7 @@ const bufferBytes = 64 * 1024;
 /** Local address, remote address, user id and inode of each line. */
 const lineForm = /: ([0-9A-F]+:[0-9A-F]+) ([0-9A-F]+:[0-9A-F]+) \S+ \S+ \S+ \S+ +(\d+) +\d+ (\d+) /g;
 
-/** The addresses of a connection as the server sees them. `Socket` of `node:net` has these fields. */
+/** The addresses of a connection as this process sees them. `Socket` of `node:net` has these fields. */
 export interface Ends {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
@@ -28,8 +28,13 @@ export interface Ends {
   readonly localPort?: number | undefined;
 }
 
+/** The id of a user; `unaccepted` if no process has the other end yet, or has it any more; null if it is unknown. */
+type Owner = number | "unaccepted" | null;
+
 interface Question {
-  readonly answer: (uid: number | null) => void;
+  readonly answer: (owner: Owner) => void;
+  /** A reading has listed the other end without a process. */
+  isUnaccepted: boolean;
   /** A reading has said that root owns the connection. */
   isRoots: boolean;
 }
@@ -37,17 +42,23 @@ interface Question {
 type Questions = Map<string, Question>;
 
 export class SocketOwners {
-  /** By the addresses of the client and the server, in the form of the kernel. */
+  /** By the addresses of the other end and this one, in the form of the kernel. */
   #waiting: Questions = new Map();
   #busy = false;
 
   /** Returns the id of the user whose process has connected; null if it cannot be determined. */
-  of({ remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 }: Ends): Promise<number | null> {
-    const [client, server] = [addressOf(remoteAddress), addressOf(localAddress)];
-    if (client === null || server === null) return Promise.resolve(null);
+  async of(ends: Ends): Promise<number | null> {
+    const owner = await this.find(ends);
+    return owner === "unaccepted" ? null : owner;
+  }
+
+  /** Returns the owner of the other end, which may be that of the client or of the server. */
+  find({ remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 }: Ends): Promise<Owner> {
+    const [other, own] = [addressOf(remoteAddress), addressOf(localAddress)];
+    if (other === null || own === null) return Promise.resolve(null);
     return new Promise((answer) => {
-      const ends = `${client}:${hex(remotePort)} ${server}:${hex(localPort)}`;
-      this.#waiting.set(ends, { answer, isRoots: false });
+      const ends = `${other}:${hex(remotePort)} ${own}:${hex(localPort)}`;
+      this.#waiting.set(ends, { answer, isUnaccepted: false, isRoots: false });
       if (!this.#busy) void this.#work();
     });
   }
@@ -61,7 +72,8 @@ export class SocketOwners {
       // After a failure, the next reading may succeed. Without an answer, the callers are strangers.
       for (let reading = 0; reading < mostReadings && questions.size > 0; reading++)
         await answerByLists(questions).catch(() => undefined);
-      for (const { answer } of questions.values()) answer(null);
+      for (const { answer, isUnaccepted, isRoots } of questions.values())
+        answer(isUnaccepted || isRoots ? "unaccepted" : null);
       await delay(performance.now() - startMs);
     }
     this.#busy = false;
@@ -76,8 +88,11 @@ async function answerByLists(questions: Questions): Promise<void> {
     await readPieces(file, (text) => {
       for (const [, client = "", server = "", uid, inode] of text.matchAll(lineForm)) {
         const ends = `${withoutMapping(client)} ${withoutMapping(server)}`;
-        // Without an inode the client has closed its end. The kernel then lists root as the owner.
-        if (inode !== "0" && missing.delete(ends)) acceptOwner(questions, ends, Number(uid));
+        const question = questions.get(ends);
+        if (question === undefined) continue;
+        // Without an inode the end is closed, or not accepted yet. The kernel may then list root as the owner.
+        if (inode === "0") question.isUnaccepted = true;
+        else if (missing.delete(ends) && acceptOwner(question, Number(uid))) questions.delete(ends);
       }
       return missing.size > 0;
     });
@@ -86,17 +101,13 @@ async function answerByLists(questions: Questions): Promise<void> {
 
 /**
  * Root must be the owner in two readings: the client may have closed its end between the moments at which the kernel
- * has read the inode and the owner.
+ * has read the inode and the owner. Returns whether the question is answered.
  */
-function acceptOwner(questions: Questions, ends: string, uid: number): void {
-  const question = questions.get(ends);
-  if (question === undefined) return;
-  if (uid === 0 && !question.isRoots) {
-    question.isRoots = true;
-    return;
-  }
-  question.answer(uid);
-  questions.delete(ends);
+function acceptOwner(question: Question, uid: number): boolean {
+  const isCertain = uid !== 0 || question.isRoots;
+  if (isCertain) question.answer(uid);
+  else question.isRoots = true;
+  return isCertain;
 }
 
 const [openFile, readFile] = [promisify(open), promisify(read)];
@@ -150,9 +161,10 @@ function withoutMapping(address: string): string {
   return address.startsWith(mapping) ? address.slice(mapping.length) : address;
 }
 
-/** Returns an IPv4 address or `::1` in the form of the kernel, and null for others, which loopback does not have. */
+/** Returns an address in the form of the kernel; null if it has a zone. */
 function addressOf(address: string): string | null {
-  if (address === "::1") return `${zeros}${zeros}${zeros}${wordOf([0, 0, 0, 1])}`;
-  const plain = address.replace(/^::ffff:/, "");
-  return isIPv4(plain) ? wordOf(plain.split(".").map(Number)) : null;
+  const ip = parseIp(address);
+  if (ip === null) return null;
+  const words = ip.value.toString(16).padStart(ip.family === 4 ? 8 : 32, "0");
+  return withoutMapping(words.replace(/.{8}/g, (word) => wordOf([...Buffer.from(word, "hex")])));
 }

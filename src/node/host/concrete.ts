@@ -28,6 +28,7 @@ import { startPeerTransport } from "../../transport/peer.ts";
 import type { RunningPeerTransport } from "../../transport/peer.ts";
 import type { PeerTransportOptions } from "../../transport/peer-options.ts";
 import { identifyOwner } from "../../transport/local-caller.ts";
+import { checkServerOwner } from "../../transport/server-owner.ts";
 import { createServer } from "../../transport/server.ts";
 import type { RunningServer, ServerOptions } from "../../transport/server.ts";
 import { NodeKeys } from "../../transport/tls/node-keys.ts";
@@ -254,6 +255,12 @@ export function openRunDirectories(config: DaemonConfig): RunDirectories {
 
 export function openServer({ open }: DaemonConfig, options: ServerOptions): Promise<RunningServer> {
   return createServer({ ...options, security: { ...options.security, identify: identifyOwner(open) } });
+}
+
+/** Without TLS, a daemon connects only to the users whose connections it would accept. */
+export function serverCheck({ open }: DaemonConfig): Security["checkServer"] {
+  const next = (): string => "If this is a member of the cluster, start both daemons as the same user, or with --open.";
+  return open ? undefined : checkServerOwner({ next });
 }
 
 export function openTransport(options: PeerTransportOptions): RunningPeerTransport {

@@ -182,7 +182,7 @@ export class Membership {
       });
     }
     const deadline = clock() + timeoutMs;
-    const dialAgain = (): Promise<Connection> => dialSeed(seedAddress, token, this.#options.keys, timeoutMs);
+    const dialAgain = (): Promise<Connection> => dialSeed(seedAddress, token, this.#options, timeoutMs);
     const seed = await dialAgain();
     try {
       // Before the port opens, the pin in the token must have proved that this is the right cluster.

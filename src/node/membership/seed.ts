@@ -2,6 +2,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { Connection } from "../../transport/client.ts";
+import type { Security } from "../../transport/credentials.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
@@ -15,11 +16,17 @@ const seedPatienceMs = 5_000;
 
 /**
  * Connects to a member. With the pin in the token, this node verifies the cluster before it sends anything, and proves
- * its own key. Tokens of clusters without an authority have no pin.
+ * its own key. Tokens of clusters without an authority have no pin; then the owner of the seed is checked.
  */
-export async function dialSeed(address: string, token: string, keys: NodeKeys, timeoutMs: number): Promise<Connection> {
+export async function dialSeed(
+  address: string,
+  token: string,
+  { keys, security }: { readonly keys: NodeKeys; readonly security: Pick<Security, "checkServer"> },
+  timeoutMs: number,
+): Promise<Connection> {
   const pin = pinOf(token);
-  return dial(address, timeoutMs, pin === null ? insecure : securityByPin((await keys.requireOwn()).tls, pin));
+  if (pin === null) return dial(address, timeoutMs, { ...insecure, checkServer: security.checkServer });
+  return dial(address, timeoutMs, securityByPin((await keys.requireOwn()).tls, pin));
 }
 
 /** Returns the error for people: a node that answers, but is in another cluster or in none, is not unreachable. */

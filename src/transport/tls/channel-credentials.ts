@@ -1,6 +1,6 @@
 /**
- * Lets clients of grpc-js connect to nodes. The TLS credentials of grpc-js cannot be used, because they refuse expired
- * certificates.
+ * Lets clients of grpc-js connect to nodes. The credentials of grpc-js cannot be used: those for TLS refuse expired
+ * certificates, and the others accept every server.
  */
 
 import type { Socket } from "node:net";
@@ -9,44 +9,41 @@ import type { NodeId } from "../../raft/message.ts";
 import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { connectTls } from "./connect.ts";
 
-type Connector = ReturnType<ChannelCredentials["_createSecureConnector"]>;
+/** Takes a socket that has just connected. Resolves to the socket for HTTP/2 when the server is verified. */
+type Connect = (socket: Socket) => Promise<Socket>;
 
-export class TlsChannelCredentials extends ChannelCredentials {
-  readonly #security: TlsSecurity;
-  readonly #keys: TlsKeys;
-  readonly #node: NodeId | undefined;
+export class ConnectorCredentials extends ChannelCredentials {
+  readonly #isEncrypted: boolean;
+  readonly #connect: Connect;
 
-  constructor(security: TlsSecurity, keys: TlsKeys, node: NodeId | undefined) {
+  constructor(isEncrypted: boolean, connect: Connect) {
     super();
-    this.#security = security;
-    this.#keys = keys;
-    this.#node = node;
+    this.#isEncrypted = isEncrypted;
+    this.#connect = connect;
   }
 
   override _isSecure(): boolean {
-    return true;
+    return this.#isEncrypted;
   }
 
   override _equals(other: ChannelCredentials): boolean {
     return this === other;
   }
 
-  override _createSecureConnector(): Connector {
+  override _createSecureConnector(): ReturnType<ChannelCredentials["_createSecureConnector"]> {
     return {
-      connect: (socket) => this.#connect(socket),
+      connect: async (socket) => ({ socket: await this.#connect(socket), secure: this.#isEncrypted }),
       waitForReady: () => Promise.resolve(),
       getCallCredentials: () => CallCredentials.createEmpty(),
       destroy: () => {},
     };
   }
+}
 
-  #connect(socket: Socket): ReturnType<Connector["connect"]> {
-    return new Promise((resolve, reject) => {
-      const secured = connectTls(this.#security, this.#keys, { socket }, { node: this.#node, identified });
-      function identified(): void {
-        resolve({ socket: secured, secure: true });
-      }
+export function tlsConnector(security: TlsSecurity, keys: TlsKeys, node: NodeId | undefined): Connect {
+  return (socket) =>
+    new Promise((resolve, reject) => {
+      const secured: Socket = connectTls(security, keys, { socket }, { node, identified: () => resolve(secured) });
       secured.on("error", reject).on("close", () => reject(new Error("the connection closed")));
     });
-  }
 }

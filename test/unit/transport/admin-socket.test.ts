@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, chownSync, existsSync, renameSync, statSync } from "node:fs";
 import { connect, createServer } from "node:net";
@@ -63,3 +64,17 @@ test("a socket that other users could have made is refused", async () => {
   chownSync(socket, 65534, 65534);
   expect(() => command(address)).toThrow("it belongs to the user with id 65534");
 });
+
+const canUnshare = isRoot && spawnSync("unshare", ["--net", "setpriv", "--version"]).status === 0;
+
+test.skipIf(!canUnshare)(
+  "each network namespace has sockets of its own, also without the right to trace processes (needs root and util-linux)",
+  () => {
+    const module = new URL("../../../src/transport/admin-socket.ts", import.meta.url);
+    const program = `import("${module.href}").then((found) => console.log(found.prepareSocketPath("127.0.0.1:1")))`;
+    const node = [process.execPath, "--import", "tsx", "-e", program];
+    const inOther = execFileSync("unshare", ["--net", "setpriv", "--bounding-set=-sys_ptrace", ...node]);
+    expect(String(inOther).trim()).toMatch(/127\.0\.0\.1:1@\d+\.sock$/);
+    expect(String(inOther).trim()).not.toBe(prepareSocketPath("127.0.0.1:1"));
+  },
+);
