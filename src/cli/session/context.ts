@@ -4,11 +4,12 @@
  */
 
 import { X509Certificate, createPrivateKey, randomBytes } from "node:crypto";
-import { readFileSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../errors.ts";
+import { syncDirectory } from "../../own-directory.ts";
 import type { TlsKeys, TlsSecurity } from "../../transport/credentials.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
@@ -47,6 +48,7 @@ const renewAfterMs = 30 * 86_400_000;
 
 /** `key.pem`, `cert.pem` and `ca.pem` are in the form that other programs read, too. */
 const fileNames = ["context.json", "key.pem", "cert.pem", "ca.pem"] as const;
+type FileName = (typeof fileNames)[number];
 
 function parentDirectory(): string {
   return join(process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "blixard", "contexts");
@@ -56,6 +58,7 @@ const directoryOf = (name: string): string => join(parentDirectory(), name);
 
 /** Returns the names of all contexts. */
 export function listContexts(): readonly string[] {
+  finishReplacements();
   try {
     // Others are being written.
     return readdirSync(parentDirectory())
@@ -88,6 +91,7 @@ export function summarizeContexts(): Promise<readonly ContextSummary[]> {
 
 /** Reads a context. Throws `UserError` if it does not exist or is damaged, or if other users may read its files. */
 export async function readContext(name: string): Promise<Context> {
+  finishReplacements();
   // Another program may be replacing the files.
   return readFiles(name).catch(() => delay(replacedWithinMs).then(() => readFiles(name)));
 }
@@ -95,7 +99,7 @@ export async function readContext(name: string): Promise<Context> {
 const replacedWithinMs = 50;
 
 async function readFiles(name: string): Promise<Context> {
-  const files = new KeyFiles<(typeof fileNames)[number]>(directoryOf(name));
+  const files = new KeyFiles<FileName>(directoryOf(name));
   const [description, key, cert, authorities] = await Promise.all(fileNames.map((file) => files.read(file)));
   if (typeof description !== "string" || !key || !cert || !authorities) throw missing(name);
   const isOld = Date.now() - statSync(join(directoryOf(name), "context.json")).mtimeMs > updateAfterMs;
@@ -130,7 +134,7 @@ function contextOf(
   const update: Context["update"] = async (ask) => {
     if (!isOld && !isRenewalDue) return;
     const next = isRenewalDue ? renewUserKeys(known.user, keys) : keys;
-    await writeContext(name, known, next, await ask(), keys.key);
+    await updateFiles(directoryOf(name), filesOf(known, next, await ask()));
   };
   const expiresMs = Date.parse(certificate.validTo);
   const others = known.nodes.map(({ address }) => address).filter((address) => address !== known.address);
@@ -145,54 +149,84 @@ function missing(name: string): UserError {
   });
 }
 
-/** Creates or replaces a context. `expectedKey`: only if the context still has this key. */
-export async function writeContext(
-  name: string,
-  { user, address }: Pick<ContextDescription, "user" | "address">,
+type Login = Pick<ContextDescription, "user" | "address">;
+
+function filesOf(
+  { user, address }: Login,
   { key, cert }: TlsKeys,
   { clusterId, nodes, authorities }: ContactsResponse,
-  expectedKey?: string,
-): Promise<void> {
-  // Several programs may write the same context, so each writes a directory of its own.
-  const directory = join(parentDirectory(), `.${name}.${randomBytes(6).toString("hex")}`);
+): Readonly<Record<FileName, string>> {
   const known = nodes.map(({ id, name, address, keys }) => ({ id, name, address, keys }));
   const description: ContextDescription = { cluster: clusterId, user, address, nodes: known };
+  return {
+    "key.pem": key,
+    "cert.pem": cert,
+    "ca.pem": authorities.map((certificate) => new X509Certificate(certificate).toString()).join(""),
+    "context.json": `${JSON.stringify(description, null, 2)}\n`,
+  };
+}
+
+/**
+ * Replaces the files one by one, if the context still has this key. The key stays, so old and new files fit together,
+ * and programs can read them at any time.
+ */
+async function updateFiles(directory: string, { "key.pem": key, ...files }: Record<FileName, string>): Promise<void> {
+  // If a login replaces the context meanwhile, these files go with the former one.
+  const staged = mkdtempSync(join(directory, ".new-"));
   try {
-    await new KeyFiles<(typeof fileNames)[number]>(directory).write({
-      "key.pem": key,
-      "cert.pem": cert,
-      "ca.pem": authorities.map((certificate) => new X509Certificate(certificate).toString()).join(""),
-      "context.json": `${JSON.stringify(description, null, 2)}\n`,
-    });
-    const isExpected =
-      expectedKey === undefined || readFileSync(join(directoryOf(name), "key.pem"), "utf8") === expectedKey;
-    if (isExpected) replaceDirectory(directoryOf(name), directory);
+    await new KeyFiles<FileName>(staged).write(files);
+    if (readFileSync(join(directory, "key.pem"), "utf8") !== key) return;
+    // The time of the last file says when the context was updated.
+    for (const file of ["ca.pem", "cert.pem", "context.json"]) renameSync(join(staged, file), join(directory, file));
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    rmSync(staged, { recursive: true, force: true });
   }
 }
 
-/** Replaces `directory`, which need not exist, by `next`. */
-function replaceDirectory(directory: string, next: string): void {
-  const former = `${next}.former`;
-  for (;;) {
-    moveAway(directory, former);
-    try {
-      return renameSync(next, directory);
-    } catch (error) {
-      // Another program was faster.
-      if (!["ENOTEMPTY", "EEXIST"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-    }
-  }
-}
-
-function moveAway(directory: string, former: string): void {
+/** Creates or replaces a context. A new key and its certificate must come together, so the directory is replaced. */
+export async function writeContext(
+  name: string,
+  login: Login,
+  keys: TlsKeys,
+  contacts: ContactsResponse,
+): Promise<void> {
+  // Several programs may write the same context, so each writes a directory of its own.
+  const next = join(parentDirectory(), `.${name}.${randomBytes(6).toString("hex")}`);
   try {
-    renameSync(directory, former);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    await new KeyFiles<FileName>(next).write(filesOf(login, keys, contacts));
+    while (!moveIfFree(next, directoryOf(name))) {
+      rmSync(`${next}.former`, { recursive: true, force: true });
+      moveIfFree(directoryOf(name), `${next}.former`);
+    }
+    await syncDirectory(parentDirectory());
+  } finally {
+    for (const left of [next, `${next}.former`]) rmSync(left, { recursive: true, force: true });
   }
-  rmSync(former, { recursive: true, force: true });
+}
+
+/** Returns false if there is a directory at `to`, and true also if another program has moved `from` already. */
+function moveIfFree(from: string, to: string): boolean {
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOTEMPTY" || code === "EEXIST") return false;
+    if (code !== "ENOENT") throw error;
+  }
+  return true;
+}
+
+/** Continues for each `writeContext` that was killed after it had moved the former directory away. */
+function finishReplacements(): void {
+  try {
+    for (const former of readdirSync(parentDirectory())) {
+      const [, next, name] = /^(\.(.+)\.[0-9a-f]{12})\.former$/.exec(former) ?? [];
+      if (next !== undefined && name !== undefined && moveIfFree(directoryOf(next), directoryOf(name)))
+        rmSync(directoryOf(former), { recursive: true, force: true });
+    }
+  } catch {
+    // There are no contexts, or this user cannot change them.
+  }
 }
 
 export function removeContext(name: string): void {
