@@ -129,6 +129,9 @@ export const relayLevel = 4;
 /** From this level on, the state records the processor and the QEMU of each worker. */
 export const processorLevel = 5;
 
+/** From this level on, a request is applied once also if one attempt has the key of a user and another has none. */
+export const sharedRequestLevel = 5;
+
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;
 

@@ -31,6 +31,11 @@ export function requesterOf(client: string): Requester {
 /** Returns the id that the client has chosen. */
 export const withoutRequester = (client: string): string => client.replace(/^(node|u\d+):/, "");
 
+/** Returns the client id that the request of a user would have without a key; null for other requesters. */
+export function localClientOf(client: string): string | null {
+  return requesterOf(client).kind === "user" ? clientOfLocal(withoutRequester(client)) : null;
+}
+
 /** Returns a client id with another choice of the same requester. */
 export const withOtherId = (client: string, id: string): string =>
   client.slice(0, client.length - withoutRequester(client).length) + id;

@@ -30,7 +30,8 @@ import {
   tableSeed,
   type Lanes,
 } from "../tables/hash.ts";
-import { levelOf } from "../model/level.ts";
+import { levelOf, sharedRequestLevel } from "../model/level.ts";
+import { localClientOf, requesterOf } from "../model/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { requestHashes } from "../tables/request-hash.ts";
 import { StoredRow, type RowChange, type RowText } from "../tables/row-change.ts";
@@ -160,6 +161,8 @@ class Chunk extends StoredRow implements Lanes {
 
 export interface Session {
   readonly client: string;
+  /** For the session of a user: the client id that it would have without a key. Otherwise null. */
+  readonly localClient: string | null;
   /** Index of the last entry of this session. */
   lastIndex: number;
   /** Requests below this number are never applied: their replies were acknowledged or are too old. It only grows. */
@@ -172,13 +175,23 @@ export interface Session {
  * different request, or undefined if the request must be applied.
  */
 export function findReply(state: MachineState, envelope: Envelope, index: number): Reply | undefined {
-  const { client, sequence, request = 0 } = envelope;
+  const { client } = envelope;
   const level = levelOf(state);
-  const session = state.sessions.get(client) ?? state.singleUse.get(client);
-  if (session === undefined)
-    return wasDisplaced(state, envelope, level)
-      ? refusalOf(refuse("SESSION_EXPIRED", "session-displaced", client), index, level)
-      : undefined;
+  const session = sessionOf(state, client);
+  const reply = session && replyIn(session, envelope, index, level);
+  if (reply !== undefined) return reply;
+  const localClient = session === undefined ? localClientOf(client) : session.localClient;
+  const other = level < sharedRequestLevel ? undefined : replyToOtherIdentity(state, envelope, localClient, index);
+  if (other !== undefined || session !== undefined || !wasDisplaced(state, envelope, level)) return other;
+  return refusalOf(refuse("SESSION_EXPIRED", "session-displaced", client), index, level);
+}
+
+function sessionOf(state: MachineState, client: string): Session | undefined {
+  return state.sessions.get(client) ?? state.singleUse.get(client);
+}
+
+function replyIn(session: Session, envelope: Envelope, index: number, level: number): Reply | undefined {
+  const { client, sequence, request = 0 } = envelope;
   if (sequence < session.floor)
     return refusalOf(refuse("SESSION_EXPIRED", "request-forgotten", client, sequence), index, level);
   const stored = session.chunks.get(chunkOf(sequence))?.reply(sequence);
@@ -187,6 +200,56 @@ export function findReply(state: MachineState, envelope: Envelope, index: number
   return answered === request || answered === 0 || request === 0
     ? reply
     : refusalOf(refuse("REQUEST_ID_REUSED", "request-id-reused", client, sequence), index, level);
+}
+
+/**
+ * A program may reach one node with the key of a user, and the node of its own machine without a key. Returns the reply
+ * to the same request with the same id under the other of these identities. Two users share nothing.
+ */
+function replyToOtherIdentity(
+  state: MachineState,
+  envelope: Envelope,
+  localClient: string | null,
+  index: number,
+): Reply | undefined {
+  const others = localClient === null ? state.userSessions.get(envelope.client) : [sessionOf(state, localClient)];
+  if (others === undefined) return undefined;
+  for (const session of others) {
+    // Hashes of requests can be forged. An operator who knows the next id of an admin must not prevent a removal.
+    if (session === undefined || (envelope.command.kind.startsWith("user-") && !isOfAdmin(state, session))) continue;
+    const reply = replyIn(session, envelope, index, levelOf(state));
+    if (reply !== undefined && (reply.ok || reply.code !== "REQUEST_ID_REUSED")) return reply;
+  }
+  return undefined;
+}
+
+function isOfAdmin({ credentials }: MachineState, { client }: Session): boolean {
+  const requester = requesterOf(client);
+  if (requester.kind !== "user") return true;
+  const users = credentials.keys().map((key) => credentials.peek(key)?.user);
+  return users.some((user) => user?.number === requester.number && user.role === "admin");
+}
+
+/** Creates a session, and adds it to the view of the sessions of users. */
+function openSession(store: Store, client: string): Session {
+  const localClient = localClientOf(client);
+  const session: Session = { client, localClient, lastIndex: 0, floor: 0, chunks: new Map() };
+  if (localClient === null) return session;
+  // The order must be the same after a restart.
+  const all = [...(store.userSessions.get(localClient) ?? []), session];
+  store.userSessions.set(
+    localClient,
+    all.sort((one, other) => (one.client < other.client ? -1 : 1)),
+  );
+  return session;
+}
+
+function forgetUserSession(store: Store, session: Session): void {
+  const { localClient } = session;
+  if (localClient === null) return;
+  const others = store.userSessions.get(localClient)?.filter((other) => other !== session) ?? [];
+  if (others.length === 0) store.userSessions.delete(localClient);
+  else store.userSessions.set(localClient, others);
 }
 
 /**
@@ -243,7 +306,7 @@ export function loadChunk(store: Store, key: string, text: string): void {
   addLanes(store.sum, chunk);
   let session = store.sessions.get(client);
   if (session === undefined) {
-    session = { client, lastIndex: 0, floor: 0, chunks: new Map() };
+    session = openSession(store, client);
     store.sessions.set(client, session);
   }
   session.chunks.set(number, chunk);
@@ -282,7 +345,7 @@ function use(store: Store, client: string, sequence: number, index: number, chan
   session ??= store.singleUse.get(client);
   const isSecondUse = !isKnown && store.singleUse.delete(client);
   if (session === undefined) {
-    session = { client, lastIndex: index, floor: 0, chunks: new Map() };
+    session = openSession(store, client);
     if (store.sessions.size + store.singleUse.size >= sessionLimit) displaceOldest(store, changes);
   }
   session.lastIndex = index;
@@ -305,6 +368,7 @@ function displaceOldest(store: Store, changes: RowChange[]): void {
   const oldest = present(isOnce ? once : used, "there are as many sessions as there may be");
   deleteChunks(store, oldest, Number.MAX_SAFE_INTEGER, changes);
   (isOnce ? store.singleUse : store.sessions).delete(oldest.client);
+  forgetUserSession(store, oldest);
   const mark = isOnce && levelOf(store) >= 3 ? "displacedOnceIndex" : "displacedIndex";
   changes.push(store.marks.set(mark, oldest.lastIndex));
 }

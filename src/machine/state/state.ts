@@ -80,6 +80,8 @@ export interface MachineState {
   readonly sessions: ReadonlyMap<string, Session>;
   /** Sessions of clients that have sent only request 1, in the same order. */
   readonly singleUse: ReadonlyMap<string, Session>;
+  /** View: the sessions of users, by the client id that they would have without a key. */
+  readonly userSessions: ReadonlyMap<string, readonly Session[]>;
   /** View: resources in use on each worker. */
   readonly usage: ReadonlyMap<NodeId, Usage>;
   /** View: names of the VMs for which a node must take an action. */
@@ -126,6 +128,7 @@ export interface Store extends MachineState {
   readonly marks: Table<number>;
   readonly sessions: Map<string, Session>;
   readonly singleUse: Map<string, Session>;
+  readonly userSessions: Map<string, readonly Session[]>;
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
@@ -281,6 +284,7 @@ function emptyStore(): Store {
     marks: new Table("mark", json<number>(), sum),
     sessions: new Map(),
     singleUse: new Map(),
+    userSessions: new Map(),
     usage: new Map(),
     needingAction: new Map(),
     vmsByMark: new Map(),
