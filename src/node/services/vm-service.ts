@@ -265,6 +265,10 @@ export function optionalFieldsOf({
 
 function cloudInitOf(asked: AskedCloudInit): CloudInit {
   const { hostname, sshKeys, passwordHash, userData, networkConfig, metaData } = asked;
+  if (/^\$[^$]+\$[^$]*\$?$/.test(passwordHash))
+    throw new UserError("INVALID_ARGUMENT", "the hash of the password is incomplete, so it would become the password", {
+      next: "Give all of it, as in /etc/shadow; `openssl passwd -6` prints one.",
+    });
   return {
     ...(hostname === "" ? {} : { hostname }),
     ...(sshKeys.length === 0 ? {} : { sshKeys }),

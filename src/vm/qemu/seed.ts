@@ -53,8 +53,12 @@ function networkOf(nics: Guest["nics"]): object {
   return { version: 2, ethernets: Object.fromEntries(ethernets) };
 }
 
-/** By default, cloud-init demands a new password at the first login. */
-function passwordConfig(password: string): string {
+/**
+ * By default, cloud-init demands a new password at the first login. It takes a hash that it does not recognize for the
+ * password itself, and knows bcrypt as `$2y$`, which computes the same as `$2b$`.
+ */
+function passwordConfig(hash: string): string {
+  const password = hash.replace(/^\$2b\$/, () => "$2y$");
   return `#cloud-config\n${JSON.stringify({ password, chpasswd: { expire: false } })}\n`;
 }
 

@@ -1,3 +1,4 @@
+import { compareSync, hashSync } from "bcryptjs";
 import { describe, expect, test } from "vitest";
 
 import { seedImage } from "../../../../src/vm/qemu/seed.ts";
@@ -85,5 +86,14 @@ describe("the settings for cloud-init", () => {
     expect(files["vendor-data;1"]).toBe(
       `#cloud-config\n{"password":"${cloudInit.passwordHash}","chpasswd":{"expire":false}}\n`,
     );
+  });
+
+  test("name bcrypt as cloud-init knows it, so that the hash does not become the password", () => {
+    const hash = hashSync("secret", 4);
+    expect(hash).toMatch(/^\$2b\$/);
+    const { files } = filesIn(seedImage({ ...guest, cloudInit: { passwordHash: hash } }));
+    const { password } = JSON.parse(files["vendor-data;1"]!.replace("#cloud-config", ""));
+    expect(password).toMatch(/^\$2y\$/);
+    expect(compareSync("secret", password)).toBe(true);
   });
 });
