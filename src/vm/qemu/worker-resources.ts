@@ -20,7 +20,10 @@ export function requireResources({ name, folders = [], devices = [] }: VmSpec, r
     if (statSync(join(root, path), { throwIfNoEntry: false })?.isDirectory() !== true)
       refuse(`this worker has no folder ${path}`, "Create it, or place the VM on another worker with --node.");
   if (folders.length > 0 && !sharers.some((path) => existsSync(join(root, path))))
-    refuse("folders cannot be shared without virtiofsd", "Run on this worker: apt-get install -y qemu-system-common");
+    refuse(
+      "folders cannot be shared without virtiofsd",
+      "Run on this worker: `apt-get install -y virtiofsd`. On Debian 12, the package is qemu-system-common.",
+    );
   if (folders.length > 0 && process.getuid?.() !== 0)
     refuse("folders can be shared only by a daemon of root", "Start the daemon as root, or leave out --share.");
   for (const address of devices) {

@@ -38,6 +38,8 @@ test("a folder must be on the worker, with the program that shares it", () => {
   expect(check).toThrow("this worker has no folder /srv/data");
   mkdirSync(join(machine, "srv/data"), { recursive: true });
   expect(check).toThrow("cannot be shared without virtiofsd");
+  const next = expect.stringMatching(/apt-get install -y virtiofsd.*Debian 12.*qemu-system-common/);
+  expect(check).toThrow(expect.objectContaining({ place: { next } }));
 });
 
 test("the guest shares its memory only if it has folders", () => {
