@@ -234,6 +234,7 @@ test.skipIf(reason !== null)(
     await eventually(isProtected, 60_000, "the table is restored");
     expect(await reach("10.0.2.2")).toBe("");
     await n1!.json(["vm", "delete", "web", "--wait"]);
+    expect(isProtected()).toBe(false);
   },
   bootMs * 2,
 );

@@ -25,7 +25,7 @@ import { QemuGuestAgent } from "./qemu-guest-agent.ts";
 import { seedFile, seedImage } from "./seed.ts";
 import { writeIsolation } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
-import { isGuest, UserNetwork } from "./user-network.ts";
+import { UserNetwork } from "./user-network.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
@@ -63,12 +63,12 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       if (disk !== undefined) await ownDisk(spec, disk, dir);
     },
     control({ pid }, dir, hint) {
-      if (isGuest(pid)) userNetwork.guard(dir.path);
+      userNetwork.guard(dir.path, pid);
       return new QemuControl(dir, hint);
     },
     exitRecord: (dir) => readExitRecord(dir),
     async release(dir) {
-      userNetwork.leave(dir.path);
+      await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
     },
     isUp: (dir) => (bootsFromDisk(dir) && !existsSync(join(dir.path, "ready.line")) ? guestWatch(dir) : null),
@@ -161,7 +161,7 @@ async function prepareNetwork(
   const taps = await makeTaps(dir, nics, titleOf(spec.name));
   const connected = nics.map((nic, place) => ({ mac: macOf(nic, place, uuid), ...taps[place] }));
   if (nics.every(({ bridge }) => bridge !== undefined)) return { nics: connected };
-  const access = guestAccess ? await userNetwork.open() : { isolated: "the worker runs with --isolate-guests" };
+  const access = guestAccess ? await userNetwork.open(dir.path) : { isolated: "the worker runs with --isolate-guests" };
   if ("isolated" in access) await writeIsolation(dir, access.isolated);
   const hasAccess = "group" in access;
   return {

@@ -6,13 +6,23 @@
 
 import { execFile } from "node:child_process";
 import { statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
 
 import { guardSupport } from "../guard.ts";
 
-/** Group of QEMU. It needs no entry in `/etc/group`. */
-const guestGroup = 64999;
+/** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
+const guestGroup = 65525;
+/** Group of guests that an older version has started. systemd may give it to a service, which the rules would hit. */
+const formerGroup = 64999;
+
+/** Clouds publish secrets of the machine at link-local addresses, and at these. */
+const metadataServices = {
+  // Alibaba Cloud, Azure, Oracle Cloud
+  ipv4: ["100.100.100.200", "168.63.129.16", "192.0.0.192"],
+  // Amazon EKS, Google Cloud, Oracle Cloud, Scaleway, Linode
+  ipv6: ["fd00:ec2::23", "fd20:ce::254", "fd00:c1::a9fe:a9fe", "fd00:42::42", "fd00:a9fe:a9fe::1"],
+} as const;
 
 export type Access = { readonly group: number } | { readonly isolated: string };
 
@@ -24,58 +34,108 @@ const table = "inet blixard_guests";
 /** Bits of `CapEff` in `/proc/self/status`. Without the last one, the process of another group cannot be examined. */
 const capabilities = { CAP_SETGID: 6, CAP_NET_ADMIN: 12, CAP_SYS_PTRACE: 19 } as const;
 
+/** All daemons of a network namespace share the table. */
 export class UserNetwork {
-  /** Run directories of VMs that need the table. */
-  readonly #users = new Set<string>();
+  /** The groups of the VMs that need the table, by their run directories. */
+  readonly #users = new Map<string, number>();
+  #hasTidied = false;
   #timer: NodeJS.Timeout | undefined;
   #last: Promise<unknown> = Promise.resolve();
   /** The rules that were set last, and how nftables lists them. */
   #set: { readonly rules: string; readonly listed: string } | null = null;
 
   /** Makes sure that the table exists. Returns the group for QEMU, or why the guest must be isolated. */
-  async open(): Promise<Access> {
+  async open(directory: string): Promise<Access> {
     const missing = missingCapabilities(await readText("/proc/self/status"));
     if (missing.length > 0) return { isolated: `the daemon lacks ${missing.join(", ")}` };
     if ((await guardSupport()).link === "") return { isolated: "this worker has no setpriv of util-linux" };
+    this.#users.set(directory, guestGroup);
     try {
-      await this.#ensure();
+      await this.#inTurn(() => this.#ensure());
       return { group: guestGroup };
     } catch (error) {
+      this.#users.delete(directory);
       return { isolated: (error as Error).message };
     }
   }
 
-  /** Keeps the table in place while the VM of this directory runs. */
-  guard(directory: string): void {
-    this.#users.add(directory);
+  /** Keeps the table in place while the VM of this directory runs, if the rules apply to its process. */
+  guard(directory: string, pid: number): void {
+    const group = statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid;
+    if (group !== guestGroup && group !== formerGroup) return;
+    this.#users.set(directory, group);
     // If nft fails, the next attempt follows.
-    this.#timer ??= setInterval(() => void this.#ensure().catch(() => undefined), checkMs).unref();
+    const check = (): void => void this.#inTurn(() => this.#ensure()).catch(() => undefined);
+    this.#timer ??= setInterval(check, checkMs).unref();
+    // Another daemon may have deleted the table before this process began.
+    check();
   }
 
-  leave(directory: string): void {
-    this.#users.delete(directory);
-    if (this.#users.size > 0) return;
+  /**
+   * Deletes the table if this was the last VM that needs it. `mayBeLeft`: also if the VM was not guarded, because it
+   * may have ended while no daemon ran. One attempt is enough for all such VMs.
+   */
+  async leave(directory: string, mayBeLeft: boolean): Promise<void> {
+    const wasUser = this.#users.delete(directory);
+    if (this.#users.size > 0 || !(wasUser || (mayBeLeft && !this.#hasTidied))) return;
+    this.#hasTidied = true;
     clearInterval(this.#timer);
     this.#timer = undefined;
+    // A table that stays harms nobody.
+    await this.#inTurn(() => this.#deleteUnused()).catch(() => undefined);
   }
 
-  #ensure(): Promise<void> {
-    const done = this.#last.then(async () => {
-      const rules = guestRules(resolversIn(await readText("/etc/resolv.conf")));
-      if (this.#set?.rules === rules && (await list()) === this.#set.listed) return;
-      await nft(["-f", "-"], rules);
-      this.#set = { rules, listed: await list() };
-    });
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#last.then(work);
     this.#last = done.catch(() => undefined);
     return done;
   }
+
+  async #ensure(): Promise<void> {
+    if (this.#users.size === 0) return;
+    const listed = await list();
+    const hasFormer =
+      [...this.#users.values()].includes(formerGroup) ||
+      (listed.includes(String(formerGroup)) && (await runningGroups()).has(formerGroup));
+    await this.#write(listed, hasFormer);
+  }
+
+  async #write(listed: string, hasFormer: boolean): Promise<void> {
+    const rules = guestRules(resolversIn(await readText("/etc/resolv.conf")), hasFormer);
+    if (this.#set?.rules === rules && listed === this.#set.listed) return;
+    await nft(["-f", "-"], rules);
+    this.#set = { rules, listed: await list() };
+  }
+
+  async #deleteUnused(): Promise<void> {
+    if (this.#users.size > 0 || (await list()) === "" || (await runningGroups()).size > 0) return;
+    await nft(["delete", "table", ...table.split(" ")]);
+    // Another daemon may have started a guest meanwhile.
+    const groups = await runningGroups();
+    if (groups.size > 0) await this.#write("", groups.has(formerGroup));
+  }
+}
+
+/** Returns the groups of the guests that run in this network namespace, whichever daemon has started them. */
+async function runningGroups(): Promise<ReadonlySet<number>> {
+  const namespace = await readlink("/proc/self/ns/net");
+  const groupOf = async (pid: string): Promise<readonly number[]> => {
+    const { uid, gid } = await stat(`/proc/${pid}`);
+    // A dynamic user of systemd has the number of its group.
+    const isGuest = (gid === guestGroup || gid === formerGroup) && uid !== gid;
+    return isGuest && (await readlink(`/proc/${pid}/ns/net`)) === namespace ? [gid] : [];
+  };
+  const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
+  // A process may end while it is examined.
+  return new Set((await Promise.all(pids.map((pid) => groupOf(pid).catch(() => [])))).flat());
 }
 
 /**
  * Returns a script that replaces the table in one step. Answers on published ports pass: somebody else began these
- * connections. The resolvers may run on this machine, or have a link-local address.
+ * connections. The resolvers may run on this machine, or have the address of a metadata service.
+ * `hasFormer`: guests of an older version run.
  */
-export function guestRules(resolvers: readonly string[]): string {
+export function guestRules(resolvers: readonly string[], hasFormer = false): string {
   const dns = resolvers.map(
     (address) => `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} meta l4proto { tcp, udp } th dport 53 accept`,
   );
@@ -84,10 +144,12 @@ export function guestRules(resolvers: readonly string[]): string {
     ...dns,
     'oifname "lo" reject',
     "fib daddr type { local, broadcast, multicast } reject",
-    // Clouds publish secrets of the machine at such addresses.
     "ip daddr 169.254.0.0/16 reject",
     "ip6 daddr { fe80::/10, fd00:ec2::254 } reject",
+    `ip daddr { ${metadataServices.ipv4.join(", ")} } reject`,
+    `ip6 daddr { ${metadataServices.ipv6.join(", ")} } reject`,
   ];
+  const groups = hasFormer ? `{ ${formerGroup}, ${guestGroup} }` : guestGroup;
   return `table ${table} {}
 delete table ${table}
 table ${table} {
@@ -96,7 +158,7 @@ table ${table} {
   }
   chain out {
     type filter hook output priority filter; policy accept;
-    meta skgid ${guestGroup} jump guests
+    meta skgid ${groups} jump guests
   }
 }
 `;
@@ -113,11 +175,6 @@ export function missingCapabilities(status: string): readonly string[] {
   return Object.entries(capabilities)
     .filter(([, bit]) => ((held >> BigInt(bit)) & 1n) === 0n)
     .map(([name]) => name);
-}
-
-/** Returns whether the rules apply to this process. */
-export function isGuest(pid: number): boolean {
-  return statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid === guestGroup;
 }
 
 function list(): Promise<string> {

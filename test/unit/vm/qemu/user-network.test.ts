@@ -1,3 +1,5 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 import { guestRules, missingCapabilities, resolversIn } from "../../../../src/vm/qemu/user-network.ts";
@@ -25,6 +27,22 @@ describe("the firewall for guests on the user network", () => {
     expect(lines.filter((line) => line.startsWith("ct "))).toEqual(["ct direction reply accept"]);
   });
 
+  test("rejects metadata services without a link-local address, but not the resolver of Azure", () => {
+    const lines = guestRules(["168.63.129.16"]).split("\n");
+    const resolver = lines.findIndex((line) =>
+      line.endsWith("168.63.129.16 meta l4proto { tcp, udp } th dport 53 accept"),
+    );
+    expect(resolver).toBeGreaterThan(0);
+    const rejected = lines.slice(resolver).flatMap((line) => /daddr \{ (.*) \} reject$/.exec(line)?.[1]?.split(", "));
+    expect(rejected).toEqual(expect.arrayContaining(["100.100.100.200", "168.63.129.16", "fd20:ce::254"]));
+  });
+
+  test("applies to a group above the dynamic users of systemd, and below nogroup", () => {
+    const group = Number(/skgid (\d+) jump/.exec(guestRules([]))?.[1]);
+    expect(group).toBeGreaterThan(65519);
+    expect(group).toBeLessThan(65532);
+  });
+
   test("uses only addresses from resolv.conf", () => {
     const text =
       "# nameserver 192.0.2.9\nsearch example\nnameserver 192.0.2.1\n nameserver fe80::1%eth0\nnameserver x; drop\nnameserver 192.0.2.1\n";
@@ -36,5 +54,22 @@ describe("the firewall for guests on the user network", () => {
     // The capabilities that Docker gives.
     expect(missingCapabilities("CapEff:\t00000000a80425fb\n")).toEqual(["CAP_NET_ADMIN", "CAP_SYS_PTRACE"]);
     expect(missingCapabilities("")).toHaveLength(3);
+  });
+});
+
+const PATH = `${process.env["PATH"]}:/usr/sbin:/sbin`;
+const hasNft = spawnSync("unshare", ["--net", "setpriv", "nft", "list", "tables"], { env: { PATH } }).status === 0;
+
+test.skipIf(!hasNft)("the table is there as long as a guest of any daemon runs (needs root and nftables)", () => {
+  const program = fileURLToPath(new URL("./shared-table.ts", import.meta.url));
+  const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+  expect(JSON.parse(String(printed))).toEqual({
+    "two guests": ["65525"],
+    "the guest of the other daemon": ["65525"],
+    "no guest": null,
+    "a guest that is about to start": ["65525"],
+    "its start has failed": null,
+    "a guest of an older version": ["64999", "65525"],
+    "it has ended while no daemon ran": null,
   });
 });
