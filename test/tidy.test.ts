@@ -28,6 +28,7 @@ const sharedFiles = [
   "errors.ts",
   "entry.ts",
   "entry-memory.ts",
+  "hidden-secret.ts",
   "interval-map.ts",
   "ip-address.ts",
   "loopback-address.ts",

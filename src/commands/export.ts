@@ -1,6 +1,7 @@
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { clusterYaml, exportCluster } from "../cli/work/cluster-export.ts";
+import { hidden, secretsIn } from "../hidden-secret.ts";
 
 export default class Export extends DaemonCommand {
   static override summary = "Print all VMs and services as YAML for `apply`.";
@@ -16,6 +17,8 @@ export default class Export extends DaemonCommand {
     const { vms } = await daemon.read((asked, options) => asked.vm.list({ read }, options));
     const { vms: services } = await daemon.read((asked, options) => asked.service.list({ read }, options));
     const cluster = exportCluster(vms, services);
+    if (secretsIn(cluster).includes(hidden))
+      this.notify(`viewers cannot read secrets: replace each ${hidden} by its value before you apply this file`);
     await this.print(flags, { json: { ...cluster }, text: () => clusterYaml(cluster) });
   }
 }

@@ -28,6 +28,7 @@ import { startPeerTransport } from "../../transport/peer.ts";
 import type { RunningPeerTransport } from "../../transport/peer.ts";
 import type { PeerTransportOptions } from "../../transport/peer-options.ts";
 import { identifyOwner } from "../../transport/local-caller.ts";
+import { filterSecrets } from "../../transport/secret-filter.ts";
 import { checkServerOwner } from "../../transport/server-owner.ts";
 import { createServer } from "../../transport/server.ts";
 import type { RunningServer, ServerOptions } from "../../transport/server.ts";
@@ -254,7 +255,8 @@ export function openRunDirectories(config: DaemonConfig): RunDirectories {
 }
 
 export function openServer({ open }: DaemonConfig, options: ServerOptions): Promise<RunningServer> {
-  return createServer({ ...options, security: { ...options.security, identify: identifyOwner(open) } });
+  const security = { ...options.security, identify: identifyOwner(open) };
+  return createServer({ ...options, security, handlers: filterSecrets(options.handlers) });
 }
 
 /** Without TLS, a daemon connects only to the users whose connections it would accept. */

@@ -1,0 +1,93 @@
+/**
+ * Keeps secrets from viewers. It wraps every method that viewers may call, so no handler or view needs to know who
+ * asks.
+ */
+
+import { UserError } from "../errors.ts";
+import { hidden, secretsIn, withoutSecrets } from "../hidden-secret.ts";
+import type { Caller } from "./caller.ts";
+import {
+  type VmCreateRequest,
+  type VmPlanResponse,
+  clusterMethods,
+  imageMethods,
+  kvMethods,
+  serviceMethods,
+  taskMethods,
+  vmMethods,
+  workerMethods,
+} from "./messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "./service.ts";
+import type { AnyMethod, Init } from "./wire.ts";
+
+export function filterSecrets({ cluster, kv, vm, service, task, worker, image }: ServiceHandlers): ServiceHandlers {
+  return {
+    cluster: forViewers(clusterMethods, cluster),
+    kv: forViewers(kvMethods, kv),
+    vm: forViewers(vmMethods, { ...vm, create: refusingHidden(vm.create), plan: guardedPlan(vm.plan) }),
+    service: forViewers(serviceMethods, {
+      ...service,
+      start: refusingHidden(service.start),
+      plan: guardedPlan(service.plan),
+    }),
+    task: forViewers(taskMethods, { ...task, submit: refusingHidden(task.submit) }),
+    worker: forViewers(workerMethods, worker),
+    image: forViewers(imageMethods, image),
+  };
+}
+
+function isViewer(caller: Caller): caller is Extract<Caller, { kind: "user" }> {
+  return caller.kind === "user" && caller.role === "viewer";
+}
+
+type Handler = (request: unknown, context: CallContext) => unknown;
+
+function forViewers<Handlers extends object>(methods: Readonly<Record<string, AnyMethod>>, all: Handlers): Handlers {
+  const filtered = Object.entries(all as Record<string, Handler>).map(([name, handle]): [string, Handler] => {
+    const method = methods[name];
+    if (method?.may.includes("viewer") !== true) return [name, handle];
+    const filter = (answer: unknown): unknown =>
+      method.responseStream
+        ? eachWithoutSecrets(answer as AsyncIterable<unknown>)
+        : (answer as Promise<unknown>).then(withoutSecrets);
+    return [
+      name,
+      (request, context) => (isViewer(context.caller) ? filter(handle(request, context)) : handle(request, context)),
+    ];
+  });
+  return Object.fromEntries(filtered) as Handlers;
+}
+
+async function* eachWithoutSecrets(messages: AsyncIterable<unknown>): AsyncIterable<unknown> {
+  for await (const message of messages) yield withoutSecrets(message);
+}
+
+type Create<Response> = (request: VmCreateRequest, context: CallContext) => Promise<Response>;
+
+/** What a viewer has read or exported must not become the setting of a VM or a program. */
+function refusingHidden<Response>(create: Create<Response>): Create<Response> {
+  return async (request, context) => {
+    if (!secretsIn(request).includes(hidden)) return create(request, context);
+    throw new UserError("INVALID_ARGUMENT", `a value of ${request.name} is "${hidden}", as viewers read secrets`, {
+      next: "Give the real value, or let an operator run `blixard export`.",
+    });
+  };
+}
+
+/** A plan says whether the settings differ from those of the request. So a viewer could test guesses of a secret. */
+function guardedPlan(plan: Create<Init<VmPlanResponse>>): Create<Init<VmPlanResponse>> {
+  return refusingHidden(async (request, context) => {
+    const { caller } = context;
+    const response = await plan(request, context);
+    if (!isViewer(caller) || secretsIn(request).length === 0) return response;
+    const { differences } = JSON.parse(response.plan ?? "{}") as { readonly differences?: unknown };
+    if (differences === null) return response;
+    throw new UserError(
+      "FORBIDDEN",
+      `${caller.name} is viewer; comparing the secrets of ${request.name} needs operator`,
+      {
+        next: "Leave out environment variables and settings for cloud-init, or ask an operator.",
+      },
+    );
+  });
+}

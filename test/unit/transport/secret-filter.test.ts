@@ -1,0 +1,138 @@
+/** A viewer calls a daemon whose VMs, services and tasks have secrets. */
+
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { readContext } from "../../../src/cli/session/context.ts";
+import { withoutSecrets } from "../../../src/hidden-secret.ts";
+import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { type Connection, connectClient } from "../../../src/transport/client.ts";
+import * as messages from "../../../src/transport/messages.generated.ts";
+import type { AnyMethod } from "../../../src/transport/wire.ts";
+import { blixard } from "../cli/captured.ts";
+
+const secret = "s3cr3t";
+const argv = ["sleep", "600"];
+let root = "";
+let daemon: Daemon;
+let viewer: Connection;
+
+async function run(...words: readonly string[]): Promise<string> {
+  const { exit, stdout, stderr } = await blixard(...words);
+  expect(exit, stderr).toBe(0);
+  return stdout.trim();
+}
+
+const admin = (topic: string, verb: string, ...words: readonly string[]): Promise<string> =>
+  run(topic, verb, "--addr", daemon.address, ...words);
+
+beforeAll(async () => {
+  root = mkdtempSync(join(tmpdir(), "blixard-secrets-"));
+  vi.stubEnv("XDG_CONFIG_HOME", join(root, "config"));
+  daemon = await startDaemon({ name: "n1", listen: "127.0.0.1:0", dataDir: join(root, "n1"), logLevel: "error" });
+  await admin("cluster", "init");
+  await admin("worker", "register");
+  for (const role of ["viewer", "operator"])
+    await run("login", daemon.address, "--token", await admin("user", "add", role, "--role", role), "--context", role);
+  await admin("kv", "put", "/password", secret);
+  await admin("vm", "create", "db", "--driver", "process", "--no-start");
+  await admin("service", "start", "db", "--env", `PASSWORD=${secret}=\n${secret}`, "--wait", "--", ...argv);
+  await admin("task", "submit", "--name", "db", "--env", `TOKEN=${secret}`, "--wait", "--", "true");
+  viewer = connectClient(daemon.address, { timeoutMs: 30_000, security: (await readContext("viewer")).security });
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  viewer.close();
+  await admin("service", "stop", "db", "--wait");
+  await daemon.stop();
+  rmSync(root, { recursive: true });
+});
+
+/** Returns all that a call answers, also its error. */
+async function answerOf(call: () => unknown): Promise<string> {
+  const answers: unknown[] = [];
+  try {
+    const answer = (await call()) as object;
+    if (Symbol.asyncIterator in answer) for await (const one of answer as AsyncIterable<unknown>) answers.push(one);
+    else answers.push(answer);
+  } catch (error) {
+    answers.push(String(error));
+  }
+  return JSON.stringify(answers, (_name, value) => (value?.type === "Buffer" ? String(Buffer.from(value)) : value));
+}
+
+test("no method that a viewer may call shows a secret", async () => {
+  const answers = new Map<string, string>();
+  const requests = [
+    { name: "db" },
+    { name: "service/db", kinds: ["key"] },
+    { name: "db", run: { argv }, by: "@local" },
+  ];
+  const services = Object.entries(messages).filter(([name]) => /^(?!peer).*Methods$/.test(name));
+  for (const [exported, methods] of services) {
+    const service = exported.replace("Methods", "");
+    const calls = Reflect.get(viewer, service) as Record<string, (request: object) => unknown>;
+    for (const [name, { may }] of Object.entries(methods as Record<string, AnyMethod>)) {
+      if (!may.includes("viewer")) continue;
+      const texts = await Promise.all(requests.map((request) => answerOf(() => calls[name]!(request))));
+      answers.set(`${service}.${name}`, texts.join("\n"));
+    }
+  }
+  expect([...answers].filter(([, text]) => text.includes(secret))).toEqual([]);
+  for (const method of ["service.get", "service.list", "service.plan"])
+    expect(answers.get(method)).toContain("PASSWORD=(hidden)");
+  for (const method of ["task.get", "task.list"]) expect(answers.get(method)).toContain("TOKEN=(hidden)");
+});
+
+test("traces contain no secret", () => {
+  const directory = join(root, "n1", "traces");
+  const lines = readdirSync(directory).map((file) => readFileSync(join(directory, file), "utf8"));
+  expect(lines.join("")).toContain("service/db");
+  expect(lines.join("")).not.toContain(secret);
+});
+
+test("an operator reads the values", async () => {
+  expect(await run("service", "status", "db", "--json", "--context", "operator")).toContain(`PASSWORD=${secret}`);
+});
+
+test("a viewer cannot test a guess by a plan, but can plan a new service", async () => {
+  for (const value of [`${secret}=\n${secret}`, "wrong"])
+    await expect(viewer.service.plan({ name: "db", run: { argv, env: [`PASSWORD=${value}`] } })).rejects.toMatchObject({
+      code: "FORBIDDEN",
+      message: "viewer is viewer; comparing the secrets of db needs operator",
+    });
+  const { plan } = await viewer.service.plan({ name: "new", run: { argv, env: ["A=1"] } });
+  expect(JSON.parse(plan)).toMatchObject({ fits: true });
+});
+
+test("the export of a viewer says that it has hidden values, and cannot be applied", async () => {
+  const { stdout, stderr } = await blixard("export", "--context", "viewer");
+  expect(stdout).toContain("PASSWORD=(hidden)");
+  expect(stderr).toContain("viewers cannot read secrets");
+  const file = join(root, "cluster.yaml");
+  writeFileSync(file, stdout.replaceAll("db:", "copy:"));
+  const applied = await blixard("apply", file, "--yes", "--addr", daemon.address);
+  expect(applied.stderr).toContain('a value of copy is "(hidden)"');
+  expect(applied.exit).toBe(2);
+  for (const kind of ["vm", "service"]) expect(await admin(kind, "list")).not.toContain("copy");
+});
+
+test("a hash that cloud-init would take for the password is refused", async () => {
+  const request = { name: "new", driver: "qemu", cloudInit: { passwordHash: `$6$${"a".repeat(30)}` } };
+  await expect(viewer.vm.plan(request)).rejects.toThrow("the hash of the password is incomplete");
+});
+
+test("the settings for cloud-init are hidden in messages and in their JSON, and the original does not change", () => {
+  const open = { hostname: "db", sshKeys: ["ssh-ed25519 AAAA"] };
+  const settings = (text: string): object => ({
+    cloudInit: { ...open, userData: text, metaData: text, networkConfig: text, passwordHash: text },
+  });
+  const message = (text: string): object => ({
+    vms: [settings(text)],
+    record: JSON.stringify({ spec: settings(text) }),
+  });
+  const original = message(secret);
+  expect(withoutSecrets(original)).toEqual(message("(hidden)"));
+  expect(original).toEqual(message(secret));
+});
