@@ -292,9 +292,15 @@ export class Requests {
       ...(address === null ? {} : { leader: address }),
       ...(code === "NO_LEADER" ? { next: "Is a majority of the cluster up? See `blixard cluster status`." } : {}),
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),
+      ...(code === "NO_CAPACITY" && message.includes("lacks the driver") ? { next: driverAdvice } : {}),
     });
   }
 }
+
+/** A daemon checks its drivers when it starts, and the cluster learns of them when the worker registers. */
+const driverAdvice =
+  "`blixard node status` at that worker says what the driver needs. " +
+  "When it is installed, restart the daemon and repeat `blixard worker register` with its flags.";
 
 /** The request was never sent to a leader, so it was certainly not applied. */
 const noLeader: Attempt = {

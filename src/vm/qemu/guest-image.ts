@@ -5,7 +5,7 @@
  */
 
 import { createHash, randomUUID } from "node:crypto";
-import { constants } from "node:fs";
+import { constants, existsSync, readFileSync } from "node:fs";
 import { access, mkdir, open, readFile, readdir, rename } from "node:fs/promises";
 import { basename, join } from "node:path";
 
@@ -13,6 +13,7 @@ import { UserError } from "../../errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import { type CpioEntry, cpioArchive } from "./cpio-archive.ts";
 import { guestCommands, guestInit } from "./guest-init.ts";
+import { findModule, moduleName, readModule, withDependencies } from "./kernel-modules.ts";
 
 /** An image of this worker, with absolute paths. */
 export type GuestImage = KernelImage | DiskImage;
@@ -49,9 +50,17 @@ export interface GuestParts {
   readonly busybox?: string;
 }
 
-/** Command that installs QEMU and all parts of the built-in image. */
-export const installLine =
-  "apt-get install -y --no-install-recommends qemu-system-x86 linux-image-cloud-amd64 busybox-static";
+/** Says how to install QEMU and all parts of the built-in image on the system that `osRelease` describes. */
+export function installAdvice(osRelease = readOsRelease()): string {
+  const line = (kernel: string): string =>
+    `apt-get install -y --no-install-recommends qemu-system-x86 ${kernel} busybox-static`;
+  const family = osRelease.match(/^ID(_LIKE)?=.*/gm)?.join(" ") ?? "";
+  if (family.includes("ubuntu")) return `Run: ${line("linux-image-virtual")}`;
+  if (family.includes("debian")) return `Run: ${line("linux-image-cloud-amd64")}`;
+  return "Install QEMU for x86, a kernel as /boot/vmlinuz-VERSION with its modules, and a static /bin/busybox.";
+}
+
+const readOsRelease = (): string => (existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : "");
 
 /** In loading order: each module comes after those that it depends on. */
 const modules = [
@@ -98,6 +107,7 @@ export async function defaultGuestImage(cacheDirectory: string, parts: GuestPart
 /** The parts of the built-in image on this worker. */
 interface FoundParts {
   readonly kernel: string;
+  readonly modulesRoot: string;
   /** Without the modules that are built into the kernel. */
   readonly modules: readonly string[];
   readonly busybox: string;
@@ -111,14 +121,16 @@ export async function findGuestParts(parts: GuestParts = {}): Promise<FoundParts
   const kernel = await findKernel(parts.bootDirectory ?? "/boot");
   const root = join(parts.modulesDirectory ?? "/lib/modules", basename(kernel).slice("vmlinuz-".length));
   const builtIn = await readFile(join(root, "modules.builtin"), "utf8").catch(() => "");
-  const needed = modules
-    .filter((it) => !builtIn.includes(`kernel/${it}.ko`))
-    .map((it) => ({ name: it, path: join(root, "kernel", `${it}.ko`) }));
-  for (const { name, path } of needed)
-    if (!(await isReadable(path))) throw missing(`the kernel module ${name} cannot be read at ${path}`);
+  const paths = [];
+  for (const name of modules.filter((it) => !builtIn.includes(`kernel/${it}.ko`))) {
+    const path = findModule(root, name);
+    if (path === undefined) throw lacksModule(root, name);
+    if (!(await isReadable(path))) throw unreadable(path);
+    paths.push(path);
+  }
   const busybox = parts.busybox ?? "/bin/busybox";
   if (await isDynamic(busybox)) throw missing(`${busybox} is not static`);
-  return { kernel, modules: needed.map(({ path }) => path), busybox };
+  return { kernel, modulesRoot: root, modules: paths, busybox };
 }
 
 /** True when a program is dynamically linked: then the name of its loader (PT_INTERP) follows its headers. */
@@ -146,19 +158,24 @@ export async function findKernel(bootDirectory: string): Promise<string> {
     const path = join(bootDirectory, name);
     if (await isReadable(path)) return path;
   }
-  throw missing(`no kernel can be read in ${bootDirectory}`);
+  const [newest] = [...cloud, ...names].map((name) => join(bootDirectory, name)).filter(existsSync);
+  // Ubuntu installs kernels that only root can read.
+  throw newest === undefined ? missing(`there is no kernel in ${bootDirectory}`) : unreadable(newest);
 }
 
-async function initrdEntries({ modules: paths, busybox }: FoundParts): Promise<readonly CpioEntry[]> {
+async function initrdEntries({ modulesRoot, modules: wanted, busybox }: FoundParts): Promise<readonly CpioEntry[]> {
+  const paths = await withDependencies(modulesRoot, wanted);
   const moduleFiles = await Promise.all(
     paths.map(async (path): Promise<CpioEntry> => ({
       kind: "file",
-      path: `lib/modules/${basename(path)}`,
+      path: `lib/modules/${moduleName(path)}.ko`,
       executable: false,
-      content: await readFile(path),
+      content: await readModule(path).catch((error: Error) => {
+        throw missing(`the kernel module ${path} cannot be read (${error.message})`, reinstallAdvice(modulesRoot));
+      }),
     })),
   );
-  const order = Buffer.from(`${paths.map((it) => basename(it, ".ko")).join("\n")}\n`);
+  const order = Buffer.from(`${paths.map(moduleName).join("\n")}\n`);
   return [
     ...directories.map((path): CpioEntry => ({ kind: "directory", path })),
     { kind: "file", path: "init", executable: true, content: Buffer.from(guestInit) },
@@ -198,7 +215,20 @@ function byVersion(a: string, b: string): number {
   return a.localeCompare(b, "en", { numeric: true });
 }
 
-function missing(what: string): UserError {
-  const message = `The built-in guest image cannot be made: ${what}.`;
-  return new UserError("DRIVER_UNAVAILABLE", message, { next: `Run: ${installLine}` });
+function missing(what: string, next = installAdvice()): UserError {
+  return new UserError("DRIVER_UNAVAILABLE", `The built-in guest image cannot be made: ${what}.`, { next });
 }
+
+function unreadable(path: string): UserError {
+  return missing(`the user of the daemon may not read ${path}`, `Run as root: chmod a+r ${path}`);
+}
+
+/** The cloud kernel has all modules, so its installation is damaged. Another kernel may be built without the module. */
+function lacksModule(root: string, name: string): UserError {
+  const what = `the kernel module ${name} is not in ${root}`;
+  if (root.endsWith("-cloud-amd64")) return missing(what, reinstallAdvice(root));
+  return missing(what, `Install a kernel that has this module, or the package with its modules. ${installAdvice()}`);
+}
+
+const reinstallAdvice = (root: string): string =>
+  `Install the modules of this kernel again (Debian: apt-get install --reinstall linux-image-${basename(root)}).`;

@@ -14,7 +14,7 @@ import { detectAccelerator, emulationArguments } from "./accelerator.ts";
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver } from "../driver.ts";
 import { GuestAgent } from "../guest-agent.ts";
-import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts, installLine } from "./guest-image.ts";
+import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts, installAdvice } from "./guest-image.ts";
 import { describeGuest, guestWatch } from "./guest-watch.ts";
 import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
@@ -84,7 +84,7 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
     const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: 5_000 });
     version = /version ([\d.]+)/.exec(stdout)?.[1] ?? "unknown";
   } catch {
-    return { available: false, reason: `${program(options)} cannot be run. Run: ${installLine}`, accel: "none" };
+    return { available: false, reason: `${program(options)} cannot be run. ${installAdvice()}`, accel: "none" };
   }
   try {
     await findGuestParts(options.parts);

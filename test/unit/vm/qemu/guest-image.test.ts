@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
@@ -11,7 +11,7 @@ import {
   findGuestParts,
   findKernel,
   type GuestParts,
-  installLine,
+  installAdvice,
 } from "../../../../src/vm/qemu/guest-image.ts";
 import { guestInit } from "../../../../src/vm/qemu/guest-init.ts";
 
@@ -95,7 +95,7 @@ describe("the built-in guest image", () => {
     "drivers/acpi/button",
   ];
 
-  function put(path: string, content: string): void {
+  function put(path: string, content: string | Buffer): void {
     const file = join(parts.modulesDirectory, "6.1.0-10-cloud-amd64", path);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, content);
@@ -127,23 +127,86 @@ describe("the built-in guest image", () => {
     expect(files.get("bin/sh")).toBe("busybox");
   });
 
+  const inKernel = (path: string): string => join(parts.modulesDirectory, "6.1.0-10-cloud-amd64", path);
+  const button = "kernel/drivers/acpi/button.ko";
+
+  async function filesOfImage(): Promise<ReadonlyMap<string, string>> {
+    const { initrd } = await defaultGuestImage(join(root, "cache"), parts);
+    return new Map(readArchive(readFileSync(initrd)).map((it) => [it.path, it.content.toString()]));
+  }
+
+  /** Made by the programs xz, zstd and gzip, with the options that the build of the kernel uses. */
+  const packed = Object.entries({
+    xz: "/Td6WFoAAAFpIt42AgAhARAAAACocI6G4AHBABJdADCICaczqUKMWvYVbBJkpuAAAAAAAEp+J20AASrCAwAAANjmAuQ+MA2LAgAAAAABWVo=",
+    zst: "KLUv/QRYhQAASGEgbW9kdWxlIAEAtlTLEfTFB4k=",
+    gz: "H4sIAAAAAAAAA0tUyM1PKc1JVUgcZQxNBgBKfidtwgEAAA==",
+  }).map(([ending, base64]) => [ending, Buffer.from(base64, "base64")] as const);
+
+  test.each(packed)("contains a module .ko.%s unpacked", async (ending, content) => {
+    rmSync(inKernel(button));
+    put(`${button}.${ending}`, content);
+    const files = await filesOfImage();
+    expect(files.get("lib/modules/button.ko")).toBe("a module ".repeat(50));
+    expect(files.get("lib/modules/order")).toMatch(/\nbutton\n$/);
+  });
+
+  test.each(packed)("is not made of a damaged module .ko.%s", async (ending, content) => {
+    rmSync(inKernel(button));
+    for (const damaged of [content.subarray(0, content.length >> 1), "no archive", ""]) {
+      put(`${button}.${ending}`, damaged);
+      await expect(filesOfImage()).rejects.toMatchObject({
+        code: "DRIVER_UNAVAILABLE",
+        message: expect.stringContaining(`button.ko.${ending} cannot be read`),
+        place: { next: expect.stringContaining("--reinstall linux-image-6.1.0-10-cloud-amd64") },
+      });
+    }
+  });
+
+  test("contains further modules that this kernel needs, before those that need them", async () => {
+    put("kernel/lib/dim/dimlib.ko", "dimlib");
+    put("kernel/lib/base.ko", "base");
+    const needed = "kernel/lib/dim/dimlib.ko kernel/net/core/failover.ko kernel/lib/base.ko";
+    put("modules.dep", `kernel/lib/base.ko:\nkernel/drivers/net/virtio_net.ko: ${needed}\n`);
+    const files = await filesOfImage();
+    expect(files.get("lib/modules/order")).toContain("\nfailover\nnet_failover\nbase\ndimlib\nvirtio_net\n");
+    expect(files.get("lib/modules/dimlib.ko")).toBe("dimlib");
+  });
+
   test.each([
-    ["kernel", () => rmSync(parts.bootDirectory, { recursive: true })],
-    ["busybox", () => rmSync(parts.busybox)],
-    ["static", () => writeFileSync(parts.busybox, "ELF /lib64/ld-linux-x86-64.so.2")],
+    ["kernel", () => rmSync(parts.bootDirectory, { recursive: true }), installAdvice()],
+    ["busybox", () => rmSync(parts.busybox), installAdvice()],
+    ["static", () => writeFileSync(parts.busybox, "ELF /lib64/ld-linux-x86-64.so.2"), installAdvice()],
     [
       "drivers/acpi/button",
-      () => rmSync(join(parts.modulesDirectory, "6.1.0-10-cloud-amd64/kernel/drivers/acpi/button.ko")),
+      () => rmSync(inKernel(button)),
+      "Install the modules of this kernel again (Debian: apt-get install --reinstall linux-image-6.1.0-10-cloud-amd64).",
     ],
-  ])("names the missing part %s and the command that installs it", async (what, breakIt) => {
+  ])("names the missing part %s and the command that installs it", async (what, breakIt, next) => {
     await findGuestParts(parts);
     breakIt();
     for (const ask of [findGuestParts, (of: GuestParts) => defaultGuestImage(join(root, "cache"), of)]) {
       await expect(ask(parts)).rejects.toMatchObject({
         code: "DRIVER_UNAVAILABLE",
         message: expect.stringContaining(what),
-        place: { next: `Run: ${installLine}` },
+        place: { next },
       });
     }
   });
+
+  test("says how to make a kernel readable, instead of installing it again", async ({ skip }) => {
+    skip(process.getuid?.() === 0, "root can read every file");
+    for (const name of readdirSync(parts.bootDirectory)) chmodSync(join(parts.bootDirectory, name), 0);
+    await expect(findGuestParts(parts)).rejects.toMatchObject({
+      place: { next: `Run as root: chmod a+r ${parts.bootDirectory}/vmlinuz-6.1.0-10-cloud-amd64` },
+    });
+  });
+});
+
+test.each([
+  ["ID=debian\n", /^Run: apt-get .* qemu-system-x86 linux-image-cloud-amd64 busybox-static$/],
+  ["ID=ubuntu\nID_LIKE=debian\n", /^Run: apt-get .* qemu-system-x86 linux-image-virtual busybox-static$/],
+  ['ID=linuxmint\nID_LIKE="ubuntu debian"\n', /linux-image-virtual/],
+  ["ID=fedora\n", /^Install QEMU/],
+])("the advice for %j names packages that this system has", (osRelease, advice) => {
+  expect(installAdvice(osRelease)).toMatch(advice);
 });
