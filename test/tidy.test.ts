@@ -37,6 +37,7 @@ const sharedFiles = [
   "session-window.ts",
   "start-thread.ts",
   "text-file.ts",
+  "user-account.ts",
   "volume-layout.ts",
   "workload-name.ts",
   "chunk-memory.ts",

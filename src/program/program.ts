@@ -1,5 +1,6 @@
 /** Runs the command line: from arguments to an exit status. */
 
+import "./environment.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, Config, type Interfaces, run } from "@oclif/core";

@@ -4,11 +4,11 @@
  */
 
 import { type Stats, lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync, statSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { UserError } from "../errors.ts";
 import { isUnspecified } from "../loopback-address.ts";
 import { makeOwnDirectory } from "../own-directory.ts";
+import { findHomeDirectory, homeDirectory } from "../user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
 import { type Security, insecure } from "./credentials.ts";
@@ -26,7 +26,8 @@ const ownId = (): number => process.geteuid?.() ?? 0;
 function ownDirectory(): string {
   if (ownId() === 0) return rootsDirectory;
   const { XDG_RUNTIME_DIR: runtime } = process.env;
-  return runtime ? join(runtime, "blixard") : join(homedir(), ".cache", "blixard", "run");
+  if (runtime) return join(runtime, "blixard");
+  return join(homeDirectory("the socket of the daemon", "XDG_RUNTIME_DIR"), ".cache", "blixard", "run");
 }
 
 /**
@@ -97,7 +98,8 @@ export function prepareSocketPath(address: string): string {
 function findSocket(address: string): string | undefined {
   const { plain, marked } = fileNames(address);
   const names = isInFirstNamespace() === false ? [marked] : [marked, plain];
-  for (const directory of new Set([ownDirectory(), rootsDirectory])) {
+  const hasOwn = process.env["XDG_RUNTIME_DIR"] || findHomeDirectory();
+  for (const directory of new Set(hasOwn ? [ownDirectory(), rootsDirectory] : [rootsDirectory])) {
     const path = names.map((name) => join(directory, name)).find(isSocket);
     if (path === undefined) continue;
     check(directory, 0o022);

@@ -5,7 +5,6 @@
 
 import { X509Certificate, createPrivateKey, randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../errors.ts";
@@ -14,6 +13,7 @@ import type { TlsKeys, TlsSecurity } from "../../transport/credentials.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { renewUserKeys, securityOfUser } from "../../transport/tls/user-security.ts";
+import { homeDirectory } from "../../user-account.ts";
 
 /** Content of `context.json`. */
 export interface ContextDescription {
@@ -50,18 +50,20 @@ const renewAfterMs = 30 * 86_400_000;
 const fileNames = ["context.json", "key.pem", "cert.pem", "ca.pem"] as const;
 type FileName = (typeof fileNames)[number];
 
-function parentDirectory(): string {
-  return join(process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "blixard", "contexts");
+/** Throws `UserError` if the user has no place for contexts. */
+export function contextsDirectory(): string {
+  const config = process.env["XDG_CONFIG_HOME"] || join(homeDirectory("contexts", "XDG_CONFIG_HOME"), ".config");
+  return join(config, "blixard", "contexts");
 }
 
-const directoryOf = (name: string): string => join(parentDirectory(), name);
+const directoryOf = (name: string): string => join(contextsDirectory(), name);
 
 /** Returns the names of all contexts. */
 export function listContexts(): readonly string[] {
   finishReplacements();
   try {
     // Others are being written.
-    return readdirSync(parentDirectory())
+    return readdirSync(contextsDirectory())
       .filter((name) => !name.startsWith("."))
       .toSorted();
   } catch {
@@ -191,14 +193,14 @@ export async function writeContext(
   contacts: ContactsResponse,
 ): Promise<void> {
   // Several programs may write the same context, so each writes a directory of its own.
-  const next = join(parentDirectory(), `.${name}.${randomBytes(6).toString("hex")}`);
+  const next = join(contextsDirectory(), `.${name}.${randomBytes(6).toString("hex")}`);
   try {
     await new KeyFiles<FileName>(next).write(filesOf(login, keys, contacts));
     while (!moveIfFree(next, directoryOf(name))) {
       rmSync(`${next}.former`, { recursive: true, force: true });
       moveIfFree(directoryOf(name), `${next}.former`);
     }
-    await syncDirectory(parentDirectory());
+    await syncDirectory(contextsDirectory());
   } finally {
     for (const left of [next, `${next}.former`]) rmSync(left, { recursive: true, force: true });
   }
@@ -219,7 +221,7 @@ function moveIfFree(from: string, to: string): boolean {
 /** Continues for each `writeContext` that was killed after it had moved the former directory away. */
 function finishReplacements(): void {
   try {
-    for (const former of readdirSync(parentDirectory())) {
+    for (const former of readdirSync(contextsDirectory())) {
       const [, next, name] = /^(\.(.+)\.[0-9a-f]{12})\.former$/.exec(former) ?? [];
       if (next !== undefined && name !== undefined && moveIfFree(directoryOf(next), directoryOf(name)))
         rmSync(directoryOf(former), { recursive: true, force: true });

@@ -8,7 +8,7 @@ import { parseToken } from "../../transport/tls/login-token.ts";
 import { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
 import { createUserKeys } from "../../transport/tls/user-security.ts";
 import { clockNotes } from "../session/clock-difference.ts";
-import { writeContext } from "../session/context.ts";
+import { contextsDirectory, writeContext } from "../session/context.ts";
 import { userErrorOf } from "../session/failure.ts";
 import type { LoggedIn } from "../views/user-view.ts";
 
@@ -22,6 +22,7 @@ export interface Registered {
 
 /** Registers a new key and stores it in a context. */
 export async function login(address: string, text: string, context: string, timeoutMs: number): Promise<LoggedIn> {
+  contextsDirectory(); // fails before the token is used up
   return registerKey(address, text, timeoutMs, async ({ name, role, keys, contacts }, node) => {
     await writeContext(context, { user: name, address }, keys, contacts);
     const { name: nodeName, timeMs } = await node.cluster.identify({});

@@ -4,11 +4,11 @@
  */
 
 import { Parser, type Interfaces } from "@oclif/core";
-import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair, type YAMLMap } from "yaml";
 
 import { type ErrorCode, UserError } from "../../errors.ts";
+import { homeDirectory } from "../../user-account.ts";
 import { readTextFileSync } from "../../text-file.ts";
 import { nearest } from "../terminal/nearest.ts";
 
@@ -107,7 +107,8 @@ export class SettingsFile {
 
   #place(setting: string, path: string): string {
     if (!this.#options.fileFlags.has(setting)) return path;
-    return resolve(dirname(this.#path), path.startsWith("~/") ? homedir() + path.slice(1) : path);
+    if (!path.startsWith("~/")) return resolve(dirname(this.#path), path);
+    return resolve(homeDirectory(`${path} in ${this.#path}`, "write the whole path") + path.slice(1));
   }
 
   /** Returns a value as it was typed: `010`, `1e3` and `yes` are no numbers and no truth values here. */

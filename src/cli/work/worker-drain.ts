@@ -1,8 +1,9 @@
 /** Waits until a worker is drained, and prints each VM that leaves it (`worker drain --monitor`). */
 
-import { hostname, userInfo } from "node:os";
+import { hostname } from "node:os";
 import { UserError } from "../../errors.ts";
 import type { WorkerResponse } from "../../transport/messages.generated.ts";
+import { userName } from "../../user-account.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 const assertionLimit = 160;
@@ -18,7 +19,7 @@ export function parseAssertion(text: string): string {
 
 /** Returns the statement with the name of its user. */
 export function assertedBy(said: string): string {
-  return `${userInfo().username}@${hostname()}: ${said}`.slice(0, 256);
+  return `${userName()}@${hostname()}: ${said}`.slice(0, 256);
 }
 
 /** Explains the consequences of the statement that a machine is off. */
