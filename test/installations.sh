@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the package as npm does without the registry's copy of it: from its archive into a project, globally with a prefix, and without sqlite3; and from a
 # Git repository, where npm builds it. Each installation is used outside the checkout. They run at once, which also shows that demos can run side by side.
-# The native part of sqlite3 is taken from the checkout, since compiling it takes minutes.
+# The native part of sqlite3 is taken from the checkout, since compiling it takes minutes. Two ways are offered a binary that cannot be loaded,
+# as on a machine with an older C library, and must compile it.
 set -eu -o pipefail
 checkout=$(cd "$(dirname "$0")/.." && pwd)
 place=$(mktemp -d)
@@ -14,10 +15,15 @@ offer_sqlite_binary() {
     const { name, version } = require("./package.json");
     const { getBestNapiBuildVersion } = require("napi-build-utils");
     `${name}-v${version}-napi-v${getBestNapiBuildVersion()}-${process.platform}-${process.arch}.tar.gz`')
-  mkdir "$place/binaries"
+  mkdir -p "$place/binaries" "$place/unfit/build/Release"
+  echo "needs a newer C library" >"$place/unfit/build/Release/node_sqlite3.node"
+  tar -C "$place/unfit" -czf "$place/unfit/$name" build/Release/node_sqlite3.node
   tar -C "$sqlite" -czf "$place/binaries/$name" build/Release/node_sqlite3.node
   export npm_config_sqlite3_local_prebuilds=$place/binaries
 }
+
+# Without optimisation, the compiler needs a fraction of the time.
+offer_unfit_binary() { export npm_config_sqlite3_local_prebuilds=$place/unfit CFLAGS=-O0 CXXFLAGS=-O0; }
 
 # A Git repository of the files as they are now, whoever owns the checkout and whether or not it is a repository itself.
 make_repository() {
@@ -32,7 +38,7 @@ check_scripts() {
   node -e '
     const { packages } = JSON.parse(require("fs").readFileSync("node_modules/.package-lock.json", "utf8"));
     const scripts = Object.keys(packages).filter((path) => packages[path].hasInstallScript).map((path) => path.split("node_modules/").at(-1));
-    const others = scripts.filter((name) => !["sqlite3", "protobufjs"].includes(name));
+    const others = scripts.filter((name) => !["blixard", "sqlite3", "protobufjs"].includes(name));
     if (others.length > 0) throw new Error(`these packages run scripts when they are installed: ${others}`);'
 }
 
@@ -55,6 +61,22 @@ in_project() {
   npm install "$1"
   check_scripts
   use "$PWD/node_modules/.bin/blixard"
+}
+
+with_unfit_binary() {
+  offer_unfit_binary
+  in_project "$1"
+}
+
+# `npm pack` is the first command in this clone. It needs no sqlite3; bin/setup.js does.
+in_fresh_clone() {
+  offer_unfit_binary
+  git clone -q "$place/repository" clone
+  tar -xzf "clone/$(cd clone && npm pack --silent | tail -1)"
+  cmp package/dist/commands.cjs clone/dist/commands.cjs
+  grep -q 'needs a newer C library' clone/node_modules/sqlite3/build/Release/node_sqlite3.node
+  node clone/bin/setup.js
+  use "$PWD/clone/bin/blixard.js"
 }
 
 # Users may have a newer Node than the one that made the package and its code caches.
@@ -97,7 +119,9 @@ archive=$place/$(cd "$checkout" && npm pack --silent --pack-destination "$place"
 start project in_project "$archive"
 start global globally "$archive"
 start without-sqlite without_sqlite "$archive"
+start unfit-binary with_unfit_binary "$archive"
 (make_repository)
+start fresh-clone in_fresh_clone
 start git in_project "git+file://$place/repository"
 failed=0
 for name in "${!ways[@]}"; do

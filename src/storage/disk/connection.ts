@@ -10,7 +10,7 @@ type Library = typeof import("sqlite3");
 
 /**
  * Loads the database library on first use. Its native part may be missing, because npm 12 skips install scripts and
- * still reports success.
+ * still reports success. Or it is a downloaded binary that needs a newer C library.
  */
 export async function loadLibrary(importLibrary: () => Promise<unknown> = () => import("sqlite3")): Promise<Library> {
   try {
@@ -24,7 +24,8 @@ export async function loadLibrary(importLibrary: () => Promise<unknown> = () => 
         next:
           "Install a C++ compiler, make and Python 3 (Debian: `apt install build-essential python3`), then install blixard again. " +
           "If npm has only skipped the install script, as npm 12 does, run `npm install-scripts approve sqlite3` and `npm rebuild sqlite3` in your project, " +
-          "or give `--allow-scripts=sqlite3` to `npm install -g`.",
+          "or give `--allow-scripts=sqlite3` to `npm install -g`. " +
+          "Set npm_config_build_from_source=true for these commands: a downloaded binary may not fit this machine.",
       },
     );
   }

@@ -125,7 +125,7 @@ describe("the database library", () => {
     );
     await expect(missing).rejects.toMatchObject({
       code: "DATABASE_BINARY_MISSING",
-      place: { next: expect.stringContaining("npm rebuild sqlite3") },
+      place: { next: expect.stringMatching(/npm rebuild sqlite3.*npm_config_build_from_source=true/) },
     });
   });
 });

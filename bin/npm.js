@@ -1,0 +1,61 @@
+// Runs npm for the scripts that install and pack the program.
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { runQuietly, step } from "./build.js";
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const lockFile = join(root, "package-lock.json");
+const installed = join(root, "node_modules", ".package-lock.json");
+const stamp = join(root, "node_modules", ".blixard-lock");
+
+/** Runs npm for the package in `directory`. The options undo those of an npm that has started this script. */
+export function npm(directory, args, variables = {}) {
+  const words = [...args, "--prefix", directory, "--global=false", "--dry-run=false"];
+  const environment = { ...ownHeaders(), ...process.env, ...variables, BLIXARD_SETUP: "1" };
+  // Under `npm start`, uses the npm that runs this script, otherwise the one in the path.
+  const own = process.env.npm_execpath;
+  if (own?.endsWith("npm-cli.js")) runQuietly(process.execPath, [own, ...words], environment);
+  else runQuietly(process.platform === "win32" ? "npm.cmd" : "npm", words, environment);
+}
+
+/** Names the headers that are installed with this Node. Otherwise node-gyp downloads them, and not from the registry. */
+function ownHeaders() {
+  const prefix = dirname(dirname(process.execPath));
+  const header = join(prefix, "include/node/node_version.h");
+  const version = `#define NODE_MAJOR_VERSION ${process.versions.node.split(".")[0]}\n`;
+  return existsSync(header) && readFileSync(header, "utf8").includes(version) ? { npm_config_nodedir: prefix } : {};
+}
+
+function lockHash() {
+  return createHash("sha256").update(readFileSync(lockFile)).digest("hex");
+}
+
+/**
+ * Whether the packages of the current lock file are installed. If npm was run by hand, there is no hash, and the age of
+ * the files decides.
+ */
+function isInstalled() {
+  if (!existsSync(installed) || !hasBuildTools()) return false;
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === lockHash()) return true;
+  return statSync(installed).mtimeMs >= statSync(lockFile).mtimeMs;
+}
+
+/** False after `npm install --omit=dev`, too. */
+export const hasBuildTools = () => existsSync(join(root, "node_modules/typescript"));
+
+/** Installs the packages of the lock file. Existing packages stay, so that sqlite3 is not compiled again. */
+export function installPackages() {
+  const how = existsSync(installed) ? ["install", "--no-save"] : ["ci"];
+  npm(root, [...how, "--include=dev", "--include=optional", "--no-audit", "--no-fund"]);
+}
+
+/** Installs the packages, unless they are those of the lock file already. */
+export async function ensurePackages() {
+  if (!isInstalled()) await step("install packages (a minute or two)", installPackages);
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === lockHash()) return;
+  // Replaces the file instead of changing it, because copies of `node_modules` may share it by hard links.
+  rmSync(stamp, { force: true });
+  writeFileSync(stamp, lockHash());
+}

@@ -1,0 +1,51 @@
+#!/usr/bin/env node
+// Makes sure that the native part of sqlite3 can be loaded. npm exits with 0 although it skipped the install script
+// (npm 12), failed to compile it, or downloaded a binary that needs a newer C library than this machine has.
+//
+// npm runs this file after each installation, to replace such a binary.
+import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { BuildError, sqliteLoads, step } from "./build.js";
+import { installPackages, npm } from "./npm.js";
+
+/** The directory of sqlite3, or undefined: npm silently removes an optional package whose installation failed. */
+function findSqlite() {
+  const places = createRequire(import.meta.url).resolve.paths("sqlite3");
+  return places.map((place) => join(place, "sqlite3")).find(existsSync);
+}
+
+function hasBinary() {
+  const directory = findSqlite();
+  return directory !== undefined && existsSync(join(directory, "build/Release/node_sqlite3.node"));
+}
+
+/** Downloads the binary, or compiles it if that fails. */
+function installSqlite() {
+  const directory = findSqlite();
+  if (directory === undefined) installPackages();
+  else npm(directory, ["run", "install"]);
+}
+
+const compileSqlite = () => npm(findSqlite(), ["run", "install"], { npm_config_build_from_source: "true" });
+
+/** Throws a `BuildError` if sqlite3 cannot be made to load. */
+export async function ensureSqlite() {
+  if (sqliteLoads()) return;
+  let reason = "";
+  try {
+    if (!hasBinary()) await step("install sqlite3 (a minute or two)", installSqlite);
+    if (hasBinary() && !sqliteLoads()) await step("compile sqlite3 (a minute or two)", compileSqlite);
+  } catch (error) {
+    reason = `${error.message}\n`;
+  }
+  if (sqliteLoads()) return;
+  throw new BuildError(`${reason}sqlite3, which daemons keep their data in, has no binary for this machine: none that works could be downloaded, and compiling it failed.
+  next   Install a C++ compiler, make and Python 3 (Debian: apt install build-essential python3), then run this again.`);
+}
+
+// Without a binary, the user has left out sqlite3 or its script. The installation does not fail, because only daemons
+// need sqlite3. bin/setup.js checks it itself.
+if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href && !process.env.BLIXARD_SETUP && hasBinary())
+  await ensureSqlite().catch((error) => process.stderr.write(`warning: ${error.message}\n`));
