@@ -20,7 +20,7 @@ import type { TestNode } from "./test-node.ts";
 const run = useRun();
 let cluster: Cluster;
 const bootMs = 180_000;
-const reason = missingForQemu();
+const reason = missingForQemu("qemu-img");
 
 const hashOf = (content: Buffer): string => createHash("sha256").update(content).digest("hex");
 const blobOf = (node: TestNode, content: Buffer): string => join(node.dataDir, "images/blobs", hashOf(content));

@@ -7,9 +7,11 @@ import { beforeAll, expect, test } from "vitest";
 import { blocksIn, commandsIn, root } from "../manual.ts";
 import { freeAddress } from "./free-port.ts";
 import { programFile } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
+const hasQemu = missingForQemu() === null;
 const environment = {
   PATH: `${run.directory}/bin:${process.env["PATH"]}`,
   HOME: run.directory,
@@ -75,7 +77,7 @@ test("the commands of the README work and print what it shows", () => {
     // A process replaces the microVM, because QEMU may be missing and its guest takes seconds to boot.
     const printed = type(here(line).replace(/vm create \w+/, "$& --driver process"));
     const forms = printed.split("\n").map(formOf);
-    for (const shown of output) expect(forms, line).toContain(formOf(shown));
+    for (const shown of output) expect(forms, line).toContain(formOf(hasQemu ? shown : shown.replace(/, qemu$/, "")));
   }
 });
 

@@ -1,21 +1,19 @@
 /** Finds out whether this machine can start real microVMs. */
 
-import { existsSync, readdirSync } from "node:fs";
+import { findGuestParts } from "../../src/vm/qemu/guest-image.ts";
+import { missingProgram } from "../optional-programs.ts";
+
+const missingPart = await findGuestParts().then(
+  () => null,
+  (error: Error) => error.message,
+);
 
 /**
- * Returns why this machine cannot start microVMs, or null. The reason is also printed, because it explains skipped
- * tests.
+ * Returns why this machine cannot start microVMs or lacks one of the other programs, or null. The reason is also
+ * printed, because it explains skipped tests.
  */
-export function missingForQemu(): string | null {
-  const reason = missing();
+export function missingForQemu(...others: readonly string[]): string | null {
+  const reason = missingProgram("qemu-system-x86_64", ...others) ?? missingPart;
   if (reason !== null) process.stdout.write(`no microVM is started: ${reason}\n`);
   return reason;
-}
-
-function missing(): string | null {
-  const inPath = (program: string): boolean =>
-    (process.env["PATH"] ?? "").split(":").some((directory) => existsSync(`${directory}/${program}`));
-  if (!inPath("qemu-system-x86_64")) return "qemu-system-x86_64 is not installed";
-  if (!inPath("busybox")) return "busybox is not installed";
-  return readdirSync("/boot").some((name) => name.startsWith("vmlinuz")) ? null : "there is no kernel in /boot";
 }

@@ -14,6 +14,7 @@ import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
+const withoutQemu = missingForQemu();
 const waitMs = 180_000;
 let cluster: Cluster;
 let archives: string;
@@ -70,7 +71,8 @@ test(
 
 test(
   "another cluster imports a VM with its image",
-  async () => {
+  async ({ skip }) => {
+    skip(withoutQemu !== null, withoutQemu ?? "");
     const [n1, n2] = cluster.nodes as [TestNode, TestNode];
     const disk = randomBytes(3_500_000);
     const files = Object.entries({ kernel: kernelOf(randomBytes(1_500_000)), initrd: randomBytes(10), disk });
@@ -96,9 +98,11 @@ test(
 const numbersIn = async (name: string): Promise<readonly number[]> =>
   (await inGuest(name, "cat /mnt/numbers")).split("\n").map(Number);
 
-test.skipIf(missingForQemu() !== null || !existsSync("/usr/sbin/mkfs.ext4"))(
+test(
   "a microVM is backed up while it writes: the backup is one point in time, with clean file systems",
-  async () => {
+  async ({ skip }) => {
+    skip(withoutQemu !== null, withoutQemu ?? "");
+    skip(!existsSync("/usr/sbin/mkfs.ext4"), "mkfs.ext4 is not installed");
     const [n1, n2] = cluster.nodes as [TestNode, TestNode];
     // The built-in guest cannot create a file system, so its image contains one.
     const disk = join(run.directory, "ext4");

@@ -5,11 +5,13 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, beforeEach, expect, test } from "vitest";
+import { skipWithout } from "../optional-programs.ts";
 import { formerBuild, type FormerBuild } from "./former-build.ts";
 
 const base = mkdtempSync(join(tmpdir(), "blixard-former-build-"));
 afterAll(() => rmSync(base, { recursive: true, force: true }));
+beforeEach((context) => skipWithout(context, "git"));
 
 const buildScript = `
 import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";

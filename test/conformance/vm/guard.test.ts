@@ -164,7 +164,7 @@ describe("a machine without setpriv --pdeathsig", { timeout: 90_000 }, () => {
   });
 
   test.skipIf(programs === null)(
-    "says what is missing, and ends a VM in time when daemon and watchdog are killed",
+    "says what is missing, and ends a VM in time when daemon and watchdog are killed (needs busybox)",
     async () => {
       const PATH = `${programs}:${ownPath}`;
       expect(await findGuardSupport({ PATH })).toMatchObject({

@@ -78,7 +78,7 @@ export function describeExec(fixture: Fixture): void {
     const late = new AbortController();
     const seconds = `${600 + (handle.identity.pid % 100)}.5`;
     const sleeping = (): Promise<string> =>
-      exec(handle, ["sh", "-c", `ps ax 2>/dev/null || ps; true`]).then(({ stdout }) => stdout);
+      exec(handle, ["sh", "-c", "cat /proc/[0-9]*/cmdline | tr '\\0' ' '"]).then(({ stdout }) => stdout);
     const slow = exec(handle, ["sh", "-c", `echo begun; sleep ${seconds}; true`], late.signal);
     await until(async () => (await sleeping()).includes(`sleep ${seconds}`), bootMs, "the command runs");
     late.abort();

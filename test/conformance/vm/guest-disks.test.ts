@@ -42,7 +42,7 @@ async function startMachine(spec: VmSpec): Promise<{ dir: { path: string }; ask:
   return { dir, ask: (command, args, deadlineMs) => qmp.execute(command, args, deadlineMs).catch(() => null) };
 }
 
-test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon has ended", async () => {
+test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon has ended (needs QEMU)", async () => {
   let spec = { driver: "qemu", diskMib: 4 } as VmSpec;
   const { dir, ask } = await startMachine(spec);
   /** Lets the machine write a byte to the beginning and the end of each disk, and returns what is in the file there. */

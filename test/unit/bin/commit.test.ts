@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { buildText } from "../../../src/build-info.ts";
 import { root as ownRoot } from "../cli/captured.ts";
+import { skipWithout } from "../../optional-programs.ts";
 
 let root: string;
 let dist: string;
@@ -35,7 +36,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-test("in a checkout the commit is shown, and whether files differ from it", async () => {
+test("in a checkout the commit is shown, and whether files differ from it", async (context) => {
+  skipWithout(context, "git");
   git("init", "-q");
   git("add", ".");
   git("commit", "-qm", "one");
@@ -47,7 +49,8 @@ test("in a checkout the commit is shown, and whether files differ from it", asyn
   expect(await written()).toBe(git("rev-parse", "--short=7", "HEAD"));
 });
 
-test("an unpacked package keeps the commit that it was built from", async () => {
+test("an unpacked package keeps the commit that it was built from", async (context) => {
+  skipWithout(context, "git");
   git("init", "-q");
   git("add", ".");
   git("commit", "-qm", "one");

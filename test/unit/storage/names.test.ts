@@ -8,7 +8,8 @@ import { expect, test } from "vitest";
 import { canTrace } from "./can-trace.ts";
 import { storeInALoop } from "./child.ts";
 
-test.skipIf(!canTrace)("the name of every new directory is synced before the storage is open", async () => {
+test("the name of every new directory is synced before the storage is open", async ({ skip }) => {
+  skip(!canTrace, "strace or ptrace is not there");
   const root = mkdtempSync(join(tmpdir(), "blixard-names-"));
   try {
     const data = join(root, "new/data");

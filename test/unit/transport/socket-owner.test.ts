@@ -52,7 +52,7 @@ test("the owners of many simultaneous connections are found", async () => {
 });
 
 test.skipIf(me !== 0)(
-  "a connection of another user is refused, and has no owner after the client has closed it",
+  "a connection of another user is refused, and has no owner after the client has closed it (needs root)",
   async () => {
     const { port, accept } = await listen("127.0.0.1");
     const accepted = accept(1);

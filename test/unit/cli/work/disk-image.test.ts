@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../../src/cli/work/disk-image.ts";
 import { bootDisk, bootIso } from "../../../e2e/boot-disk.ts";
+import { missingProgram, skipWithout } from "../../../optional-programs.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-disk-image-"));
 const at = (name: string): string => join(scratch, name);
@@ -27,20 +28,29 @@ beforeAll(() => {
 });
 
 describe("a disk image with a boot loader", () => {
-  test.for(["qcow2", "vmdk", "vhdx", "vdi", "vpc"])("in the format %s becomes the same raw disk", async (format) => {
-    convert(format, `disk.${format}`, ...(format === "vpc" ? ["-o", "subformat=fixed,force_size"] : []));
-    const { content, firmware } = await open(`disk.${format}`);
-    expect(content.subarray(0, raw.length).equals(raw)).toBe(true);
-    expect(firmware).toBe("bios");
-  });
+  test.for(["qcow2", "vmdk", "vhdx", "vdi", "vpc"])(
+    "in the format %s becomes the same raw disk",
+    async (format, context) => {
+      skipWithout(context, "qemu-img");
+      convert(format, `disk.${format}`, ...(format === "vpc" ? ["-o", "subformat=fixed,force_size"] : []));
+      const { content, firmware } = await open(`disk.${format}`);
+      expect(content.subarray(0, raw.length).equals(raw)).toBe(true);
+      expect(firmware).toBe("bios");
+    },
+  );
 
-  test.for(["gzip", "xz", "zstd", "bzip2"])("packed with %s is unpacked, also around a qcow2 disk", async (program) => {
-    convert("qcow2", "inner.qcow2");
-    writeFileSync(at(`packed.${program}`), execFileSync(program, ["-c", at("inner.qcow2")]));
-    expect((await open(`packed.${program}`)).content.equals(raw)).toBe(true);
-  });
+  test.for(["gzip", "xz", "zstd", "bzip2"])(
+    "packed with %s is unpacked, also around a qcow2 disk",
+    async (program, context) => {
+      skipWithout(context, "qemu-img", program);
+      convert("qcow2", "inner.qcow2");
+      writeFileSync(at(`packed.${program}`), execFileSync(program, ["-c", at("inner.qcow2")]));
+      expect((await open(`packed.${program}`)).content.equals(raw)).toBe(true);
+    },
+  );
 
-  test("in an OVA archive is found beside its description", async () => {
+  test("in an OVA archive is found beside its description", async (context) => {
+    skipWithout(context, "qemu-img");
     convert("vmdk", "web-disk1.vmdk", "-o", "subformat=streamOptimized");
     writeFileSync(at("web.ovf"), "<Envelope/>");
     execFileSync("tar", ["--format=ustar", "-cf", "web.ova", "web.ovf", "web-disk1.vmdk"], { cwd: scratch });
@@ -76,6 +86,7 @@ test("an ISO image is recognized with the firmware that can start it", async () 
 
 describe("files that are refused, with the reason", () => {
   beforeAll(() => {
+    if (missingProgram("qemu-img") !== null) return;
     convert("qcow2", "base.qcow2");
     qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", "secret", "backing.qcow2");
     qemuImg("create", "-f", "qcow2", "-o", "data_file=secret.data,data_file_raw=on", "data.qcow2", "1M");
@@ -94,6 +105,9 @@ describe("files that are refused, with the reason", () => {
     );
     convert("qcow2", "cut.qcow2");
     truncateSync(at("cut.qcow2"), 70_000);
+  });
+
+  beforeAll(() => {
     writeFileSync(at("text"), "just a text\n");
     writeFileSync(at("a.img"), "a");
     writeFileSync(at("b.img"), "b");
@@ -116,11 +130,13 @@ describe("files that are refused, with the reason", () => {
     ["empty", /empty is empty/],
     ["no-loader", /not a disk with a boot loader/],
     ["cut.gz", /cut\.gz cannot be read: .*unexpected end of file/],
-  ] as const)("%s", async ([name, message]) => {
+  ] as const)("%s", async ([name, message], context) => {
+    if (/qcow2|vmdk/.test(name)) skipWithout(context, "qemu-img");
     await expect(open(name)).rejects.toThrow(message);
   });
 
-  test("nothing remains of a conversion", async () => {
+  test("nothing remains of a conversion", async (context) => {
+    skipWithout(context, "qemu-img");
     const before = readdirSync(tmpdir()).filter((name) => name.startsWith("blixard-import-"));
     await expect(open("cut.gz")).rejects.toThrow();
     await open("base.qcow2");
@@ -129,7 +145,8 @@ describe("files that are refused, with the reason", () => {
   });
 });
 
-test("Ctrl-C deletes the converted disk, and ends the command", async () => {
+test("Ctrl-C deletes the converted disk, and ends the command", async (context) => {
+  skipWithout(context, "qemu-img");
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   convert("qcow2", "stopped.qcow2");
   const left = await withRawDisk(at("stopped.qcow2"), async ({ path }) => {

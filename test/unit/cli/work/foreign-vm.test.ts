@@ -11,6 +11,7 @@ import { specFrom } from "../../../../src/cli/work/foreign-spec.ts";
 import { type ForeignVm, nameFrom } from "../../../../src/cli/work/foreign-vm.ts";
 import { proxmoxVm, sectionsIn } from "../../../../src/cli/work/proxmox-conf.ts";
 import { bootDisk } from "../../../e2e/boot-disk.ts";
+import { skipWithout } from "../../../optional-programs.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-foreign-"));
 afterAll(() => rmSync(scratch, { recursive: true }));
@@ -67,7 +68,8 @@ test("a VM of Proxmox VE comes with its present settings, not with those of snap
   expect(JSON.stringify(vm)).not.toContain("$5$abc$def");
 });
 
-test("a VM in an OVA comes with its disk, for which no file of the machine is read", async () => {
+test("a VM in an OVA comes with its disk, for which no file of the machine is read", async (context) => {
+  skipWithout(context, "qemu-img");
   const disk = join(scratch, "root.raw");
   writeFileSync(disk, bootDisk("ready", 3 * 1024 * 1024));
   write("wiki.ovf", sample("wiki.ovf"));

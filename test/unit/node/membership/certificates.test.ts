@@ -11,6 +11,7 @@ import { startDaemon, type Daemon } from "../../../../src/node/daemon.ts";
 import { newestLevel as level } from "../../../../src/machine/model/level.ts";
 import { connectClient, type Connection } from "../../../../src/transport/client.ts";
 import { certifyOwnKey, uriOf } from "../../../../src/transport/tls/certificate.ts";
+import { missingProgram } from "../../../optional-programs.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();
@@ -89,6 +90,11 @@ test("nodes have keys that only they can read, and certificates that they renew 
     const files = readdirSync(directory).sort();
     expect(files).toEqual(["ca.pem", "node.key", "node.pem", "seal.key"]);
     for (const file of files) expect(statSync(join(directory, file)).mode & 0o777).toBe(0o600);
+    const [own, authority] = ["node.pem", "ca.pem"].map(
+      (file) => new X509Certificate(readFileSync(fileOf(name, file))),
+    );
+    expect(own!.checkIssued(authority!) && own!.verify(authority!.publicKey)).toBe(true);
+    if (missingProgram("openssl") !== null) continue;
     const verified = execFileSync("openssl", ["verify", "-CAfile", "ca.pem", "node.pem"], { cwd: directory });
     expect(verified.toString()).toBe("node.pem: OK\n");
   }

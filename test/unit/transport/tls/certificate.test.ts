@@ -16,6 +16,7 @@ import {
   uriOf,
 } from "../../../../src/transport/tls/certificate.ts";
 import { createSealKey, seal, unseal } from "../../../../src/transport/tls/sealed-key.ts";
+import { skipWithout } from "../../../optional-programs.ts";
 
 const nowMs = Date.parse("2026-12-21T12:00:00Z");
 const cluster = "0f8c3c2e-0d5a-4a57-8f05-1f3b2f0a9d11";
@@ -30,14 +31,6 @@ function fileOf(name: string, text: string): string {
   const path = join(directory, name);
   writeFileSync(path, text);
   return path;
-}
-
-function hasOpenssl(): boolean {
-  try {
-    return execFileSync("openssl", ["version"]).length > 0;
-  } catch {
-    return false;
-  }
 }
 
 describe("certificates", () => {
@@ -74,7 +67,8 @@ describe("certificates", () => {
     expect(late.validTo).toBe("Dec 31 12:00:00 2050 GMT");
   });
 
-  test.skipIf(!hasOpenssl())("openssl accepts 50 certificates by its strict rules", () => {
+  test("openssl accepts 50 certificates by its strict rules", (context) => {
+    skipWithout(context, "openssl");
     const authorityFile = fileOf("ca.pem", authority.certificate.toString());
     const files = Array.from({ length: 50 }, (_, number) => {
       const certificate = certifySubject(uriOf(cluster, node), createKeyPair().publicKey, authority, nowMs, 365);

@@ -71,7 +71,7 @@ test("a link is replaced, and its target is not written", async () => {
   expect(await files.read("node.key")).toBe("secret");
 });
 
-test.skipIf(process.getuid?.() !== 0)("a file of another user is refused", async () => {
+test.skipIf(process.getuid?.() !== 0)("a file of another user is refused (needs root)", async () => {
   await files.write({ "node.key": "secret" });
   chownSync(pathOf("node.key"), 65_534, 65_534);
   expect((await errorOf(files.read("node.key"))).message).toContain("belongs to another user");
