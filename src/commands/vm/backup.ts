@@ -29,7 +29,7 @@ export default class VmBackup extends DaemonCommand {
 
   override async run(): Promise<number> {
     const { args, flags } = await this.parse(VmBackup);
-    const { all, incremental, replace } = flags;
+    const { all = false, incremental, replace } = flags;
     const daemon = this.daemon(flags);
     if (all === (args.path !== undefined))
       throw new UserError("INVALID_ARGUMENT", all ? "--all takes no name of a VM" : "no file or directory is named", {
