@@ -29,6 +29,7 @@ const sharedFiles = [
   "entry.ts",
   "entry-memory.ts",
   "hidden-secret.ts",
+  "holes.ts",
   "interval-map.ts",
   "ip-address.ts",
   "loopback-address.ts",

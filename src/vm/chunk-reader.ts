@@ -1,12 +1,16 @@
 /**
- * Reads a disk sequentially, in chunks. It bypasses the page cache if the file system supports that: Node.js cannot
- * find the holes of a file, and reading them through the cache takes ten times as long.
+ * Reads a disk sequentially, in chunks, and skips its holes. It bypasses the page cache if the file system supports
+ * that: where holes cannot be found, reading them through the cache takes ten times as long.
  */
 
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 
+import { holesOfFile } from "../holes.ts";
+
 export const chunkBytes = 1024 * 1024;
+/** The content of a hole. Nobody writes to it. */
+export const zeros = Buffer.alloc(chunkBytes);
 /** Number of bytes that are read at once. */
 const blockBytes = 4 * chunkBytes;
 const wasmPageBytes = 64 * 1024;
@@ -28,6 +32,7 @@ export class ChunkReader {
   readonly #path: string;
   readonly #block: Buffer;
   #file: FileHandle;
+  readonly #holes = holesOfFile(() => this.#file);
   #isDirect: boolean;
   /** Position of the block's content in the file; -1 if it is empty. */
   #position = -1;
@@ -58,6 +63,7 @@ export class ChunkReader {
    */
   async read(place: number, total: number): Promise<Buffer> {
     const position = place * chunkBytes;
+    if (await this.#holes.cover(position, chunkBytes)) return zeros.subarray(0, lengthOf(place, total));
     const start = position - (position % blockBytes);
     if (this.#position !== start) await this.#fill(start);
     return this.#block.subarray(position - start, position - start + lengthOf(place, total));

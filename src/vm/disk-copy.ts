@@ -16,7 +16,7 @@ import { returnMemory, takeMemory } from "../chunk-memory.ts";
 import { UserError } from "../errors.ts";
 import { syncDirectory } from "../own-directory.ts";
 import { writeAll } from "../write-all.ts";
-import { chunkBytes, ChunkReader, lengthOf } from "./chunk-reader.ts";
+import { chunkBytes, ChunkReader, lengthOf, zeros } from "./chunk-reader.ts";
 
 const hashBytes = 32;
 /** Number of chunks in a section. It limits the hashes that both sides keep in memory. */
@@ -346,7 +346,6 @@ class Pair {
 }
 
 const noBytes = new Uint8Array(0);
-const zeros = Buffer.alloc(chunkBytes);
 
 export async function freeAt(directory: string): Promise<number> {
   const { bavail, bsize } = await statfs(directory);
@@ -366,7 +365,7 @@ export async function hashOf(chunk: Uint8Array): Promise<Uint8Array> {
 }
 
 export function isZero(chunk: Uint8Array): boolean {
-  return Buffer.compare(chunk, zeros.subarray(0, chunk.length)) === 0;
+  return chunk.buffer === zeros.buffer || Buffer.compare(chunk, zeros.subarray(0, chunk.length)) === 0;
 }
 
 /** Computes a hash in another thread, so that the daemon is not blocked. */

@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import type { FileHandle } from "node:fs/promises";
 import { promisify } from "node:util";
 
+import { holesOfFile } from "../holes.ts";
 import { gapsOf, type Relocation, relocationsOf, type Volume } from "../volume-layout.ts";
 import { writeAll } from "../write-all.ts";
 import { isZero } from "./disk-copy.ts";
@@ -30,11 +31,13 @@ export async function fitVolume(file: FileHandle, volume: Volume): Promise<void>
 async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocation): Promise<void> {
   const { size } = await file.stat();
   const buffer = Buffer.alloc(mebibyte);
+  const holes = holesOfFile(() => file);
   let unsyncedBytes = 0;
   for (let mib = 0; mib < diskMib; mib += 1) {
-    const { bytesRead } = await file.read(buffer, 0, mebibyte, (fromMib + mib) * mebibyte);
-    const at = (toMib + mib) * mebibyte;
+    const [from, at] = [(fromMib + mib) * mebibyte, (toMib + mib) * mebibyte];
     // Leave holes, unless an attempt that was interrupted has written something there.
+    if (at >= size && (await holes.cover(from, mebibyte))) continue;
+    const { bytesRead } = await file.read(buffer, 0, mebibyte, from);
     if (bytesRead === 0 || (at >= size && isZero(buffer.subarray(0, bytesRead)))) continue;
     await writeAll(file, buffer.subarray(0, bytesRead), at);
     unsyncedBytes += bytesRead;

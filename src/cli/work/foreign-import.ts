@@ -5,6 +5,7 @@ import { open, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 
 import { UserError } from "../../errors.ts";
+import { holesOfFile } from "../../holes.ts";
 import { decodeText } from "../../text-file.ts";
 import type { VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -174,9 +175,11 @@ export async function sendForeign(
     let first = 0;
     for (const { path, bytes } of disks) {
       const file = await open(path, "r");
+      const holes = holesOfFile(() => file);
       try {
         for (let place = 0; place * pieceBytes < bytes; place += 1) {
           progress.show(`sending ${basename(path)}`, shareDone(place * pieceBytes, bytes));
+          if (await holes.cover(place * pieceBytes, pieceBytes)) continue;
           // Behind the end of the file, the piece has zeros.
           const data = Buffer.alloc(pieceBytes);
           await readWhole(file, data, place * pieceBytes);

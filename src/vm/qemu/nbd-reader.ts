@@ -1,6 +1,6 @@
 /**
  * Reads a block device that QEMU exports over a Unix socket, by the NBD protocol (doc/proto.md of its project). It
- * knows only what is needed for this: the handshake with an export name, and reads one after another.
+ * knows only what is needed for this: the handshake with an export name, and one read at a time.
  */
 
 import { once } from "node:events";
@@ -50,19 +50,28 @@ export class NbdReader {
     return this.#size;
   }
 
-  async read(position: number, length: number): Promise<Buffer> {
-    const request = Buffer.alloc(28);
-    request.writeUInt32BE(requestMagic, 0);
-    request.writeBigUInt64BE(BigInt(position), 16);
-    request.writeUInt32BE(length, 24);
-    this.#socket.write(request);
+  /** Reads a range by requests of at most `partBytes`, which are sent at once. Their replies come in any order. */
+  async read(position: number, length: number, partBytes: number): Promise<Buffer> {
+    const offsets = Array.from({ length: Math.ceil(length / partBytes) }, (_, part) => part * partBytes);
+    const lengthAt = (offset: number): number => Math.min(partBytes, length - offset);
+    this.#socket.write(Buffer.concat(offsets.map((offset) => requestOf(offset, position + offset, lengthAt(offset)))));
     const timer = setTimeout(() => this.#socket.destroy(broken("it does not answer")), answerMs);
+    const data = Buffer.allocUnsafe(length);
     try {
-      const header = await this.#readBytes(headerBytes);
-      if (header.readUInt32BE(0) !== replyMagic) throw broken("its answer is malformed");
-      const error = header.readUInt32BE(4);
-      if (error !== 0) throw broken(`error ${error} at byte ${position}`);
-      return await this.#readBytes(length);
+      for (const open = new Set(offsets); open.size > 0;) {
+        const header = await this.#readBytes(headerBytes);
+        const offset = Number(header.readBigUInt64BE(8));
+        if (header.readUInt32BE(0) !== replyMagic || !open.delete(offset)) throw broken("its answer is malformed");
+        const error = header.readUInt32BE(4);
+        if (error !== 0) throw broken(`error ${error} at byte ${position + offset}`);
+        await this.#readInto(data.subarray(offset, offset + lengthAt(offset)));
+      }
+      return data;
+    } catch (error) {
+      // A later read must not take the remaining replies for its own.
+      this.#rest = Buffer.alloc(0);
+      this.close();
+      throw error;
     } finally {
       clearTimeout(timer);
     }
@@ -73,18 +82,33 @@ export class NbdReader {
   }
 
   async #readBytes(length: number): Promise<Buffer> {
-    const pieces = [this.#rest];
-    let bytes = this.#rest.length;
-    while (bytes < length) {
-      const next = await this.#pieces.next();
-      if (next.done === true) throw broken("it closed the connection");
-      pieces.push(next.value);
-      bytes += next.value.length;
-    }
-    const all = pieces.length === 1 ? this.#rest : Buffer.concat(pieces, bytes);
-    this.#rest = all.subarray(length);
-    return all.subarray(0, length);
+    const bytes = Buffer.alloc(length);
+    await this.#readInto(bytes);
+    return bytes;
   }
+
+  async #readInto(target: Buffer): Promise<void> {
+    for (let done = 0; done < target.length;) {
+      if (this.#rest.length === 0) {
+        const next = await this.#pieces.next();
+        if (next.done === true) throw broken("it closed the connection");
+        this.#rest = next.value;
+      }
+      const copied = this.#rest.copy(target, done);
+      this.#rest = this.#rest.subarray(copied);
+      done += copied;
+    }
+  }
+}
+
+/** The reply to a request names its `cookie`. */
+function requestOf(cookie: number, position: number, length: number): Buffer {
+  const request = Buffer.alloc(28);
+  request.writeUInt32BE(requestMagic, 0);
+  request.writeBigUInt64BE(BigInt(cookie), 8);
+  request.writeBigUInt64BE(BigInt(position), 16);
+  request.writeUInt32BE(length, 24);
+  return request;
 }
 
 function broken(why: string): UserError {

@@ -9,11 +9,12 @@
  *               held.raw ◄── held disk (snapshot-access) ── NBD
  */
 
-import { open, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../errors.ts";
-import { chunkBytes, lengthOf } from "../chunk-reader.ts";
+import { commonHoles, findHoles, type FoundHoles, Holes } from "../../holes.ts";
+import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
 import { freeAt, sparedBytes } from "../disk-copy.ts";
 import { diskPath } from "../disk-file.ts";
 import type { RunDir } from "../driver.ts";
@@ -30,6 +31,11 @@ const device = "/machine/peripheral/disk";
 const files = { copies: "held.raw", socket: "held.sock" } as const;
 const answerMs = 5_000;
 const roomCheckMs = 100;
+/**
+ * The filter copies clusters of this size, and no request may read more than one. If a request begins with a cluster
+ * that was copied and goes on with one that was not, QEMU 7.2 answers with what the guest has written since.
+ */
+const clusterBytes = 64 * 1024;
 
 /** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
 export async function holdRunningDisk(
@@ -57,6 +63,8 @@ export async function releaseFormerHold(dir: RunDir, ask: AskQemu): Promise<void
 class QemuHold {
   readonly #dir: RunDir;
   readonly #ask: AskQemu;
+  /** The disk and the temporary file, in this order. They are open only for the search for holes. */
+  #files: FileHandle[] = [];
 
   constructor(dir: RunDir, ask: AskQemu) {
     this.#dir = dir;
@@ -68,16 +76,14 @@ class QemuHold {
     if (!(await this.#hasRoom())) throw noRoom();
     const { size } = await stat(diskPath(this.#dir));
     const path = join(this.#dir.path, files.copies);
-    const file = await open(path, "w", 0o600);
+    this.#files.push(await open(diskPath(this.#dir), "r"));
+    const file = await open(path, "w+", 0o600);
+    this.#files.push(file);
     try {
       await file.truncate(size);
-    } finally {
-      await file.close();
-    }
-    try {
       await this.#must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename: files.copies });
     } finally {
-      // QEMU has it open. So the kernel frees its room as soon as QEMU closes it or ends.
+      // QEMU has it open. So the kernel frees its room when the hold ends, or QEMU and this daemon do.
       await rm(path, { force: true });
     }
     await this.#must("blockdev-add", {
@@ -114,11 +120,14 @@ class QemuHold {
     };
     // If this fails, the reader learns it when it releases the disk.
     const timer = setInterval(() => void checkRoom().catch(() => undefined), roomCheckMs);
+    const holes = new Holes((from) => this.#findHoles(reader, from));
     return {
       bytes: reader.size,
       async read(place, total) {
+        const [position, length] = [place * chunkBytes, lengthOf(place, total)];
         try {
-          return await reader.read(place * chunkBytes, lengthOf(place, total));
+          if (await holes.cover(position, length)) return zeros.subarray(0, length);
+          return await reader.read(position, length, clusterBytes);
         } catch (error) {
           throw isGivenUp ? noRoom() : error;
         }
@@ -128,8 +137,23 @@ class QemuHold {
     };
   }
 
+  /**
+   * Returns holes of the held content. A hole of the disk may be younger than the point in time, but then the filter
+   * has copied the former data before. So a range counts if it is a hole of the disk, and after that one of the
+   * temporary file, and the filter has not failed until then.
+   */
+  async #findHoles(reader: NbdReader, from: number): Promise<FoundHoles> {
+    const found: FoundHoles[] = [];
+    for (const file of this.#files) found.push(await findHoles(file, from));
+    await reader.read(0, 512, clusterBytes);
+    return found.reduce(commonHoles);
+  }
+
   /** Removes everything, as far as it exists. */
   async release(): Promise<void> {
+    const opened = this.#files;
+    this.#files = [];
+    await Promise.all(opened.map((file) => file.close()));
     await this.#ask("block-export-del", { id: nodes.held, mode: "hard" }, answerMs);
     await this.#ask("nbd-server-stop", {}, answerMs);
     await this.#ask("blockdev-del", { "node-name": nodes.held }, answerMs);

@@ -21,8 +21,10 @@ vi.mock("../../../../src/vm/disk-copy.ts", async (original) => ({
 function runningVm(disk = "top", nodes: readonly string[] = ["top"]) {
   const path = mkdtempSync(join(tmpdir(), "blixard-hold-"));
   writeFileSync(join(path, "disk.raw"), Buffer.alloc(bytes));
-  let hangs = false;
-  const server = createServer((socket) => serveZeros(socket, () => hangs));
+  let onIgnored: (() => void) | undefined;
+  const server = createServer((socket) => serveZeros(socket, () => (onIgnored?.(), onIgnored !== undefined)));
+  /** Resolves when the first request is left without an answer. */
+  const hang = (): Promise<void> => new Promise((resolve) => (onIgnored = resolve));
   onTestFinished(() => {
     room.bytes = Infinity;
     server.close();
@@ -42,7 +44,7 @@ function runningVm(disk = "top", nodes: readonly string[] = ["top"]) {
       await new Promise<void>((resolve) => server.listen(join(path, "held.sock"), resolve));
     return {};
   };
-  return { path, commands, files, ask, drive: () => drive, hang: () => void (hangs = true) };
+  return { path, commands, files, ask, drive: () => drive, hang };
 }
 
 function serveZeros(socket: Socket, hangs: () => boolean): void {
@@ -58,9 +60,13 @@ function serveZeros(socket: Socket, hangs: () => boolean): void {
       socket.write(answer);
       return;
     }
-    const answer = Buffer.alloc(16 + data.readUInt32BE(24));
-    answer.writeUInt32BE(0x67446698);
-    socket.write(answer);
+    // Replies may come in any order.
+    for (let at = data.length - 28; at >= 0; at -= 28) {
+      const answer = Buffer.alloc(16 + data.readUInt32BE(at + 24));
+      answer.writeUInt32BE(0x67446698);
+      data.copy(answer, 8, at + 8, at + 16);
+      socket.write(answer);
+    }
   });
 }
 
@@ -103,8 +109,9 @@ test("a QEMU that hangs does not block the release of a disk", async () => {
   const disk = await holdRunningDisk(vm, vm.ask, (take) => take());
   onTestFinished(() => void vi.useRealTimers());
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  vm.hang();
+  const ignored = vm.hang();
   const read = expect(disk.read(0, bytes)).rejects.toThrow("QEMU does not send the disk: it does not answer");
+  await ignored;
   vi.advanceTimersByTime(60_000);
   await read;
   await disk.release();

@@ -1,0 +1,91 @@
+/**
+ * Holes of sparse disks: ranges that contain only zeros, so that a copy need not read them. Whatever is not known to be
+ * a hole is read. The ranges that are asked about must not change meanwhile.
+ */
+
+import { spawn } from "node:child_process";
+import type { FileHandle } from "node:fs/promises";
+import { text } from "node:stream/consumers";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+/** The holes from some position up to `until`, in order. Each has its first byte and the byte behind its last one. */
+export interface FoundHoles {
+  readonly holes: readonly (readonly [start: number, end: number])[];
+  readonly until: number;
+}
+
+const noHoles: FoundHoles = { holes: [], until: Infinity };
+
+/** A copy of holes waits for nothing, so other work gets a turn after this many. */
+const holesPerTurn = 1_024;
+
+export class Holes {
+  readonly #find: (from: number) => Promise<FoundHoles>;
+  #from = 0;
+  #found: FoundHoles = { holes: [], until: 0 };
+  #skipped = 0;
+
+  constructor(find: (from: number) => Promise<FoundHoles>) {
+    this.#find = find;
+  }
+
+  /** Returns whether this range lies in a hole. It is fastest for ranges in ascending order. */
+  async cover(position: number, length: number): Promise<boolean> {
+    if (position < this.#from || position >= this.#found.until) {
+      this.#found = await this.#find(position);
+      this.#from = position;
+    }
+    const hole = this.#found.holes.find(([, end]) => end > position);
+    if (hole === undefined || hole[0] > position || hole[1] < position + length) return false;
+    if (++this.#skipped % holesPerTurn === 0) await nextTurn();
+    return true;
+  }
+}
+
+/** Fewer holes are read sooner than they are found. */
+const leastBytes = 64 * 1024 * 1024;
+
+/**
+ * Node.js has no `lseek`, and every Debian has Perl. This program prints up to 1,000 holes of its stdin, then how far
+ * it has looked. 3 is SEEK_DATA, 4 is SEEK_HOLE, and error 6 (ENXIO) means that no data follows. Behind data, it
+ * continues at the next whole MiB.
+ */
+const seeker = `
+my $at = shift;
+for (1 .. 1000) {
+  my $data = sysseek(STDIN, $at, 3);
+  if (!defined $data) { exit 1 if $! != 6; print "$at Infinity\\nInfinity"; exit 0 }
+  printf "%d %d\\n", $at, $data if $data > $at;
+  my $hole = sysseek(STDIN, $data, 4) // exit 1;
+  $at = ($hole + 1048575) >> 20 << 20;
+}
+print $at`;
+
+/** Returns the holes of a file. Behind its end, everything is a hole. This changes the position of `file`. */
+export function holesOfFile(file: () => FileHandle): Holes {
+  return new Holes((from) => findHoles(file(), from));
+}
+
+/** Returns the next holes of a file, as they are now. */
+export async function findHoles(file: FileHandle, from: number): Promise<FoundHoles> {
+  const { size, blocks } = await file.stat();
+  if (size - blocks * 512 < leastBytes) return noHoles;
+  const env = { PATH: process.env["PATH"] };
+  const child = spawn("perl", ["-e", seeker, String(from)], { stdio: [file.fd, "pipe", "ignore"], env });
+  const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
+  const [status, output] = await Promise.all([ended, child.stdout ? text(child.stdout).catch(() => "") : ""]);
+  const lines = output.split("\n");
+  const until = Number(lines.pop());
+  if (status !== 0 || !(until > from)) return noHoles;
+  return { holes: lines.map((line) => line.split(" ").map(Number) as [number, number]), until };
+}
+
+/** Returns the ranges that are holes in both. */
+export function commonHoles(one: FoundHoles, other: FoundHoles): FoundHoles {
+  const holes = one.holes.flatMap(([start, end]) =>
+    other.holes
+      .filter((hole) => hole[0] < end && hole[1] > start)
+      .map((hole) => [Math.max(start, hole[0]), Math.min(end, hole[1])] as const),
+  );
+  return { holes, until: Math.min(one.until, other.until) };
+}
