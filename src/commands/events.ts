@@ -48,7 +48,9 @@ export default class Events extends DaemonCommand {
     const { flags } = await this.parse(Events);
     const { since, follow, kind: wanted = [], by = "", epoch = 0, json } = flags;
     await writeEvents(
-      this.daemon(flags).stream((daemon) => daemon.cluster.events({ since, follow, kinds: wanted, by, epoch })),
+      this.daemon(flags).stream((daemon, options) =>
+        daemon.cluster.events({ since, follow, kinds: wanted, by, epoch }, options),
+      ),
       json,
     );
   }

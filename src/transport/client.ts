@@ -46,6 +46,13 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
+export interface StreamOptions {
+  /** Time limit of the whole stream. Default: none. */
+  readonly timeoutMs?: number;
+  /** Cancels the stream at once, also while no message comes. */
+  readonly signal?: AbortSignal;
+}
+
 /** The unary methods of a service. */
 export type Calls<Methods> = {
   readonly [
@@ -55,15 +62,12 @@ export type Calls<Methods> = {
     : never;
 };
 
-/**
- * The methods of a service that return a stream. A stream has no deadline and is cancelled when the caller stops
- * iterating.
- */
+/** The methods of a service that return a stream. A stream is cancelled when the caller stops iterating. */
 export type Streams<Methods> = {
   readonly [
     Name in keyof Methods as Methods[Name] extends Method<infer _Request, infer _Response, false, true> ? Name : never
   ]: Methods[Name] extends Method<infer Request, infer Response, false, true>
-    ? (request: Init<Request>) => AsyncIterable<Response>
+    ? (request: Init<Request>, options?: StreamOptions) => AsyncIterable<Response>
     : never;
 };
 
@@ -135,8 +139,8 @@ export function connectClient(address: string, options: ClientOptions): Connecti
     vm: {
       ...vm,
       readDisk: (request) => requestSection(address, options, vmMethods.readDisk, request),
-      readHeldDisk: (request) =>
-        isNode ? requestSection(address, options, vmMethods.readHeldDisk, request) : vm.readHeldDisk(request),
+      readHeldDisk: (request, limits) =>
+        isNode ? requestSection(address, options, vmMethods.readHeldDisk, request) : vm.readHeldDisk(request, limits),
     },
     service: callsOf(serviceMethods, line),
     task: callsOf(taskMethods, line),
@@ -157,7 +161,8 @@ function callsOf<Methods extends object>(methods: Methods, line: Line): Calls<Me
   for (const [name, method] of Object.entries(methods) as [string, AnyMethod][]) {
     if (method.requestStream) continue;
     calls[name] = method.responseStream
-      ? (request: Init<unknown>) => line.stream(method as unknown as AnyStream, request)
+      ? (request: Init<unknown>, options?: StreamOptions) =>
+          line.stream(method as unknown as AnyStream, request, options)
       : (request: Init<unknown>, options?: CallOptions) => line.call(method as unknown as AnyUnary, request, options);
   }
   return calls as Calls<Methods> & Streams<Methods>;
@@ -226,8 +231,11 @@ class Line {
   async *stream<Request, Response>(
     method: Method<Request, Response, false, true>,
     request: Init<Request>,
+    { timeoutMs = Infinity, signal }: StreamOptions = {},
   ): AsyncGenerator<Response> {
-    await this.#connect(Infinity);
+    const deadline = Date.now() + timeoutMs;
+    await this.#connect(deadline);
+    signal?.throwIfAborted();
     const { path, requestSerialize, responseDeserialize } = method;
     const call = this.#client.makeServerStreamRequest(
       path,
@@ -235,14 +243,19 @@ class Line {
       responseDeserialize,
       request,
       this.#metadata.clone(),
-      {},
+      { deadline },
     );
+    // A reader that is busy with one message learns the error from the next.
+    call.on("error", () => undefined);
+    const cancel = (): void => call.cancel();
+    signal?.addEventListener("abort", cancel);
     try {
       for await (const chunk of call) yield chunk as Response;
     } catch (error) {
-      throw isServiceError(error) ? this.#explain(error, method, this.#timeoutMs) : error;
+      throw isServiceError(error) ? this.#explain(error, method, timeoutMs) : error;
     } finally {
-      call.cancel();
+      signal?.removeEventListener("abort", cancel);
+      cancel();
     }
   }
 

@@ -103,6 +103,8 @@ const services: readonly Readonly<Record<string, AnyMethod>>[] = [
 
 /** Upper limit of the deadline of a call, also for calls without one. */
 const longestCallMs = 10 * 60 * 1000;
+/** A stream without a deadline may last for hours. Each of its requests to the cluster has this limit. */
+const streamRequestMs = 10_000;
 
 type Report = (method: string, error: unknown) => void;
 
@@ -126,10 +128,11 @@ class ServedCall implements CallContext {
   readonly #call: AnyCall;
   #controller: AbortController | undefined;
 
-  constructor(call: AnyCall) {
+  /** `defaultMs` is the limit of a call without a deadline. */
+  constructor(call: AnyCall, defaultMs = longestCallMs) {
     const deadline = call.getDeadline();
     const leftMs = (typeof deadline === "number" ? deadline : deadline.getTime()) - Date.now();
-    this.deadlineMs = Math.max(0, Math.min(leftMs, longestCallMs));
+    this.deadlineMs = leftMs === Infinity ? defaultMs : Math.max(0, Math.min(leftMs, longestCallMs));
     this.#call = call;
   }
 
@@ -240,7 +243,7 @@ function streamImplementations(
     const { requestDeserialize, path } = method as unknown as StreamMethod;
     implementations[name] = (call: ServerWritableStream<Buffer, Init<unknown>>): void => {
       const open = async function* (): AsyncGenerator<Init<unknown>> {
-        yield* handle.call(handlers, requestDeserialize(call.request), new ServedCall(call));
+        yield* handle.call(handlers, requestDeserialize(call.request), new ServedCall(call, streamRequestMs));
       };
       const fail = (error: unknown): void => void call.emit("error", statusOf(error, path, report));
       void serveStream(call, { messages: open(), patienceMs, register: (end) => streams.add(end, path), fail });

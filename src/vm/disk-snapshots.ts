@@ -14,7 +14,7 @@ import { syncDirectory } from "../own-directory.ts";
 import { freeAt, isDiskFull, isFileError, sparedBytes, unwritable } from "./disk-copy.ts";
 import { diskPath } from "./disk-file.ts";
 import type { RunDir } from "./driver.ts";
-import { copyHeldDisk, type OnBytes } from "./held-copy.ts";
+import { copyHeldDisk, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldDisk, holdStillDisk } from "./held-disk.ts";
 
 const ending = ".raw";
@@ -41,12 +41,18 @@ export async function listSnapshots(dir: RunDir): Promise<readonly DiskSnapshot[
   );
 }
 
-/** Copies a held disk to the snapshot `name`. */
-export async function createSnapshot(dir: RunDir, name: string, disk: HeldDisk, onBytes: OnBytes): Promise<void> {
+/** Copies a held disk to the snapshot `name`. If `signal` aborts the copy, nothing of it remains. */
+export async function createSnapshot(
+  dir: RunDir,
+  name: string,
+  disk: HeldDisk,
+  onBytes: OnBytes,
+  signal?: AbortSignal,
+): Promise<void> {
   await refuseExisting(dir, name);
   await makeFolder(dir);
   await removeRemains(dir);
-  await copyTo(pathOf(dir, name), disk, onBytes);
+  await copyTo(pathOf(dir, name), disk, { onBytes, signal });
   await syncDirectory(dir.path);
 }
 
@@ -54,13 +60,19 @@ export async function createSnapshot(dir: RunDir, name: string, disk: HeldDisk, 
  * Replaces the disk by a copy of the snapshot `name`. The VM must not run. The present disk becomes the snapshot
  * `former`, so no data is lost. After a crash, either the present disk or the complete copy remains.
  */
-export async function revertDisk(dir: RunDir, name: string, former: string, onBytes: OnBytes): Promise<void> {
+export async function revertDisk(
+  dir: RunDir,
+  name: string,
+  former: string,
+  onBytes: OnBytes,
+  signal?: AbortSignal,
+): Promise<void> {
   const source = await holdStillDisk(await existing(dir, name), () => false);
   const copy = join(folderOf(dir), `${name}.copy`);
   try {
     await refuseExisting(dir, former);
     await removeRemains(dir);
-    await copyTo(copy, source, onBytes);
+    await copyTo(copy, source, { onBytes, signal });
   } finally {
     await source.release();
   }
@@ -104,13 +116,14 @@ async function refuseExisting(dir: RunDir, name: string): Promise<void> {
 }
 
 /** Copies a disk to a file beside `path`, and renames it when it is complete and durable. */
-async function copyTo(path: string, disk: HeldDisk, onBytes: OnBytes): Promise<void> {
+async function copyTo(path: string, disk: HeldDisk, options: Omit<HeldCopyOptions, "requireRoom">): Promise<void> {
   const part = `${path}.part`;
   const requireRoom = async (bytes: number): Promise<void> => {
     if ((await freeAt(dirname(path))) < sparedBytes + bytes) throw diskFull();
   };
   try {
-    await copyHeldDisk(disk, part, { onBytes, requireRoom });
+    await copyHeldDisk(disk, part, { ...options, requireRoom });
+    options.signal?.throwIfAborted();
     await rename(part, path);
     await syncDirectory(dirname(path));
   } catch (error) {

@@ -1,12 +1,23 @@
 /** VMs are backed up, restored, and imported by another cluster, with their disks (row D6). */
 
 import { randomBytes } from "node:crypto";
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  readdirSync,
+  readFileSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { findKernel } from "../../src/vm/qemu/guest-image.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
@@ -21,7 +32,7 @@ let archives: string;
 
 beforeAll(async () => {
   cluster = await run.cluster(2, steadyVms);
-  await cluster.work();
+  await cluster.work("--disk", "400GiB");
   archives = join(run.directory, "archives");
   mkdirSync(archives);
 });
@@ -44,6 +55,8 @@ test(
     expect(await inGuest("elsewhere", "dd if=disk.raw skip=9000000 bs=1 count=8 2>/dev/null")).toBe("precious");
     await n1.json(["vm", "delete", "elsewhere"]);
     await n1.json(["snapshot", "create", "db", "first"]);
+    expectRefusal(await n1.cli(["vm", "backup", archives]), 2, "INVALID_ARGUMENT", /no file or directory is named/);
+    expect(readdirSync(archives)).toEqual([]);
     const { backups, failed } = await n1.json(["vm", "backup", "--all", archives]);
     expect(failed).toEqual([]);
     expect(backups).toMatchObject([{ vm: "db", diskBytes: 20 * 2 ** 20 }]);
@@ -93,6 +106,109 @@ test(
   },
   waitMs,
 );
+
+const hasPerl = spawnSync("perl", ["-e", "1"]).status === 0;
+const gib = 2 ** 30;
+const bytesRead = (pid: number): number => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
+
+function textAt(path: string, position: number, length: number): string {
+  const [file, buffer] = [openSync(path, "r"), Buffer.alloc(length)];
+  readSync(file, buffer, 0, length, position);
+  closeSync(file);
+  return buffer.toString();
+}
+
+test.skipIf(!hasPerl)("snapshots, clones, backups and moves do not read holes (needs Perl)", async () => {
+  const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+  await n1.json(["vm", "create", "wide", "--driver", "process", "--disk", "8GiB", "--node", "n2", "--wait"]);
+  await inGuest("wide", `printf precious | dd of=disk.raw seek=${5 * gib - 4} bs=1 conv=notrunc 2>/dev/null`);
+  await n1.json(["vm", "stop", "wide", "--wait"]);
+  const before = bytesRead(n2.pid);
+  await n1.json(["snapshot", "create", "wide", "first"]);
+  await n1.json(["snapshot", "restore", "wide", "first"]);
+  await n1.json(["vm", "clone", "wide", "twin"]);
+  const { file } = await n1.json(["vm", "backup", "twin", archives]);
+  await n1.json(["vm", "restore", file, "--name", "third", "--node", "n2", "--start", "--wait"]);
+  await n1.json(["vm", "migrate", "third", "--to", "n1", "--wait"]);
+  expect(bytesRead(n2.pid) - before).toBeLessThan(gib);
+  expect(await inGuest("third", `dd if=disk.raw skip=${5 * gib - 4} bs=1 count=8 2>/dev/null`)).toBe("precious");
+  await n1.json(["vm", "delete", "wide", "twin", "third", "--wait"]);
+});
+
+test.skipIf(missingForQemu() !== null || !hasPerl)(
+  "data and holes of a running VM are those of the point in time",
+  async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const { vm } = await n1.json(["vm", "create", "thin", "--disk", "8GiB", "--node", "n2", "--wait"]);
+    const write = (text: string, mib: number): Promise<string> =>
+      inGuest("thin", `printf ${text} | dd of=/dev/vda bs=1M seek=${mib} conv=fsync 2>/dev/null`);
+    const files = join(n2.dataDir, "vms", vm.uuid);
+    await write("early", 5_000);
+    await write("early", 5_015);
+    const before = bytesRead(n2.pid);
+    await n1.json(["snapshot", "create", "thin", "now"]);
+    expect(bytesRead(n2.pid) - before).toBeLessThan(gib);
+    expect(textAt(join(files, "snapshots/now.raw"), 5_000 * 2 ** 20, 5)).toBe("early");
+
+    const chunks = await n2.ask(async (client) => {
+      const found: string[] = [];
+      for await (const { id, nodeId } of client.vm.holdDisk({ name: "thin" })) {
+        // A hole takes the place of data, data that of a hole, and other data that of data.
+        await inGuest("thin", "dd if=/dev/zero of=/dev/vda bs=1M seek=5000 count=1 conv=fsync 2>/dev/null");
+        execFileSync("fallocate", ["--punch-hole", "--offset", "5000MiB", "--length", "1MiB", join(files, "disk.raw")]);
+        await write("later", 5_010);
+        await write("later", 5_015);
+        for await (const piece of client.vm.readHeldDisk({ id, nodeId, first: 4_990, hashes: Buffer.alloc(32 * 32) }))
+          if (piece.kind === "chunk") found.push(`${piece.place} ${piece.data.subarray(0, 5).toString()}`);
+        break;
+      }
+      return found;
+    });
+    expect(chunks).toEqual(["5000 early", "5015 early"]);
+    await n1.json(["vm", "delete", "thin", "--wait"]);
+  },
+);
+
+test("--timeout ends commands that copy disks or follow output, and with them the work of the worker", async () => {
+  const { nodes } = await run.cluster(2, steadyVms);
+  const [n1, n2] = nodes as [TestNode, TestNode];
+  // Without Perl, this worker reads all holes, which takes minutes.
+  const bin = join(run.directory, "bin");
+  mkdirSync(bin);
+  writeFileSync(join(bin, "perl"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+  n2.launchOptions = { ...n2.launchOptions, environment: { PATH: `${bin}:${process.env["PATH"]}` } };
+  await n2.restart();
+  await n2.json(["worker", "register", "--disk", "8000GiB"]);
+  const { vm } = await n1.json(["vm", "create", "vast", "--driver", "process", "--disk", "2000GiB", "--wait"]);
+  await n1.json(["vm", "stop", "vast", "--wait"]);
+  const file = join(run.directory, "vast.vmbackup");
+  const commands = [
+    ["snapshot", "create", "vast", "one"],
+    ["vm", "backup", "vast", file],
+    ["vm", "clone", "vast", "twin"],
+    ["vm", "logs", "vast", "--follow"],
+    ["events", "--follow"],
+  ];
+  const outcomes = await Promise.all(commands.map((command) => n1.cli([...command, "--timeout", "2s"])));
+  for (const { status, stderr } of outcomes)
+    expect({ status, stderr }).toEqual({
+      status: 5,
+      stderr: expect.stringMatching(/longer than the 2 s of --timeout/),
+    });
+  const vms = join(n2.dataDir, "vms");
+  const parts = (): readonly string[] =>
+    readdirSync(vms, { recursive: true, encoding: "utf8" }).filter((path) => /snapshots\/|\.part/.test(path));
+  await eventually(() => parts().length === 0 && readdirSync(vms).join() === vm.uuid, waitMs, "no copy remains");
+  expect(existsSync(file)).toBe(false);
+
+  // Without a quorum, the command gives up like any request, also without the flag.
+  await n2.kill9();
+  const { status, stderr } = await n1.cli(["snapshot", "create", "vast", "two"]);
+  expect({ status, stderr }).toEqual({
+    status: expect.toBeOneOf([4, 5]),
+    stderr: expect.stringMatching(/leader|quorum/),
+  });
+});
 
 /** Prints the numbers that the guest has written. */
 const numbersIn = async (name: string): Promise<readonly number[]> =>

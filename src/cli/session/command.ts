@@ -39,7 +39,7 @@ const commonFlags = {
   ),
   timeout: durationFlag({
     description:
-      "Time limit of the whole command, for example 500ms, 5s, 2m. [default: 10s for each request, 60s for a wait, 5m for a wait until a VM runs]",
+      "Time limit of the whole command, for example 500ms, 5s, 2m. [default: 10s for each request, 60s for a wait, 5m for a wait until a VM runs, none for copies of disks]",
     helpGroup: "GLOBAL",
   }),
 };

@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
-import type { CallOptions, Connection } from "../../transport/client.ts";
+import type { CallOptions, Connection, StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";
 import { type Clock, realClock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
@@ -33,6 +33,17 @@ export interface WriteOptions {
   /** How long the request may take without `--timeout`. */
   readonly defaultMs?: number;
 }
+
+export interface LimitOptions {
+  /** Advice for the case that the time is over. */
+  readonly next?: string;
+  /** Further time for a daemon that ends the stream by itself when the time is over. */
+  readonly graceMs?: number;
+}
+
+const moreTime = "Give more time with --timeout.";
+/** A timer may fire this much too early. */
+const timerErrorMs = 5;
 
 export class DaemonSession {
   readonly address: string;
@@ -118,9 +129,19 @@ export class DaemonSession {
     });
   }
 
-  /** Reads a stream to its end, without a deadline. */
-  stream<T>(open: (daemon: Connection) => AsyncIterable<T>): AsyncIterable<T> {
-    return open(this.#connection);
+  /** Reads a stream to its end, or until `--timeout` is over. Without that flag it has no time limit. */
+  async *stream<T>(
+    open: (daemon: Connection, options: StreamOptions) => AsyncIterable<T>,
+    { next = moreTime, graceMs = 0 }: LimitOptions = {},
+  ): AsyncIterable<T> {
+    if (this.#timeoutMs === null) return yield* open(this.#connection, {});
+    try {
+      yield* open(this.#connection, { timeoutMs: Math.ceil(this.#requestMs(0) + graceMs) });
+    } catch (error) {
+      // The end of one stream of a command may break another one, so each error at that time has the same cause.
+      if (!(error instanceof UserError) || this.#leftMs(0) + graceMs > timerErrorMs) throw error;
+      throw new UserError("TIMEOUT", `${this.#tooLong()}, and was ended (daemon at ${this.address})`, { next });
+    }
   }
 
   close(): void {
@@ -139,8 +160,12 @@ export class DaemonSession {
   #requestMs(defaultMs: number): number {
     const leftMs = this.#leftMs(defaultMs);
     if (leftMs > 0) return leftMs;
-    const message = `the command took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of --timeout; its next request was not sent to the daemon at ${this.address}`;
-    throw new UserError("TIMEOUT", message, { next: "Give more time with --timeout." });
+    const message = `${this.#tooLong()}; its next request was not sent to the daemon at ${this.address}`;
+    throw new UserError("TIMEOUT", message, { next: moreTime });
+  }
+
+  #tooLong(): string {
+    return `the command took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of --timeout`;
   }
 
   #send<T>(

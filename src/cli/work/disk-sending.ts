@@ -32,7 +32,7 @@ export async function createVmWithDisk(
   const asked = { spec: JSON.stringify(spec), bytes };
   const original = like === undefined ? {} : { like: like.id, likeNodeId: like.nodeId, copies: true };
   const request = { ...asked, ...original, dataBytes, node };
-  for await (const incoming of daemon.stream((worker) => worker.vm.receiveDisk(request))) {
+  for await (const incoming of daemon.stream((worker, options) => worker.vm.receiveDisk(request, options))) {
     const { uuid, nodeId, shared, copied } = incoming;
     if (uuid === "") {
       onCopied?.(copied);

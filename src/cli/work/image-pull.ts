@@ -12,7 +12,7 @@ export async function pullImage(
   node: string,
   progress = new Progress(),
 ): Promise<ImageProgress> {
-  for await (const progressed of daemon.stream((asked) => asked.image.pull({ name, node }))) {
+  for await (const progressed of daemon.stream((asked, options) => asked.image.pull({ name, node }, options))) {
     if (progressed.done) {
       progress.end();
       return progressed;

@@ -17,8 +17,9 @@ export async function changeSnapshot(
   change: SnapshotChange,
   progress = new Progress(),
 ): Promise<SnapshotProgress> {
+  const next = `An incomplete copy is not kept. See \`blixard snapshot list ${change.name}\`, and give more time with --timeout.`;
   try {
-    for await (const seen of daemon.stream((asked) => asked.vm.changeSnapshot(change))) {
+    for await (const seen of daemon.stream((asked, options) => asked.vm.changeSnapshot(change, options), { next })) {
       if (seen.done) return seen;
       if (seen.total > 0) progress.show(`copying the disk of VM ${change.name}`, shareDone(seen.bytes, seen.total));
     }

@@ -59,7 +59,7 @@ export async function backUpVm(
     () => false,
   );
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
-  for await (const held of daemon.stream((asked) => asked.vm.holdDisk({ name: vm }))) {
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm }, options))) {
     const takenMs = Date.now();
     const file = isDirectory ? join(path, `${vm}-${stampOf(takenMs)}${archiveEnding}`) : path;
     const base = options.incremental === true ? await latestArchive(resolve(file), held.uuid) : null;
@@ -132,7 +132,7 @@ class VmReader {
       writer.keep("disk", first + slot, known.subarray(slot * hashBytes, (slot + 1) * hashBytes));
     const section = { id, nodeId, first, hashes: known };
     let isWhole = false;
-    for await (const piece of this.#daemon.stream((asked) => asked.vm.readHeldDisk(section))) {
+    for await (const piece of this.#daemon.stream((asked, options) => asked.vm.readHeldDisk(section, options))) {
       const { kind, place, sha256, data } = piece;
       if (kind === "chunk" && (place < first || place >= first + count)) throw brokenOff(this.#nameOf());
       if (kind === "chunk" && data.length === 0) writer.keep("disk", place, sha256);
@@ -152,7 +152,9 @@ class VmReader {
       else writer.keep(file.part, place, hash);
       place += 1;
     };
-    const fetched = this.#daemon.stream((asked) => asked.image.fetch({ sha256, offset: 0, anywhere: true }));
+    const fetched = this.#daemon.stream((asked, options) =>
+      asked.image.fetch({ sha256, offset: 0, anywhere: true }, options),
+    );
     for await (const { data } of fetched) {
       rest = Buffer.concat([rest, data]);
       for (; rest.length >= pieceBytes; rest = rest.subarray(pieceBytes)) await add(rest.subarray(0, pieceBytes));

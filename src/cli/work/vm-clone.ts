@@ -29,7 +29,7 @@ export interface Clone {
 
 export async function cloneVm(daemon: DaemonSession, options: CloneOptions, progress = new Progress()): Promise<Clone> {
   const { vm, name, from, node, publish, start } = options;
-  for await (const held of daemon.stream((asked) => asked.vm.holdDisk({ name: vm, node: from }))) {
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm, node: from }, options))) {
     const spec = renamed(JSON.parse(held.spec) as VmSpec, name, { publish, address: false });
     const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
     const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, like: held, onCopied };
@@ -58,7 +58,9 @@ async function copyDisk(
     // These are the hashes of zeros, so the worker sends only pieces that contain data.
     const hashes = Buffer.alloc(Math.min(sectionPieces, pieces - first) * hashBytes);
     let isWhole = false;
-    for await (const piece of daemon.stream((asked) => asked.vm.readHeldDisk({ id, nodeId, first, hashes }))) {
+    for await (const piece of daemon.stream((asked, options) =>
+      asked.vm.readHeldDisk({ id, nodeId, first, hashes }, options),
+    )) {
       if (piece.kind === "chunk") await send(piece.place, piece.sha256, piece.data);
       isWhole ||= piece.kind === "end";
     }

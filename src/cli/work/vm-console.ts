@@ -40,7 +40,9 @@ export async function attachConsole(
 ): Promise<void> {
   let lastOutputMs = performance.now();
   const session = { isOver: false };
-  const chunks = daemon.stream((asked) => asked.vm.logs({ name, tail, follow: true, interactive: true }));
+  const chunks = daemon.stream((asked, options) =>
+    asked.vm.logs({ name, tail, follow: true, interactive: true }, options),
+  );
   const output = chunks[Symbol.asyncIterator]();
   const showOutput = async (): Promise<void> => {
     for (let next = await output.next(); next.done !== true && !session.isOver; next = await output.next()) {

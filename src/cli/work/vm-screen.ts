@@ -20,7 +20,8 @@ export async function serveScreen(
   failed: (error: unknown) => void,
 ): Promise<Server> {
   // A VM without a screen is refused at once, not when a viewer connects.
-  for await (const _ of daemon.stream((asked) => asked.vm.vnc({ name, session: randomUUID() }))) break;
+  for await (const _ of daemon.stream((asked, options) => asked.vm.vnc({ name, session: randomUUID() }, options)))
+    break;
   const server = createServer((viewer) => void connectScreen(daemon, name, viewer).catch(failed));
   server.listen("path" in address ? address : { ...address, host: "127.0.0.1" });
   try {
@@ -40,7 +41,9 @@ async function connectScreen(daemon: DaemonSession, name: string, viewer: Socket
   viewer.on("error", () => undefined); // its end is enough
   const session = randomUUID();
   try {
-    for await (const { stdout, feedable } of daemon.stream((asked) => asked.vm.vnc({ name, session }))) {
+    for await (const { stdout, feedable } of daemon.stream((asked, options) =>
+      asked.vm.vnc({ name, session }, options),
+    )) {
       if (feedable) void feedInput(daemon, session, viewer).catch(() => viewer.destroy());
       if (viewer.destroyed) return;
       if (stdout.length > 0 && !viewer.write(stdout))

@@ -20,7 +20,9 @@ export default class ClusterBackup extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterBackup);
-    const chunks = this.daemon(flags).stream((daemon) => daemon.cluster.backup({ read: { consistent: !flags.stale } }));
+    const chunks = this.daemon(flags).stream((daemon, options) =>
+      daemon.cluster.backup({ read: { consistent: !flags.stale } }, options),
+    );
     await this.print(flags, await writeBackup(args.file, chunks, flags.replace));
   }
 }

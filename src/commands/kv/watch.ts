@@ -27,7 +27,9 @@ export default class KvWatch extends DaemonCommand {
     const { args, flags } = await this.parse(KvWatch);
     const { since, follow, epoch = 0, json } = flags;
     await writeChanges(
-      this.daemon(flags).stream((daemon) => daemon.kv.watch({ prefix: args.prefix, since, follow, epoch })),
+      this.daemon(flags).stream((daemon, options) =>
+        daemon.kv.watch({ prefix: args.prefix, since, follow, epoch }, options),
+      ),
       json,
     );
   }

@@ -14,7 +14,7 @@ export default class ServiceLogs extends DaemonCommand {
     const { args, flags } = await this.parse(ServiceLogs);
     const { follow, tail = 0, json } = flags;
     await writeLogs(
-      this.daemon(flags).stream((daemon) => daemon.service.logs({ name: args.name, tail, follow })),
+      this.daemon(flags).stream((daemon, options) => daemon.service.logs({ name: args.name, tail, follow }, options)),
       json,
     );
   }

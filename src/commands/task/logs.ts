@@ -14,7 +14,7 @@ export default class TaskLogs extends DaemonCommand {
     const { args, flags } = await this.parse(TaskLogs);
     const { follow, tail = 0, json } = flags;
     await writeLogs(
-      this.daemon(flags).stream((daemon) => daemon.task.logs({ name: args.name, tail, follow })),
+      this.daemon(flags).stream((daemon, options) => daemon.task.logs({ name: args.name, tail, follow }, options)),
       json,
     );
   }

@@ -6,6 +6,9 @@ import { feedInput } from "../../cli/flags/exec-input.ts";
 import { relayExec } from "../../cli/work/vm-exec.ts";
 import { UserError } from "../../errors.ts";
 
+/** The daemon gets this time to end a command in the guest, and to say so. */
+const endMs = 15_000;
+
 export default class VmExec extends DaemonCommand {
   static override summary = "Run a command in the guest of a VM.";
   static override description =
@@ -32,7 +35,7 @@ export default class VmExec extends DaemonCommand {
     const request = { name: args.name, argv: command, timeoutMs: flags.timeout ?? 0, session };
     const daemon = this.daemon(flags);
     return relayExec(
-      daemon.stream((asked) => asked.vm.exec(request)),
+      daemon.stream((asked, options) => asked.vm.exec(request, options), { graceMs: endMs }),
       flags.json,
       () => feedInput(daemon, session, process.stdin),
     );

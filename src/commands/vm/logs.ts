@@ -14,7 +14,7 @@ export default class VmLogs extends DaemonCommand {
     const { args, flags } = await this.parse(VmLogs);
     const { follow, tail = 0, json } = flags;
     await writeLogs(
-      this.daemon(flags).stream((daemon) => daemon.vm.logs({ name: args.name, tail, follow })),
+      this.daemon(flags).stream((daemon, options) => daemon.vm.logs({ name: args.name, tail, follow }, options)),
       json,
     );
   }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { parseWholeNumber } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
@@ -11,7 +12,7 @@ import { serveScreen } from "../../cli/work/vm-screen.ts";
 export default class VmVnc extends DaemonCommand {
   static override summary = "Make the screen of a VM available to a VNC viewer on this machine.";
   static override description =
-    "Runs until you interrupt it. By default it creates a Unix socket that only you can use; TigerVNC and virt-viewer accept its path. Every user of this machine can use a --port. VMs with a kernel of their own have no screen: use `vm console`.";
+    "Runs until you interrupt it, or until --timeout is over. By default it creates a Unix socket that only you can use; TigerVNC and virt-viewer accept its path. Every user of this machine can use a --port. VMs with a kernel of their own have no screen: use `vm console`.";
   static override examples = ["<%= config.bin %> vm vnc box", "<%= config.bin %> vm vnc box --port 5900"];
   static override args = { name: vmArgument };
   static override flags = {
@@ -36,7 +37,8 @@ export default class VmVnc extends DaemonCommand {
       );
       const address = port === undefined ? path : `127.0.0.1:${port}`;
       await this.print(flags, { json: { name, address }, text: () => `VNC of VM ${name}: ${address}` });
-      await Promise.race(["SIGINT", "SIGTERM"].map((signal) => once(process, signal)));
+      const signals = ["SIGINT", "SIGTERM"].map((signal) => once(process, signal));
+      await Promise.race([...signals, ...(flags.timeout === undefined ? [] : [delay(flags.timeout)])]);
       server.close();
     } finally {
       if (directory !== null) await rm(directory, { recursive: true, force: true });

@@ -86,7 +86,7 @@ async function* holdDisk(
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
     yield* parts.heldDisks.hold(vm, context.signal);
-  } else yield* askOwner(parts, vm, context, (owner) => owner.vm.holdDisk(request));
+  } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
 /** Holds a copy that a former worker of the VM keeps. */

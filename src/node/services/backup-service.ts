@@ -7,10 +7,13 @@ import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Loop } from "../host/loop.ts";
 import { openRows } from "../host/rows-on-disk.ts";
-import { readAs, timeoutOf } from "./service-parts.ts";
+import { readAs } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { build } from "../host/concrete.ts";
 import type { BackupHead } from "./backup-head.ts";
+
+/** Time for the rows of a large state to reach the disk. The deadline of the client ends the wait earlier. */
+const rowsMs = 600_000;
 
 export interface BackupParts extends ServiceParts {
   readonly storage: Storage;
@@ -35,7 +38,7 @@ export async function* backUp(
     { storage, writeRowsNow: () => loop.writeRowsNow(group) },
     group,
     replica.appliedIndex,
-    timeoutOf(context),
+    rowsMs,
     context.signal,
   );
   try {

@@ -112,7 +112,8 @@ class ConsoleStream {
 
   async *#remote(vm: VmRecord, request: VmLogsRequest): Pieces {
     let isFirst = true;
-    for await (const { text } of askOwner(this.#parts, vm, this.#context, (owner) => owner.vm.logs(request))) {
+    const chunks = askOwner(this.#parts, vm, this.#context, (owner, options) => owner.vm.logs(request, options));
+    for await (const { text } of chunks) {
       const bytes = isFirst ? this.#unsent(vm, Buffer.from(text)) : Buffer.from(text);
       isFirst = false;
       if (bytes.length > 0) yield this.#recordSent(vm, bytes);

@@ -33,8 +33,8 @@ export function snapshotHandlers(
       if (vm.owner === parts.self) {
         const { action } = request;
         if (actions.includes(action)) await recordAccess(parts, context, `snapshot-${action}`, vm.spec.name);
-        yield* withProgress((onBytes) => change(parts, vm, request, onBytes));
-      } else yield* askOwner(parts, vm, context, (owner) => owner.vm.changeSnapshot(request));
+        yield* withProgress((onBytes) => change(parts, vm, request, onBytes, context.signal));
+      } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.changeSnapshot(request, options));
     },
   };
 }
@@ -61,13 +61,14 @@ async function change(
   vm: VmRecord,
   { snapshot, action }: SnapshotRequest,
   onBytes: OnBytes,
+  signal: AbortSignal,
 ): Promise<Init<SnapshotProgress>> {
   const name = parseName(snapshot, "snapshot name");
   const title = titleOf(vm.spec.name);
   if (!hasDisk(vm)) throw new UserError("WRONG_STATE", `${title} has no disk yet`);
   switch (action) {
     case "create": {
-      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes);
+      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, signal);
       return { done: true, frozen, warning };
     }
     case "restore": {
@@ -79,7 +80,7 @@ async function change(
         .toISOString()
         .replace(/\.\d+Z/, "")
         .replaceAll(/[:T]/g, "-")}`;
-      await snapshots.revert(vm, name, former, onBytes);
+      await snapshots.revert(vm, name, former, onBytes, signal);
       return { done: true, former };
     }
     case "delete":
@@ -90,7 +91,7 @@ async function change(
   }
 }
 
-/** Reports the progress of `work` regularly, then its result. The work continues if the client has gone. */
+/** Reports the progress of `work` regularly, then its result. */
 async function* withProgress(
   work: (onBytes: OnBytes) => Promise<Init<SnapshotProgress>>,
 ): AsyncGenerator<Init<SnapshotProgress>> {

@@ -22,7 +22,9 @@ export async function* screenOf(
   const vm = vmNamed(parts, request.name);
   const { session } = request;
   if (vm.owner !== parts.self)
-    return yield* askOwner(parts, vm, context, (owner) => inputs.relay(session, owner, owner.vm.vnc(request)));
+    return yield* askOwner(parts, vm, context, (owner, options) =>
+      inputs.relay(session, owner, owner.vm.vnc(request, options)),
+    );
   const screen = await parts.handleOf(vm.uuid)?.openScreen?.();
   if (screen == null)
     throw new UserError("WRONG_STATE", `${titleOf(request.name)} has no screen now`, {

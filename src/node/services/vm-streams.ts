@@ -5,7 +5,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import type { Connection } from "../../transport/client.ts";
+import type { Connection, StreamOptions } from "../../transport/client.ts";
 import type { VmExecChunk, VmExecRequest, VmTypeRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -35,7 +35,9 @@ export async function* execOf(
   requireHostAccess(context.caller, vm.spec.driver);
   const { argv, timeoutMs, session } = request;
   if (vm.owner !== parts.self)
-    return yield* askOwner(parts, vm, context, (owner) => inputs.relay(session, owner, owner.vm.exec(request)));
+    return yield* askOwner(parts, vm, context, (owner, options) =>
+      inputs.relay(session, owner, owner.vm.exec(request, options)),
+    );
   const handle = parts.handleOf(vm.uuid);
   if (handle === undefined || vm.observed !== "running") {
     const next = `See \`blixard vm status ${request.name}\`.`;
@@ -120,16 +122,16 @@ export async function callOwner<T>(
   }
 }
 
-/** Opens a stream to the worker of the VM and returns its messages. */
+/** Opens a stream to the worker of the VM and returns its messages. It ends when the client has gone. */
 export async function* askOwner<Chunk>(
   parts: VmServiceParts,
   vm: VmRecord,
   context: CallContext,
-  ask: (owner: Connection) => AsyncIterable<Chunk>,
+  ask: (owner: Connection, options: StreamOptions) => AsyncIterable<Chunk>,
 ): AsyncIterable<Chunk> {
   const owner = dialOwner(parts, vm, context);
   try {
-    yield* ask(owner);
+    yield* ask(owner, { signal: context.signal });
   } finally {
     owner.close();
   }

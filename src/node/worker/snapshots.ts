@@ -16,7 +16,7 @@ export class Snapshots {
   readonly #vms: LocalVms;
   readonly #held: HeldDisks;
   /** VMs whose disk is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
-  readonly #copying = new Set<string>();
+  readonly #copying = new Map<string, { readonly signal: AbortSignal | undefined; readonly done: Promise<unknown> }>();
 
   constructor({ self, runs }: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms, held: HeldDisks) {
     this.#self = self;
@@ -29,12 +29,12 @@ export class Snapshots {
     return snapshotFiles.list(this.#runs.of(uuid));
   }
 
-  /** Also while the VM runs. */
-  create(vm: VmRecord, name: string, onBytes: OnBytes): Promise<Partial<Freeze>> {
-    return this.#alone(vm.uuid, async () => {
+  /** Also while the VM runs. `signal` ends the copy. */
+  create(vm: VmRecord, name: string, onBytes: OnBytes, signal?: AbortSignal): Promise<Partial<Freeze>> {
+    return this.#alone(vm.uuid, signal, async () => {
       const disk = await this.#held.open(vm);
       try {
-        await snapshotFiles.create(this.#runs.of(vm.uuid), name, disk, onBytes);
+        await snapshotFiles.create(this.#runs.of(vm.uuid), name, disk, onBytes, signal);
         return disk;
       } finally {
         await disk.release();
@@ -43,24 +43,25 @@ export class Snapshots {
   }
 
   /** The VM must not run. Its present disk becomes the snapshot `former`. */
-  revert({ uuid }: VmRecord, name: string, former: string, onBytes: OnBytes): Promise<void> {
-    return this.#alone(uuid, () =>
-      this.#vms.whileStopped(uuid, () => snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes)),
+  revert({ uuid }: VmRecord, name: string, former: string, onBytes: OnBytes, signal?: AbortSignal): Promise<void> {
+    return this.#alone(uuid, signal, () =>
+      this.#vms.whileStopped(uuid, () => snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal)),
     );
   }
 
-  async #alone<T>(uuid: string, work: () => Promise<T>): Promise<T> {
+  async #alone<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    const before = this.#copying.get(uuid);
+    if (before?.signal?.aborted === true) await before.done.catch(() => undefined);
     if (this.#copying.has(uuid))
       throw new UserError("CONFLICT", "another snapshot of this VM is being created or restored", {
         next: "Wait until it is complete.",
       });
-    this.#copying.add(uuid);
+    const done = work().finally(() => this.#copying.delete(uuid));
+    this.#copying.set(uuid, { signal, done });
     try {
-      return await work();
+      return await done;
     } catch (error) {
       throw atNode(this.#self, error);
-    } finally {
-      this.#copying.delete(uuid);
     }
   }
 
