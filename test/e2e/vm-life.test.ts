@@ -196,6 +196,17 @@ test("`vm exec -i` sends all of stdin to the command at any node, also if the co
       timeout: 120_000,
       env: { ...process.env, BLIXARD_ADDR: cluster.node(node).address },
     });
+  const piped = (...flags: readonly string[]) =>
+    spawnSync(
+      "sh",
+      ["-c", 'echo x | "$@" -- cat', "-", process.execPath, programFile, "vm", "exec", "reader", ...flags],
+      {
+        encoding: "utf8",
+        env: { ...process.env, BLIXARD_ADDR: cluster.any.address },
+      },
+    );
+  expect(piped()).toMatchObject({ status: 0, stdout: "", stderr: expect.stringMatching(/not passed .* add -i/) });
+  expect(piped("--no-stdin")).toMatchObject({ status: 0, stdout: "", stderr: "" });
   for (const node of ["n2", "n3"]) {
     const { stdout, status } = exec(node, bytes, "sh", "-c", "sha256sum; exit 6");
     expect([stdout.toString(), status]).toEqual([`${sum}  -\n`, 6]);

@@ -8,6 +8,7 @@ import { UserError } from "../../errors.ts";
 import { readTextFileSync } from "../../text-file.ts";
 import type { CloudInit } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
+import { checkCloudConfig } from "./cloud-config.ts";
 
 export const cloudInitFlags = {
   "ssh-key": Flags.string({
@@ -58,8 +59,14 @@ export function cloudInitOf(flags: CloudInitFlags): Init<CloudInit> | null {
     passwordHash: passwordFile === undefined ? "" : passwordHashOf(passwordFile),
     userData: userFile === undefined ? "" : userDataIn(userFile),
     metaData: metaFile === undefined ? "" : metaDataIn(metaFile),
-    networkConfig: networkFile === undefined ? "" : readTextFileSync(networkFile),
+    networkConfig: networkFile === undefined ? "" : networkConfigIn(networkFile),
   };
+}
+
+function networkConfigIn(file: string): string {
+  const text = readTextFileSync(file);
+  checkCloudConfig(text, file);
+  return text;
 }
 
 function metaDataIn(file: string): string {
@@ -104,6 +111,7 @@ const beginnings = ["#cloud-config", "#!", "#include", "#cloud-boothook", "#part
 
 function userDataIn(file: string): string {
   const text = readTextFileSync(file);
+  if (/^#cloud-config(?!-)/.test(text)) checkCloudConfig(text, file);
   if (beginnings.some((beginning) => text.startsWith(beginning)) || /^(Content-Type|MIME-Version):/i.test(text))
     return text;
   throw new UserError("INVALID_ARGUMENT", `cloud-init would ignore ${file}, because of its first line`, {

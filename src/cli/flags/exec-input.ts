@@ -1,9 +1,16 @@
 /** `vm exec -i`: sends the stdin of this command to the command in the guest. */
 
+import { fstatSync } from "node:fs";
 import type { Readable } from "node:stream";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 const pieceBytes = 32 * 1024;
+
+/** Returns whether stdin is a pipe, or a file with content. Nothing is read from it. */
+export function isRedirected(): boolean {
+  const stdin = fstatSync(0);
+  return stdin.isFIFO() || (stdin.isFile() && stdin.size > 0);
+}
 
 /**
  * Sends `input` in pieces, and then its end. Each piece waits for the answer to the previous one. Resolves early when

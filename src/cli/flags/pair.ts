@@ -26,3 +26,13 @@ function parsePair(text: string, example: string): readonly [string, string] {
     next: `For example: ${example}.`,
   });
 }
+
+/** Returns the values of a flag by their names. Throws `INVALID_ARGUMENT` if a name has two different ones. */
+export function byName(pairs: readonly (readonly [string, string])[], flag: string): ReadonlyMap<string, string> {
+  const values = new Map(pairs);
+  const [name, value] = pairs.find((pair) => values.get(pair[0]) !== pair[1]) ?? [];
+  if (name === undefined) return values;
+  throw new UserError("INVALID_ARGUMENT", `--${flag} gives ${name} both ${value} and ${values.get(name)}`, {
+    next: "Give only one of them.",
+  });
+}

@@ -96,6 +96,17 @@ export function findDisks(
   });
 }
 
+/** Throws `NOT_FOUND` if a bridge is given for a network that the description does not have. */
+function requireNetworks({ nics }: ForeignVm, description: string, { networks }: ForeignOptions): void {
+  const known = new Set(nics.flatMap(({ network, otherName = network }) => [network, otherName]));
+  const unknown = [...networks.keys()].find((name) => !known.has(name));
+  if (unknown === undefined) return;
+  const names = [...known].join(", ") || "none";
+  throw new UserError("NOT_FOUND", `${description} has no network ${unknown}; its networks are: ${names}`, {
+    next: "Give --bridge NETWORK=BRIDGE: first the name in the file, then the bridge of the workers.",
+  });
+}
+
 const endings = ["", ".qcow2", ".raw", ".img", ".vmdk"] as const;
 
 /** Returns where the content of a disk may be: where the description says, or beside it, under the same name. */
@@ -123,6 +134,7 @@ export async function withForeign(
   options: ForeignOptions,
   act: (mapped: Mapped, disks: readonly ReadyDisk[]) => Promise<void>,
 ): Promise<void> {
+  requireNetworks(vm, description, options);
   const found = findDisks(vm, description, options);
   return withDisks(found, async (disks, firmware) => {
     const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));

@@ -73,8 +73,9 @@ function nicsFrom(
 ): { readonly nics: readonly Nic[]; readonly omitted: readonly Omitted[] } {
   const omitted: Omitted[] = [];
   const nics: Nic[] = [];
-  for (const { network, isBridge, vlan, mac } of found) {
-    const bridge = networks.get(network) ?? (isBridge ? network : userNetwork);
+  for (const { network, otherName = network, isBridge, vlan, mac } of found) {
+    const given = networks.get(network) ?? networks.get(otherName);
+    const bridge = given ?? (isBridge ? network : userNetwork);
     const own = mac === undefined ? {} : { mac };
     if (bridge !== userNetwork) {
       nics.push({ bridge, ...(vlan === undefined ? {} : { vlan }), ...own });
@@ -82,7 +83,7 @@ function nicsFrom(
     }
     const isTaken = nics.some((nic) => nic.bridge === undefined);
     if (!isTaken) nics.push(own);
-    if (isTaken || (network !== userNetwork && !networks.has(network)))
+    if (isTaken || (network !== userNetwork && given === undefined))
       omitted.push({
         line: 0,
         what: `network ${network}`,

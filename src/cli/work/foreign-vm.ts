@@ -33,6 +33,8 @@ export interface ForeignDisk {
 export interface ForeignNic {
   /** A bridge or a network of the other program. */
   readonly network: string;
+  /** For a VM that runs, libvirt names both the network and its bridge. This is the other name. */
+  readonly otherName?: string;
   /** False for a network that is no bridge of the machine. The VM gets the user network instead. */
   readonly isBridge: boolean;
   readonly vlan?: number;

@@ -214,7 +214,8 @@ class Domain {
       this.#omit(nic, reasons.passthrough);
       return null;
     }
-    const network = ["bridge", "network", "dev"].map((key) => source?.attribute(key) ?? "").find(Boolean) ?? type;
+    const keys = type === "network" ? ["network", "bridge"] : ["bridge", "network", "dev"];
+    const [network = type, otherName] = keys.map((key) => source?.attribute(key) ?? "").filter(Boolean);
     this.#omitOthers(nic, [...(replaced["interface"] ?? []), "link"]);
     const model = nic.child("model");
     if (model !== undefined && !model.attribute("type").startsWith("virtio")) this.#omit(model, reasons.driver);
@@ -223,6 +224,7 @@ class Domain {
     const mac = nic.child("mac")?.attribute("address").toLowerCase();
     return {
       network,
+      ...(otherName === undefined ? {} : { otherName }),
       isBridge: type === "bridge",
       ...this.#vlan(nic.child("vlan")),
       ...(mac === undefined || mac === "" ? {} : { mac }),

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { randomUUID } from "node:crypto";
 import { vmArgument, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { feedInput } from "../../cli/flags/exec-input.ts";
+import { feedInput, isRedirected } from "../../cli/flags/exec-input.ts";
 import { relayExec } from "../../cli/work/vm-exec.ts";
 import { UserError } from "../../errors.ts";
 
@@ -19,7 +19,13 @@ export default class VmExec extends DaemonCommand {
     "<%= config.bin %> vm exec -i web -- tar x < files.tar",
   ];
   static override usage = "vm exec NAME [-i] [--timeout DURATION] [--json] -- COMMAND [ARGUMENT...]";
-  static override flags = { stdin: Flags.boolean({ char: "i", description: "Pass stdin on to the command." }) };
+  static override flags = {
+    stdin: Flags.boolean({
+      char: "i",
+      allowNo: true,
+      description: "Pass stdin on to the command. --no-stdin leaves it unread without a warning.",
+    }),
+  };
   static override args = { name: vmArgument };
   static override strict = false;
 
@@ -31,6 +37,9 @@ export default class VmExec extends DaemonCommand {
         next: `For example: blixard vm exec ${args.name} -- uname -r`,
       });
     }
+    // Stdin is not read by default: it may belong to a loop of the shell, or never end.
+    if (flags.stdin === undefined && isRedirected())
+      this.notify("stdin is not passed to the command; add -i to pass it, or --no-stdin to omit this warning");
     const session = flags.stdin ? randomUUID() : "";
     const request = { name: args.name, argv: command, timeoutMs: flags.timeout ?? 0, session };
     const daemon = this.daemon(flags);

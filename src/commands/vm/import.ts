@@ -1,5 +1,5 @@
 import { Args, Flags } from "@oclif/core";
-import { pairFlag } from "../../cli/flags/pair.ts";
+import { byName, pairFlag } from "../../cli/flags/pair.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { foreignNotes, foreignPlan } from "../../cli/views/foreign-view.ts";
@@ -63,7 +63,13 @@ export default class VmImport extends DaemonCommand {
   async #importForeign(vm: ForeignVm, file: string): Promise<void> {
     const { flags } = await this.parse(VmImport);
     const { name, node = "", address, start, wait, disks: directory } = flags;
-    const options = { name, address, directory, files: new Map(flags.disk), networks: new Map(flags.bridge) };
+    const options = {
+      name,
+      address,
+      directory,
+      files: byName(flags.disk, "disk"),
+      networks: byName(flags.bridge, "bridge"),
+    };
     await withForeign(vm, file, options, async (mapped, disks) => {
       if (flags["dry-run"]) return this.print(flags, foreignPlan(mapped));
       for (const note of foreignNotes(mapped)) this.notify(note);

@@ -53,6 +53,33 @@ test("user data that cloud-init would ignore is refused", () => {
   expect(() => cloudInitOf({ "ssh-key": [], "user-data": file })).toThrow(/cloud-init would ignore .*first line/);
 });
 
+test.for([
+  ["users:\n\t- name: bob\n", /line 3: cloud-init would ignore the whole file: there is a tab/],
+  ["hostname:\tshop\n", /line 2: .* there is a tab/],
+  ["locale: C\nhostname: shop\t\n", /line 3: .* there is a tab/],
+  ["packages: [vim\n", /no valid YAML/],
+  ["runcmd:\n  - a\n - b\n", /line 4: .* no valid YAML/],
+  ["- vim\n", /line 2: .* no settings with names/],
+] as const)("YAML that cloud-init cannot read is refused: %j", ([content, message]) => {
+  const file = write("config.yaml", `#cloud-config\n${content}`);
+  expect(() => cloudInitOf({ "ssh-key": [], "user-data": file })).toThrow(message);
+  expect(() => cloudInitOf({ "ssh-key": [], "network-config": file })).toThrow(message);
+});
+
+test.for([
+  "#cloud-config\n",
+  "#cloud-config\n---\n",
+  "#cloud-config\n#\tnote\nwrite_files:\n- path: 'a\tb'\n  content: |\n    all:\n    \tmake\n",
+  "#cloud-config\nlocale: C\nlocale: de_DE\n",
+  "#cloud-config\npackages: [\nvim\n]\n",
+  '#cloud-config\nruncmd:\n - "echo a\nb"\n',
+  "#cloud-config-archive\n- content: a\n",
+  "## template: jinja\n#cloud-config\n{% if v1.distro == 'debian' %}\nlocale: C\n{% endif %}\n",
+  "#!/bin/sh\n\techo a: b: c\n",
+])("user data that cloud-init reads is accepted: %j", (content) => {
+  expect(cloudInitOf({ "ssh-key": [], "user-data": write("user-data", content) })?.userData).toBe(content);
+});
+
 test("of a password only the hash is stored, which fits /etc/shadow", () => {
   const stored = cloudInitOf({ "ssh-key": [], "password-file": write("password", "pässword one\r\n") })?.passwordHash;
   expect(stored).toMatch(/^\$2y\$10\$[A-Za-z0-9./]{53}$/);

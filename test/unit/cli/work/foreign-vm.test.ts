@@ -11,6 +11,7 @@ import { specFrom } from "../../../../src/cli/work/foreign-spec.ts";
 import { type ForeignVm, nameFrom } from "../../../../src/cli/work/foreign-vm.ts";
 import { proxmoxVm, sectionsIn } from "../../../../src/cli/work/proxmox-conf.ts";
 import { bootDisk } from "../../../e2e/boot-disk.ts";
+import { blixard } from "../captured.ts";
 import { skipWithout } from "../../../optional-programs.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-foreign-"));
@@ -194,6 +195,30 @@ describe("the disks of a VM", () => {
     networks.set("default", "user");
     const { omitted: fewer } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, { networks });
     expect(fewer).toEqual(omitted.filter(({ what }) => what !== "network default"));
+  });
+});
+
+describe("--bridge", () => {
+  const running = `<domain type='kvm'><name>web</name><memory>524288</memory><devices>
+    <disk type='file' device='disk'><source file='web.raw'/><target dev='vda'/></disk>
+    <interface type='network'><source network='default' bridge='virbr0'/></interface>
+  </devices></domain>`;
+  const dryRun = (...bridges: readonly string[]) => {
+    write("web.raw", bootDisk("web"));
+    const flags = bridges.flatMap((pair) => ["--bridge", pair]);
+    return blixard("vm", "import", write("web.xml", running), "--dry-run", ...flags);
+  };
+
+  test.for(["default", "virbr0"])("takes either name of a network of libvirt: %s", async (name) => {
+    const { exit, stdout } = await dryRun(`${name}=br7`);
+    expect({ exit, stdout }).toEqual({ exit: 0, stdout: expect.stringContaining("br7") });
+  });
+
+  test("refuses a name that the file does not have, and two bridges for one", async () => {
+    const unknown = expect.stringContaining("has no network vmbr0; its networks are: default, virbr0");
+    expect(await dryRun("vmbr0=br0")).toMatchObject({ exit: 3, stderr: unknown });
+    const twice = expect.stringContaining("--bridge gives default both br0 and br1");
+    expect(await dryRun("default=br0", "default=br1")).toMatchObject({ exit: 2, stderr: twice });
   });
 });
 
