@@ -53,6 +53,7 @@ const longest = [
   "e2e/minority",
   "e2e/bad-start",
   "e2e/disks",
+  "simulation/command-table",
   "simulation/seeds",
   "simulation/migration",
   "simulation/disks",

@@ -217,11 +217,11 @@ WaitedLongEnough(e) ==
     \/ /\ e.silentMs >= e.failoverAfterMs
        /\ e.failoverAfterMs * 1000 >= e.leaseMs * (1000 + e.driftPermille) + e.killBudgetMs * 1000
 
-(* A leader takes a start back only after all of its time, which the       *)
-(* create has told.                                                        *)
+(* A leader takes a start back only after all of its time: at least that   *)
+(* which the create has told.                                              *)
 WaitedForConfirmation(i, e) ==
     /\ e.waitedMs >= e.ttlMs
-    /\ Has(vms[i], e.vm) => e.ttlMs = vms[i][e.vm].size.ttlMs
+    /\ Has(vms[i], e.vm) => e.ttlMs >= vms[i][e.vm].size.ttlMs
 
 (* A process is told by the name that its VM has.                          *)
 NameAsTold(i, e) == \A vm \in DOMAIN vms[i] : vms[i][vm].uuid = e.uuid => vm = e.vm
@@ -236,7 +236,8 @@ ClusterAction(i, e) ==
                                                                  ToldIn(e, "leaseChanges"), ToldIn(e, "roomChanges"))
       [] e.event = "ApplySnapshot" -> Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
       [] e.event = "RestoreRows"   -> Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
-      [] e.event = "LaunchVm"      -> LaunchVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
+                                      ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
       [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
@@ -344,7 +345,7 @@ TellsWhatIsKnown(i, e) ==
         /\ heard[i].atMs <= e.heardMs /\ heard[i].promisedMs <= e.promisedMs
         /\ applied[i] = e.commitIndex
         /\ Has(digests, e.commitIndex) /\ digests[e.commitIndex] = e.digest
-        /\ SameButCarried(vms[i], told.table) /\ leases[i] = told.held /\ SameOffers(offers[i], told.offers)
+        /\ AreRecordsAsTold(vms[i], told.table) /\ leases[i] = told.held /\ SameOffers(offers[i], told.offers)
         /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
 
 (* Node i restores rows that do not follow from the known lines.  It stays  *)

@@ -19,7 +19,7 @@ VARIABLES
     doubtful,       \* processes that i was about to start when it died: they may run or not
     standing,       \* processes that stand still for a move with memory, at its source and at its target
     reports,        \* what executors have reported so far
-    finished,       \* finished[i]: what i reported to have ended since it started, by uuid and generation
+    finished,       \* finished[i]: what i may not launch any more: since it started, it has launched it once or reported its end
     outcomes,       \* history: what the VM entry at an index did, as the first node to apply it said
     digests,        \* history: digest of the replicated state at an index
     configurations, \* history: the configuration at an index, as nodes report it
@@ -148,7 +148,7 @@ MoveAfter(k, c, vm) ==
     CASE c.op = "vm-migrate" -> [index |-> k, to |-> c.node, restart |-> vm.desired = "running", live |-> FALSE]
       [] c.op = "vm-rollback" -> [index |-> k, to |-> "", restart |-> TRUE, live |-> FALSE]
       [] c.op = "vm-preempt" -> [index |-> k, to |-> "", restart |-> TRUE, live |-> FALSE, by |-> c.by]
-      [] c.op = "vm-report"  -> IF vm.move.live /\ c.observed \in {"stopped", "failed"} THEN NoMove ELSE vm.move
+      [] c.op = "vm-report"  -> IF vm.move.live /\ c.observed \in {"stopped", "failed", "interrupted"} THEN NoMove ELSE vm.move
       [] OTHER               -> NoMove
 
 (* A move with memory goes to the worker that was asked for, or to any      *)
@@ -158,6 +158,8 @@ IsCarry(c, vm, change) ==
     IN  /\ move.index = change.index /\ move.live /\ move.restart
         /\ move.to \notin {"", vm.owner}
         /\ c.node # "" => move.to = c.node
+
+IsInterruption(c) == c.op = "vm-report" /\ c.observed = "interrupted"
 
 (* The records that command c may leave behind where there was `table`.    *)
 (* `owner` of a new VM is the scheduler's choice, hence free unless asked  *)
@@ -301,7 +303,14 @@ IsOutcome(c, table, held, change) ==
                              /\ vm.seen = vm.generation /\ vm.observed \in {"pending", "stopped", "failed"}
                              /\ change.toDesired = vm.desired /\ change.toObserved = vm.observed
                              /\ change.generation = vm.generation
-                        [] c.op = "vm-report" ->
+                        (* It has lost its process, by the end of a lease or by a reboot,   *)
+                        (* and starts again as the next generation.                         *)
+                        [] IsInterruption(c) ->
+                             /\ c.uuid = vm.uuid /\ c.node = vm.owner /\ c.generation = vm.generation
+                             /\ vm.desired = "running" /\ ~IsOver(vm) /\ ~Waits(vm)
+                             /\ change.toDesired = "running" /\ change.toObserved = "pending"
+                             /\ change.generation = vm.generation + 1
+                        [] c.op = "vm-report" /\ ~IsInterruption(c) ->
                              /\ c.uuid = vm.uuid /\ c.node = vm.owner /\ c.generation = vm.generation
                              /\ change.generation = vm.generation
                              /\ c.observed \in MayReport(vm.desired,
@@ -332,7 +341,7 @@ Seen(c, table) ==
 (* report and the begin and the end of a move do not change.               *)
 Carried(c, table) ==
     CASE c.op = "vm-hand-over" -> c.move
-      [] c.op \in {"vm-report", "vm-carry", "vm-keep", "vm-set"} -> table[c.vm].carried
+      [] c.op \in {"vm-report", "vm-carry", "vm-keep", "vm-set"} /\ ~IsInterruption(c) -> table[c.vm].carried
       [] OTHER -> 0
 
 After(c, table, change) ==
@@ -371,6 +380,8 @@ MayHold(was, vm, op) ==
     ELSE IF IsOver(vm) THEN {""} \cup (IF was = "" THEN {} ELSE {"kept"})
     ELSE IF vm.seen = vm.generation /\ vm.observed = vm.desired THEN {"confirmed"}
     ELSE IF op \in {"vm-create", "vm-switch"} THEN {"held", ""}
+    (* One that waits for room goes on waiting, with its new size.         *)
+    ELSE IF op = "vm-set" /\ was = "" THEN {""}
     ELSE {"held"}
 
 Offer(cpus, memoryMib) == [cpus |-> cpus, memoryMib |-> memoryMib, usedCpus |-> 0, usedMemoryMib |-> 0]
@@ -422,7 +433,8 @@ Booked(c, before, after, offered, told) ==
                              ELSE told[1].node = now.owner /\ told[1].generation = now.generation
                   /\ \A w \in takes : (w \in held /\ ~grows) \/ Fits(left, w, size)
     IN  IF c.op = "vm-rename" THEN [ok |-> told = <<>>, table |-> after, offers |-> offered]
-        ELSE IF before = after THEN [ok |-> told = <<>>, table |-> after, offers |-> offered]
+        (* Without its restart policy, a VM that has ended gives its room back. *)
+        ELSE IF before = after /\ ~(c.op = "vm-set" /\ had.room = "kept") THEN [ok |-> told = <<>>, table |-> after, offers |-> offered]
         ELSE IF size.ttlMs = 0 THEN [ok |-> TRUE, table |-> after, offers |-> offered]
         ELSE IF ~ok THEN [ok |-> FALSE, table |-> after, offers |-> offered]
         ELSE [ok     |-> TRUE,
@@ -665,16 +677,21 @@ MayBeFromBefore(i, uuid) == Resumed(i) /\ (Process(i, uuid) \in doubtful \/ Proc
 
 HasProcess(i, uuid) == Process(i, uuid) \in running \ doubtful \/ MayBeFromBefore(i, uuid)
 
-(* i resumes with the tables of index n.  If they follow from what others   *)
-(* have told, they must be those.  Else nothing earlier is known, and the   *)
-(* history begins here.                                                    *)
-SameButCarried(a, b) ==
-    DOMAIN a = DOMAIN b /\ \A vm \in DOMAIN a : [a[vm] EXCEPT !.carried = 0] = [b[vm] EXCEPT !.carried = 0]
+(* A line with the whole state does not tell `carried`.  It tells the time *)
+(* that a start really has, which the image of a VM may have made longer   *)
+(* than the time that its create asked for.                                *)
+Comparable(vm) == [vm EXCEPT !.carried = 0, !.size.ttlMs = 0]
+SameRecords(a, b) == DOMAIN a = DOMAIN b /\ \A vm \in DOMAIN a : Comparable(a[vm]) = Comparable(b[vm])
+AreRecordsAsTold(known, told) ==
+    SameRecords(known, told) /\ \A vm \in DOMAIN known : told[vm].size.ttlMs >= known[vm].size.ttlMs
 
 (* A worker that was removed offers nothing.                               *)
 OfferAt(table, w)   == IF Has(table, w) THEN table[w] ELSE Offer(0, 0)
 SameOffers(a, b)    == \A w \in DOMAIN a \cup DOMAIN b : OfferAt(a, w) = OfferAt(b, w)
 
+(* i resumes with the tables of index n.  If they follow from what others   *)
+(* have told, they must be those.  Else nothing earlier is known, and the   *)
+(* history begins here.                                                    *)
 ResumeRows(i, n, digest, told) ==
     LET known  == AreKnownAt(n)
         tables == IF known THEN TablesAt(n) ELSE told
@@ -683,7 +700,7 @@ ResumeRows(i, n, digest, told) ==
         found  == {Process(i, tables.table[vm].uuid) : vm \in own} \ running
     IN  /\ Agrees(digests, n, digest)
         /\ known => /\ tables.held = told.held
-                    /\ SameButCarried(tables.table, told.table)
+                    /\ AreRecordsAsTold(tables.table, told.table)
                     /\ SameOffers(tables.offers, told.offers)
         /\ digests'  = Put(digests, n, digest)
         /\ outcomes' = IF known \/ n < DroppedUpTo THEN outcomes
@@ -701,7 +718,7 @@ ResumeRows(i, n, digest, told) ==
         /\ finished' = [finished EXCEPT ![i] = {}]
         /\ UNCHANGED <<standing, reports, configurations, grants, rooms>>
 
-LaunchVm(i, vm, uuid, generation) ==
+Launch(i, vm, uuid, generation) ==
     /\ IsOwn(i, vm, uuid, generation)
     /\ vms[i][vm].desired = "running"
     /\ Tracked(vms[i][vm]) => vms[i][vm].room # ""
@@ -716,7 +733,18 @@ LaunchVm(i, vm, uuid, generation) ==
     /\ [uuid |-> uuid, generation |-> generation] \notin finished[i]
     /\ running'  = running \cup {Process(i, uuid)}
     /\ doubtful' = doubtful \ {Process(i, uuid)}
-    /\ UNCHANGED <<standing, applied, vms, ready, reports, finished, outcomes, digests, configurations, leaseVars>>
+    /\ UNCHANGED <<standing, applied, vms, ready, reports, outcomes, digests, configurations, leaseVars>>
+
+(* A generation has one process, so every start needs an entry of the log. *)
+(* A daemon that has died may not know of a launch that no entry reports.  *)
+LaunchVmOnce(i, vm, uuid, generation) ==
+    /\ Launch(i, vm, uuid, generation)
+    /\ vms[i][vm].seen # generation
+    /\ finished' = [finished EXCEPT ![i] = @ \cup {[uuid |-> uuid, generation |-> generation]}]
+
+(* Below level 5, a worker starts a generation again that was interrupted. *)
+(* For the attempts of a task see Tasks.                                   *)
+LaunchVm(i, vm, uuid, generation) == Launch(i, vm, uuid, generation) /\ UNCHANGED finished
 
 VmReady(i, vm, uuid, generation) ==
     /\ HasProcess(i, uuid)
@@ -974,7 +1002,7 @@ VmsAgree ==
     \A i, j \in Server :
         applied[i] = applied[j] =>
             \/ vms[i] = vms[j] /\ offers[i] = offers[j]
-            \/ SomeAreAssumed /\ SameButCarried(vms[i], vms[j]) /\ SameOffers(offers[i], offers[j])
+            \/ SomeAreAssumed /\ SameRecords(vms[i], vms[j]) /\ SameOffers(offers[i], offers[j])
 
 (* What nodes report as membership is what was committed, also after a     *)
 (* node was removed.                                                       *)

@@ -207,7 +207,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
         exit: orNull(isShape(exitShape)),
         failure: orNull(isMessage),
       },
-      { output: isMessage },
+      { output: isMessage, interrupted: isTrue },
     ),
   ],
   [
@@ -386,6 +386,10 @@ function meaningProblem(command: Command): string | null {
     case "vm-retry":
       return kindOf(command.name) === "task" ? null : "field name must be that of a task: only a task has attempts";
     case "vm-report":
+      if (command.interrupted === true && (command.observed !== "failed" || command.exit === null))
+        return "needs the end of the process that was interrupted";
+      if (command.interrupted === true && kindOf(command.name) === "task")
+        return "cannot start an attempt of a task again";
       if (command.observed !== "starting" && command.observed !== "running" && command.observed !== "paused")
         return null;
       return command.exit === null && command.failure === null

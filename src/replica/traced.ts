@@ -136,7 +136,8 @@ function tracedCommand(command: Command): TracedVmCommand {
       };
     }
     case "vm-report": {
-      const { uuid, node, generation, observed } = command;
+      const { uuid, node, generation, interrupted } = command;
+      const observed = interrupted === true ? "interrupted" : command.observed;
       return { ...noCommand, op: command.kind, vm: command.name, uuid, node, generation, observed };
     }
     case "vm-retry":

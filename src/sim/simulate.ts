@@ -86,7 +86,7 @@ export function* eachPause(options: SimulationOptions): Generator<Pause, Simulat
   world.upgrade?.start(options.seconds);
   options.script?.(parts);
   const broken = (): boolean => world.problems.length > 0 || isStorm(world, clients.length);
-  yield* advance(world, world.scheduler.nowMs + options.seconds * 1_000, broken);
+  yield* advance(world, world.scheduler.nowMs + options.seconds * 1_000, () => broken() || options.isOver?.() === true);
   faults.stop();
   healAll(parts);
   if (!broken()) yield* quietPhase(world, operator, clients, history);

@@ -49,6 +49,8 @@ export interface SimulationOptions {
   readonly upgrade?: boolean;
   /** Runs a scenario instead of random faults. */
   readonly script?: (parts: SimulationParts) => void;
+  /** Ends the time of faults before `seconds` have passed. */
+  readonly isOver?: () => boolean;
   /**
    * The run pauses after each window of this virtual time, so that the caller can take the lines so far. By default it
    * never pauses.

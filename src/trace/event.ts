@@ -304,6 +304,8 @@ export type TracedClusterStep =
       readonly uuid: string;
       readonly generation: number;
       readonly atMs?: number;
+      /** No other process is started for this generation. From level 5 on, except for tasks. */
+      readonly once?: true;
     }
   /**
    * An attempt of a task has exceeded its time limit and is about to be stopped. `atMs` is measured by the same clock.

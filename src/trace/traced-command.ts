@@ -42,7 +42,7 @@ export interface TracedVmCommand {
   readonly start: boolean;
   /** Generation of the VM. For leases, the epoch of the lease that is replaced or has expired. */
   readonly generation: number;
-  /** For `vm-report`: the observed state, or `gone`. */
+  /** For `vm-report`: the observed state, `gone` or `interrupted`. */
   readonly observed: string;
   /** Only for `vm-create` of a task: the time limit of an attempt. */
   readonly timeoutMs?: number;

@@ -14,6 +14,7 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
   const facts = new Facts(state);
   switch (line.event) {
     case "LaunchVm":
+      return owners(line, facts) ?? (/finished|\.seen # generation/.test(conjunct) ? startedAgain(line) : undefined);
     case "AdoptVm":
     case "ContinueVm":
     case "VmReady":
@@ -71,6 +72,10 @@ function owners(line: TraceLine & { readonly vm: string; readonly uuid: string }
 }
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
+
+function startedAgain({ node, vm, generation }: Step<"LaunchVm">): BrokenLaw {
+  return law("NoVmChangeWithoutCommit", `${node} starts \`${vm}\` again in generation ${generation}, without an entry`);
+}
 
 function leads({ node, term }: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenLaw | undefined {
   const others = facts.leadersOf(term).filter((server) => server !== node);

@@ -142,6 +142,26 @@ test(`a worker and its VM ${withQemu ? "under QEMU" : "(a process: there is no Q
   await cluster.any.json(["vm", "delete", "frozen", "--wait"]);
 }, 300_000);
 
+test("a VM that ends while its only daemon stands still starts again by an entry, with an event", async () => {
+  const alone = await run.cluster(1, leases);
+  await alone.work("--cpus", "2", "--memory", "512", "--disk", "64");
+  const node = alone.any;
+  const { vm } = await node.json(["vm", "create", "lone", "--driver", "process", "--restart", "never", "--wait"]);
+  const { pid, generation } = await alone.vm("lone");
+  node.pause();
+  await eventually(() => !isAlive(pid), 90_000, "the watchdog has ended the VM");
+  node.resume();
+  const runsAgain = async () => {
+    const now = await alone.vm("lone");
+    return now.generation > generation && now.observed === "running";
+  };
+  await eventually(runsAgain, 90_000, "the VM runs as a new generation");
+  expect((await node.cli(["events", "--kind", "vm"])).stdout).toMatch(/interrupted.*its worker lost its lease/);
+  const launches = traceLines(node.traces).filter((line) => line.event === "LaunchVm" && line.uuid === vm.uuid);
+  expect(new Set(launches.map((line) => line.generation)).size).toBe(launches.length);
+  expect(launches.every((line) => line.once)).toBe(true);
+});
+
 test("after a migration and a drain the VM runs exactly once, on another worker", async () => {
   const node = cluster.any;
   // A worker that failed in an earlier test gets no VMs until it has a lease again.

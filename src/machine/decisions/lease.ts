@@ -51,6 +51,11 @@ const byItself: ReadonlySet<VmExit["how"]> = new Set<VmExit["how"]>([
   "crash",
 ]);
 
+/** Returns whether this is the end of a guest or a program that nothing from outside has stopped. */
+export function endedByItself(exit: VmExit | null | undefined): boolean {
+  return exit != null && byItself.has(exit.how);
+}
+
 /**
  * Returns whether a VM that should run ended with the lease or the machine of its worker, and not by itself. Such a VM
  * is started again, whatever its restart policy. `exit` describes the end, as far as the worker knows it. `wasSeen` is
@@ -63,7 +68,7 @@ export function endedWithWorker(
   wasSeen: boolean,
 ): boolean {
   if (exit?.how === "lease-expired") return true;
-  return !wasSeen && ranUnderFormerLease(state, vm) && !(exit != null && byItself.has(exit.how));
+  return !wasSeen && ranUnderFormerLease(state, vm) && !endedByItself(exit);
 }
 
 /**

@@ -6,6 +6,7 @@
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { VmDesired, VmExit, VmRecord } from "../model/records.ts";
+import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { withNextSize } from "../model/vm-size.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -67,6 +68,7 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
   const refused = strayReport(vm, report) ?? wrongStep(vm, report);
   if (refused !== null) return refused;
   if (report.observed === "gone") return accept(answerFor(vm, true), { table: "vm", key: vm.spec.name, record: null });
+  if (report.interrupted === true) return decideInterruption(state, vm, report, index);
   if (isRepetition(vm, report)) return accept(answerFor(vm, false));
   const { output: _, rollbacks, ...kept } = vm;
   // A VM that has ended has no memory to migrate.
@@ -87,6 +89,29 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
     isOver || (report.observed !== "starting" && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
   const settledRecord = isNewProcess ? withNextSize(record) : record;
   return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record: settledRecord });
+}
+
+/**
+ * Decides the next start of a VM that was interrupted. The restart policy is not asked, and does not count this start.
+ * The VM keeps its room, but no live migration, because its memory is lost.
+ */
+function decideInterruption(state: MachineState, vm: VmRecord, report: VmReport, index: number): Decision {
+  const { name, generation, exit, failure } = report;
+  const hasEnded = vm.observedGeneration === generation && vm.observed === "failed";
+  if (vm.desired !== "running" || vm.waiting !== undefined || hasEnded)
+    return refuse("WRONG_STATE", "report-impossible", name, vm.observed, vm.desired, generation, "interrupted");
+  const { migration: _, ...kept } = withNextSize(vm);
+  const record: VmRecord = {
+    ...kept,
+    generation: generation + 1,
+    observed: "pending",
+    observedGeneration: generation,
+    exit: copyOf(exit),
+    failure: null,
+    changedIndex: index,
+  };
+  const event = recordVmEvent(state, vm, "interrupted", failure ?? "");
+  return accept(answerFor(record, true), event, { table: "vm", key: name, record });
 }
 
 /**

@@ -114,6 +114,11 @@ export type VmCommand =
       readonly failure: string | null;
       /** For a task that ended: the end of its output. */
       readonly output?: string;
+      /**
+       * The VM did not end by itself, or its guest rebooted, so it starts again as the next generation. `observed` is
+       * `failed`, and `failure` is the reason.
+       */
+      readonly interrupted?: true;
     };
 
 /**

@@ -10,6 +10,7 @@ import { isFree, pendingMoves } from "../../machine/decisions/migration.ts";
 import { startProblem } from "../../machine/decisions/schedule.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
 import { isOver, isTask } from "../../machine/model/task-state.ts";
 import { isMember } from "../../raft/configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
@@ -126,7 +127,8 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
     if (replica.appliedIndex !== leader.raft.log.lastIndex)
       return `${member.name} has applied ${replica.appliedIndex} of ${leader.raft.log.lastIndex}`;
     const waiting = listVms(replica.machine, node.id).find(
-      (vm) => requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed),
+      (vm) =>
+        requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed) || isKept(replica.machine, vm),
     );
     const open = listVms(replica.machine, node.id).find((vm) => isTask(vm) && !isOver(vm));
     if (open !== undefined) return `${open.spec.name} at ${member.name} has not come to its end`;
@@ -172,6 +174,11 @@ function knowsAny({ replica }: SimulatedNode, others: readonly SimulatedNode[]):
   if (replica === null) return true;
   const { configuration } = configurationInForce(replica.raft);
   return others.some(({ id }) => isMember(configuration, id));
+}
+
+/** Whether the VM has ended and keeps its room, because its policy will start it again. */
+function isKept(machine: MachineState, { spec, desired }: VmRecord): boolean {
+  return desired === "running" && machine.reservations.get(spec.name)?.state === "kept";
 }
 
 function hasProcess(observed: string): boolean {

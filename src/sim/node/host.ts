@@ -118,6 +118,7 @@ export class Host {
   /** Records a problem if the worker reports that a VM has ended that it must start again after a power failure. */
   checkReport(command: Command): void {
     if (command.kind !== "vm-report" || command.observed === "starting" || command.observed === "running") return;
+    if (command.interrupted === true) return;
     const { uuid, name, generation } = command;
     const vm = this.#node.replica?.machine.vms.get(name);
     const last = this.processes.get(uuid) ?? this.#ended.get(uuid);

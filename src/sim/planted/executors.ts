@@ -62,6 +62,17 @@ const launchingForeign: Required<Pick<PlantedBug, "changeNode">> = {
   },
 };
 
+/** A worker starts a VM that was interrupted, instead of reporting the interruption. */
+function startingSilently(node: SimulatedNode, effects: readonly VmEffect[]): readonly VmEffect[] {
+  return effects.map((effect) => {
+    if (effect.kind !== "trace" || effect.step.event !== "ReportVm" || effect.step.observed !== "interrupted")
+      return effect;
+    const { vm, uuid, generation } = effect.step;
+    node.host.start(uuid, vm, generation);
+    return { kind: "trace", step: { event: "LaunchVm", vm, uuid, generation, once: true } };
+  });
+}
+
 function recordOf(node: SimulatedNode, name: string): VmRecord | undefined {
   return node.replica === null ? undefined : getVm(node.replica.machine, name);
 }
@@ -69,6 +80,7 @@ function recordOf(node: SimulatedNode, name: string): VmRecord | undefined {
 export const plantedExecutors: readonly (() => PlantedBug)[] = [
   () => ({ name: "vm-launched-by-another-node", caughtBy: ["LaunchVm"], ...launchingForeign }),
   () => ({ name: "running-before-the-guest-is-up", caughtBy: ["ReportVm"], ...reportingEarly(() => true) }),
+  () => ({ name: "vm-started-again-without-an-entry", caughtBy: ["LaunchVm"], vmEffects: startingSilently }),
   () => ({ name: "power-failure-taken-for-an-end", caughtBy: ["power failure"], forgetsPowerCuts: true }),
   () => ({ name: "vm-launched-again-after-restart", caughtBy: ["LaunchVm", "ReportVm"], forgetsProcesses: true }),
   () => {

@@ -5,6 +5,7 @@
 
 import type { VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/task-state.ts";
+import { startsOnce } from "./single-start.ts";
 import type { EndedProcess, Worker } from "./worker.ts";
 
 /**
@@ -20,7 +21,8 @@ export function hasRebooted(worker: Worker, vm: VmRecord, { exit, wasUp }: Ended
     return true;
   }
   const known = booting.get(uuid);
-  const sinceMs = known?.generation === generation ? known.sinceMs : nowMs;
-  booting.set(uuid, { generation, sinceMs });
-  return nowMs - sinceMs < (spec.bootDeadlineMs ?? options.bootDeadlineMs);
+  const sinceMs = known !== undefined && known.generation >= generation ? known.sinceMs : nowMs;
+  const bootsAgain = nowMs - sinceMs < (spec.bootDeadlineMs ?? options.bootDeadlineMs);
+  booting.set(uuid, { generation: bootsAgain && startsOnce(worker, vm) ? generation + 1 : generation, sinceMs });
+  return bootsAgain;
 }

@@ -20,6 +20,7 @@ export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   yield* request(worker, { kind: "remove-directory", uuid, spec });
   worker.seen.delete(uuid);
   worker.ended.delete(uuid);
+  worker.launched.delete(uuid);
   worker.booting.delete(uuid);
   yield* reportVm(worker, vm, "gone");
 }

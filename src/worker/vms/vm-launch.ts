@@ -7,8 +7,12 @@ import { withNextSize } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../workload-name.ts";
 import { prepareDisk } from "./disk.ts";
+import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+
+/** The start has not failed: it is left to the next check. */
+export class StartUsedUp extends RequestFailed {}
 
 /** Starts a new process for the VM, from its image and its disk. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
@@ -19,8 +23,12 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   yield* prepareDisk(worker, vm);
   // The VM may have been stopped while its image was fetched or its disk was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
+  // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
+  if (isUsedUp(worker, vm)) throw new StartUsedUp(`${titleOf(spec.name)} was started before; it needs a new entry`);
   const at = spec.timeoutMs === undefined ? {} : { atMs: Math.floor(worker.nowMs) };
-  return yield* startProcess(worker, vm, { event: "LaunchVm", vm: spec.name, uuid, generation, ...at }, generation);
+  const once = startsOnce(worker, vm) ? { once: true as const } : {};
+  const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once } as const;
+  return yield* startProcess(worker, vm, line, generation);
 }
 
 /** Starts a process that waits for the memory of the VM. It would continue as the next generation. */
@@ -40,6 +48,7 @@ function* startProcess(
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   const waits = line.event === "AwaitVm";
+  if (!waits) worker.launched.set(uuid, generation);
   worker.launching += 1;
   trace(worker, line);
   try {

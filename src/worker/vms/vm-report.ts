@@ -18,10 +18,8 @@ export function* reportVm(
   exit: VmExit | null = null,
   failure: string | null = null,
 ): Steps {
-  // The first release does not know this field.
-  const holdsLease = levelOf(worker.machine) >= 2 && worker.mayRun ? { holdsLease: true as const } : {};
   const timedOut = observed === "failed" && exit?.how === "timed-out" ? { timedOut: true as const } : {};
-  trace(worker, { event: "ReportVm", vm: spec.name, uuid, generation, observed, ...timedOut, ...holdsLease });
+  trace(worker, { event: "ReportVm", vm: spec.name, uuid, generation, observed, ...timedOut, ...leaseOf(worker) });
   const hasOutput = spec.timeoutMs !== undefined && (observed === "stopped" || observed === "failed");
   const output = hasOutput ? { output: yield* request(worker, { kind: "read-output", uuid }) } : {};
   const { self: node } = worker.options;
@@ -42,6 +40,21 @@ export function* reportOwnEnd(worker: Worker, vm: VmRecord): Steps {
   if (failure !== null && interruption != null) return yield* reportVm(worker, vm, observed, exit, interruption);
   const reason = failure === null ? null : yield* request(worker, { kind: "read-end-reason", uuid, exit });
   yield* reportVm(worker, vm, observed, exit, reason === null ? failure : `${failure}: ${reason}`);
+}
+
+/** Reports that a VM has lost its process and must start again. The entry of this report allows the start. */
+export function* reportInterruption(worker: Worker, { uuid, generation, spec }: VmRecord, reason: string): Steps {
+  const { exit } = ownEnd(worker.ended.get(uuid)?.exit);
+  trace(worker, { event: "ReportVm", vm: spec.name, uuid, generation, observed: "interrupted", ...leaseOf(worker) });
+  yield* submitReport(worker, {
+    ...{ kind: "vm-report", name: spec.name, uuid, node: worker.options.self, generation },
+    ...{ observed: "failed", exit, failure: reason, interrupted: true },
+  });
+}
+
+/** The first release does not know this field of a trace. */
+function leaseOf({ machine, mayRun }: Worker): { readonly holdsLease?: true } {
+  return levelOf(machine) >= 2 && mayRun ? { holdsLease: true } : {};
 }
 
 export function* reportHealth(

@@ -2,16 +2,19 @@
 
 import { isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
-import { endedWithWorker } from "../../machine/decisions/lease.ts";
+import { endedByItself, endedWithWorker } from "../../machine/decisions/lease.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/task-state.ts";
 import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMove } from "./live-move.ts";
 import { endVm } from "./vm-end.ts";
-import { launch } from "./vm-launch.ts";
-import { reportOwnEnd, reportVm } from "./vm-report.ts";
+import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
+import { launch, StartUsedUp } from "./vm-launch.ts";
+import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
+
+const lostLease = "its worker lost its lease";
 
 /** Starts the VM or resumes its existing process, and reports it as `running`. */
 export function* startVm(worker: Worker, vm: VmRecord): Steps {
@@ -19,11 +22,17 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   // An attempt of a task runs only once, even if the daemon died before it could report the end.
   if (isTask(vm) && worker.ended.get(uuid)?.generation === generation) return yield* handleOwnEnd(worker, vm);
   const before = worker.ended.get(uuid);
+  if (startsOnce(worker, vm) && !worker.processes.has(uuid) && !mustContinue(vm)) {
+    const hasEnded = vm.observedGeneration === generation && endedByItself(before?.exit);
+    if (hasEnded || isResumed(vm)) return yield* handleOwnEnd(worker, vm);
+    if (isUsedUp(worker, vm))
+      return yield* reportInterruption(worker, vm, restartReason(worker, vm, before) ?? "it ended while it started");
+  }
   let running: Process;
   try {
     running = yield* processFor(worker, vm);
   } catch (error) {
-    if (!(error instanceof RequestFailed)) throw error;
+    if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
     return yield* reportFailedStart(worker, vm, before, error.message);
   }
   yield* reportVm(worker, vm, "starting");
@@ -115,14 +124,15 @@ export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   // The VM must not boot here while the target of its move may continue with its memory.
   if (isCarried(vm) && restarts !== null) return yield* giveUpMove(worker, vm, restarts);
   const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
-  if (vm.desired === "running" && !isTask(vm) && isLost) return yield* startVm(worker, vm);
-  yield* reportOwnEnd(worker, vm);
+  if (vm.desired !== "running" || isTask(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
+  if (!startsOnce(worker, vm)) return yield* startVm(worker, vm);
+  yield* reportInterruption(worker, vm, restarts ?? lostLease);
 }
 
 /** Returns why the VM must be started again regardless of its restart policy, or null. */
 function restartReason(worker: Worker, vm: VmRecord, ended: EndedProcess | undefined): string | null {
   if (ended === undefined) return null;
   if (ended.interruption !== null) return ended.interruption;
-  if (ended.exit.how === "lease-expired") return "its worker lost its lease";
+  if (ended.exit.how === "lease-expired") return lostLease;
   return hasRebooted(worker, vm, ended) ? "its guest rebooted" : null;
 }

@@ -84,6 +84,8 @@ export interface Worker extends StepContext {
   launching: number;
   /** How the last process of each VM ended, until the next one is started. */
   readonly ended: Map<string, EndedProcess>;
+  /** The generation for which this daemon has last started a process of each VM, or has tried to. */
+  readonly launched: Map<string, number>;
   /** VMs that have run since this daemon started. */
   readonly seen: Set<string>;
   leaseUntilMs: number | undefined;
@@ -97,7 +99,7 @@ export interface Worker extends StepContext {
   lastRequest: number;
   wakeMs: number;
   effects: VmEffect[];
-  /** Guests that have rebooted before they were up, and the time of the first reboot. */
+  /** Guests that have rebooted before they were up: the generation of their next boot, and the time of the first. */
   readonly booting: Map<string, { readonly generation: number; readonly sinceMs: number }>;
   /** Ended VMs that will be restarted, and running VMs whose count of restarts will be reset. */
   readonly restarts: Map<string, PlannedCommand>;
@@ -152,6 +154,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     processes: new Map(),
     launching: 0,
     ended: new Map(),
+    launched: new Map(),
     seen: new Set(),
     leaseUntilMs: undefined,
     works: new Set(),

@@ -8,7 +8,6 @@ import type { VmExit } from "../../../../src/machine/model/records.ts";
 import type { FoundVm, Request, Result, VmEffect, VmEvent } from "../../../../src/worker/vms/event.ts";
 import { step } from "../../../../src/worker/vms/step.ts";
 import { newWorker, type Worker } from "../../../../src/worker/vms/worker.ts";
-import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { MachineLog, uuidFor, worker } from "../../machine/machine-log.ts";
 
@@ -44,7 +43,7 @@ export class Scenario {
 
   constructor(self = "n1", level = 1) {
     this.self = self;
-    this.log = new MachineLog(emptyState(), volumeLevel);
+    this.log = new MachineLog(emptyState());
     this.log.accept({ kind: "cluster-init", clusterId: "cluster-1", ...(level === 1 ? {} : { level }) });
     for (const node of ["n1", "n2"]) this.log.accept(worker(node, { drivers: ["process", "qemu"] }));
     this.#worker = this.#newWorker();

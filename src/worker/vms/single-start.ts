@@ -1,0 +1,28 @@
+/**
+ * A generation of a VM has one process, so every start has an entry of the log, and an event. A VM that was interrupted
+ * gets its next generation by a report. Below `startLevel` the log has no such report, and the worker starts the same
+ * generation again.
+ */
+
+import { levelOf, startLevel } from "../../machine/model/level.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { isTask } from "../../machine/model/task-state.ts";
+import { latestOf } from "../../machine/state/vm-mismatch.ts";
+import type { Worker } from "./worker.ts";
+
+/** Whether the rule applies. Tasks have their own: an attempt that has begun is never started again. */
+export function startsOnce({ machine }: Worker, vm: VmRecord): boolean {
+  return levelOf(machine) >= startLevel && !isTask(vm);
+}
+
+/** Whether this generation has had its process, so that another one needs a new entry. */
+export function isUsedUp(worker: Worker, vm: VmRecord): boolean {
+  if (!startsOnce(worker, vm)) return false;
+  const { uuid, generation, observedGeneration } = latestOf(worker.machine, vm);
+  return [observedGeneration, worker.launched.get(uuid), worker.ended.get(uuid)?.generation].includes(generation);
+}
+
+/** Whether the latest request only continues a paused VM. It does not ask for another process. */
+export function isResumed({ observed, generation, observedGeneration, freshFrom }: VmRecord): boolean {
+  return observed === "paused" && generation === observedGeneration + 1 && freshFrom !== generation;
+}
