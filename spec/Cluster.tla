@@ -290,10 +290,14 @@ IsOutcome(c, table, held, change) ==
                                         \/ vm.desired = "running" /\ change.owner = Nil /\ change.toObserved = "failed"
                         (* What it needs changes with its next process, and until then it   *)
                         (* has room for both.  A disk or labels are no matter of this table.*)
+                        (* Its priority is the one that is asked for.  The time for a start *)
+                        (* does not change during one.                                      *)
                         [] c.op = "vm-set" ->
                              /\ vm.desired # "deleted" /\ ~IsMoving(vm)
                              /\ "size" \in DOMAIN change
                              /\ change.size.cpus >= c.size.cpus /\ change.size.memoryMib >= c.size.memoryMib
+                             /\ (change.size @@ vm.size).priority = (c @@ vm.size).priority
+                             /\ "ttlMs" \in DOMAIN change.size => vm.room # "held"
                              /\ change.toDesired = vm.desired /\ change.toObserved = vm.observed
                              /\ change.generation = vm.generation
                         (* Processes are known by the name of their VM, hence it has none.  *)
@@ -321,6 +325,7 @@ IsOutcome(c, table, held, change) ==
                    (* Other entries may only give room back.                            *)
                    /\ "size" \in DOMAIN change /\ c.op # "vm-set" =>
                              /\ c.op \in {"vm-report", "vm-reassign"}
+                             /\ DOMAIN change.size = {"cpus", "memoryMib"}
                              /\ change.size.cpus <= vm.size.cpus /\ change.size.memoryMib <= vm.size.memoryMib
                    /\ change.toDesired = "absent" \/ IF c.op = "vm-carry" THEN IsCarry(c, vm, change)
                                                      ELSE MoveIn(change) = MoveAfter(change.index, c, vm)
@@ -357,7 +362,7 @@ After(c, table, change) ==
              IN  [Record(change.uuid, change.owner, change.toDesired, change.toObserved, change.generation, seen) EXCEPT
                      !.size   = IF c.op = "vm-create" THEN SizeOf(c)
                                 ELSE IF "size" \in DOMAIN change
-                                THEN [was.size EXCEPT !.cpus = change.size.cpus, !.memoryMib = change.size.memoryMib]
+                                THEN change.size @@ was.size
                                 ELSE was.size,
                      !.room   = was.room,
                      !.move   = MoveIn(change), !.carried = Carried(c, table)])

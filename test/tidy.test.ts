@@ -39,6 +39,7 @@ const sharedFiles = [
   "start-thread.ts",
   "text-file.ts",
   "user-account.ts",
+  "vm-settings.ts",
   "volume-layout.ts",
   "workload-name.ts",
   "chunk-memory.ts",

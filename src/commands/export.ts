@@ -1,12 +1,12 @@
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { clusterYaml, exportCluster } from "../cli/work/cluster-export.ts";
 import { hidden, secretsIn } from "../hidden-secret.ts";
+import { clusterYaml, exportCluster, omissionsOf } from "../cli/work/cluster-export.ts";
 
 export default class Export extends DaemonCommand {
   static override summary = "Print all VMs and services as YAML for `apply`.";
   static override description =
-    "Contains the settings, not the disks (see `vm backup`), and not the settings for the first boot of a guest.";
+    "Contains the settings, not the disks (see `vm backup`), and not the files for the first boot of a guest: keys, password, user data. A comment says which of them each VM has.";
   static override examples = ["<%= config.bin %> export > cluster.yaml"];
   static override flags = { consistent: consistentFlag };
 
@@ -19,6 +19,13 @@ export default class Export extends DaemonCommand {
     const cluster = exportCluster(vms, services);
     if (secretsIn(cluster).includes(hidden))
       this.notify(`viewers cannot read secrets: replace each ${hidden} by its value before you apply this file`);
-    await this.print(flags, { json: { ...cluster }, text: () => clusterYaml(cluster) });
+    const omissions = omissionsOf(vms);
+    const omitted = [...new Set([...omissions.values()].flat())].join(", ");
+    const count = omissions.size === 1 ? `VM ${[...omissions.keys()].join()}` : `${omissions.size} VMs`;
+    await this.print(flags, {
+      json: { ...cluster },
+      notes: omissions.size === 0 ? [] : [`not exported, of ${count}: ${omitted}`],
+      text: () => clusterYaml(cluster, omissions),
+    });
   }
 }

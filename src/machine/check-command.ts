@@ -9,12 +9,9 @@ import { present } from "../assert.ts";
 import { kindOf } from "../workload-name.ts";
 import type { Command, Envelope } from "./model/commands.ts";
 import {
-  type Check,
-  fitsBytes,
   isBoolean,
   isCount,
   isIdentifier,
-  isIpv4,
   isKey,
   isListOf,
   isMessage,
@@ -33,85 +30,39 @@ import {
   shapeWithout,
   type Shape,
 } from "./model/check-value.ts";
-import { isHealthCheck, unreachedPort } from "./model/check-health.ts";
 import { credentialShapes } from "./model/credential-record.ts";
-import { isCloudInit } from "./model/cloud-init.ts";
-import { builtInImage, imageShapes, isDiskBoot, manifestProblem } from "./model/image-record.ts";
+import { imageShapes, manifestProblem } from "./model/image-record.ts";
 import { isLabels } from "./model/labels.ts";
-import { isKnownAt, lastLevel, laterFields } from "./model/level.ts";
-import { isPlacementPolicy, placementProblem } from "./model/placement-policy.ts";
-import { collidesWithin } from "./state/ports.ts";
-import { isProgram, kindProblem } from "./model/program.ts";
+import { isKnownAt, lastLevel, laterFields, patchLevel } from "./model/level.ts";
 import { exitReasons } from "./model/records.ts";
 import { requestHashes } from "./tables/request-hash.ts";
-import { areNics, isDeviceName, isFoundAddresses, isNetwork, networkProblem } from "./model/vm-network.ts";
-import { disksProblem, isDiskName, isNewDisks, isVmDisks } from "./model/vm-disks.ts";
+import { isDeviceName, isFoundAddresses } from "./model/vm-network.ts";
+import { isDiskName, isNewDisks } from "./model/vm-disks.ts";
 import { hasVolume } from "./model/volume-record.ts";
-import { areDevices, areFolders, resourcesProblem } from "./model/worker-resources.ts";
 import { batchLimit } from "./decisions/tree.ts";
+import {
+  cpuLimit,
+  dayMs,
+  deadlineProblem,
+  isDriver,
+  mibLimit,
+  patchShape,
+  restartShape,
+  specProblem,
+  specShape,
+} from "./decisions/vm-spec.ts";
 
-const cpuLimit = 4_096;
-const mibLimit = 2 ** 40;
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
 const leaseLimitMs = 86_400_000;
 const isKind = isMessage;
-/** Upper limit of times such as grace periods and deadlines. */
-const dayMs = 86_400_000;
 const isGrace = isCount(0, dayMs);
-const isDriver = isOneOf("qemu", "process", "runner");
-
-const isDescription: Check = (value) =>
-  typeof value === "string" && value !== "" && fitsBytes(value, 4_096) ? null : "must be a text of 1 to 4096 bytes";
 
 const exitShape = shape({
   how: isOneOf(...exitReasons),
   code: orNull(isCount(-(2 ** 31), 2 ** 32)),
   signal: orNull(isIdentifier),
 });
-
-const portShape = shape({
-  protocol: isOneOf("tcp", "udp"),
-  address: isIpv4,
-  port: isCount(1, 65_535),
-  guestPort: isCount(1, 65_535),
-});
-const restartShape = shape({
-  when: isOneOf("never", "on-failure", "always"),
-  limit: isCount(0, 1_000_000),
-  backoffMs: isCount(1, dayMs),
-});
-
-const specShape = shape(
-  {
-    name: isWorkloadName,
-    driver: isDriver,
-    cpus: isCount(0, cpuLimit),
-    memoryMib: isCount(1, mibLimit),
-    diskMib: isCount(0, mibLimit),
-    image: isName,
-  },
-  {
-    ...{
-      imageDigest: isSha256,
-      publish: isListOf(isShape(portShape), 32),
-      restart: isShape(restartShape),
-      run: isProgram,
-      timeoutMs: isCount(1),
-    },
-    ...{
-      bootDeadlineMs: isCount(1, dayMs),
-      health: isHealthCheck,
-      labels: isLabels("key"),
-      place: isPlacementPolicy,
-      network: isNetwork,
-      nics: areNics,
-    },
-    ...{ priority: isCount(0, 1_000), preempt: isBoolean, startWithinMs: isCount(1, dayMs), cloudInit: isCloudInit },
-    ...{ disks: isVmDisks, boot: isDiskBoot, description: isDescription, folders: areFolders, devices: areDevices },
-    cpu: isOneOf("host"),
-  },
-);
 
 const againShape = shape({ uuid: isIdentifier, generation: isCount(1), attempt: isCount(1) });
 
@@ -148,10 +99,11 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   [
     "vm-set",
     shape(
-      { kind: isKind, name: isName },
+      { kind: isKind, name: isWorkloadName },
       {
         ...{ cpus: isCount(1, cpuLimit), memoryMib: isCount(1, mibLimit), diskMib: isCount(1, mibLimit) },
         ...{ labels: isLabels("key"), restart: isShape(restartShape), eject: isTrue, disk: isDiskName },
+        ...{ settings: isShape(patchShape), volumes: isNewDisks },
       },
     ),
   ],
@@ -302,8 +254,20 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
 /** For each level, the commands that may be in the log, with the fields that they may have. */
 const shapesByLevel: readonly ReadonlyMap<unknown, Shape>[] = Array.from({ length: lastLevel + 1 }, (_, level) => {
   const known = [...commandShapes].filter(([kind]) => isKnownAt(level, kind));
-  return new Map(known.map(([kind, fields]) => [kind, shapeWithout(laterFields(level, String(kind)), fields)]));
+  return new Map(known.map(([kind, fields]) => [kind, shapeAt(level, String(kind), fields)]));
 });
+
+function shapeAt(level: number, kind: string, fields: Shape): Shape {
+  const known = shapeWithout(laterFields(level, kind), fields);
+  if (kind !== "vm-set") return known;
+  if (level < patchLevel) return known.map((field) => (field.name === "name" ? { ...field, check: isName } : field));
+  // A patch has the fields that a new VM can have at this level.
+  const later = laterFields(level, "vm-create").filter((path) => /^spec\.\w+$/.test(path));
+  return shapeWithout(
+    later.map((path) => path.replace("spec.", "settings.")),
+    known,
+  );
+}
 
 /** For each level, the shape of the envelope. */
 export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel + 1 }, (_, level) =>
@@ -353,25 +317,12 @@ function meaningProblem(command: Command): string | null {
       if (command.ifVersion !== undefined || command.ifValue !== undefined) return null;
       return "needs ifVersion or ifValue to compare with";
     case "vm-create": {
-      const { publish = [], driver, startWithinMs, bootDeadlineMs = 0 } = command.spec;
       if (command.hasDisk === true && (command.node === undefined || !hasVolume(command.spec)))
         return "cannot have a disk without a size and the node that has it";
-      if (startWithinMs !== undefined && startWithinMs < bootDeadlineMs)
-        return "would take back a start before its boot deadline";
-      if (command.spec.boot !== undefined) {
-        const { driver, image, diskMib } = command.spec;
-        if (driver !== "qemu" || image !== builtInImage || diskMib === 0)
-          return "field boot is for a VM of the driver qemu with a disk and without an image";
-      }
-      const misfit = disksProblem(command.spec) ?? resourcesProblem(command.spec);
-      if (misfit !== null) return misfit;
-      const unreached = kindProblem(command.spec) ?? unreachedPort(command.spec);
-      if (unreached !== null) return unreached;
-      if (publish.length > 0 && driver !== "qemu") return `cannot publish ports of a VM of the driver ${driver}`;
-      const misplaced = networkProblem(command.spec);
-      if (misplaced !== null) return misplaced;
-      return collidesWithin(publish) ? "publishes a port twice" : placementProblem(command.spec.place);
+      return deadlineProblem(command.spec) ?? specProblem(command.spec);
     }
+    case "vm-set":
+      return kindOf(command.name) === "task" ? "field name must not be that of a task: a task does not change" : null;
     case "image-add":
       return manifestProblem(command.manifest)?.replace("field ", "field manifest.") ?? null;
     case "vm-start":

@@ -180,8 +180,11 @@ function tracedCommand(command: Command): TracedVmCommand {
 function tracedOtherCommand(command: Command): TracedVmCommand {
   switch (command.kind) {
     case "vm-set": {
-      const { name: vm, cpus = 0, memoryMib = 0 } = command;
-      return { ...noCommand, op: command.kind, vm, size: { cpus, memoryMib, priority: 0, ttlMs: 0 } };
+      const { name: vm, settings = {} } = command;
+      const cpus = settings.cpus ?? command.cpus ?? 0;
+      const memoryMib = settings.memoryMib ?? command.memoryMib ?? 0;
+      const priority = settings.priority === undefined ? {} : { priority: settings.priority ?? 0 };
+      return { ...noCommand, op: command.kind, vm, size: { cpus, memoryMib, priority: 0, ttlMs: 0 }, ...priority };
     }
     case "vm-rename":
       return { ...noCommand, op: command.kind, vm: command.name, newName: command.newName };

@@ -64,7 +64,7 @@ export interface TracedVmChange {
   /** The move that is in progress after the step; absent if there is none. */
   readonly move?: TracedMove;
   /** The room that the VM needs, if the step changes it. */
-  readonly size?: Pick<TracedSize, "cpus" | "memoryMib">;
+  readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
 }
 
 /**

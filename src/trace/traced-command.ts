@@ -53,6 +53,8 @@ export interface TracedVmCommand {
    * `vm-set`, 0 stands for those that do not change.
    */
   readonly size?: TracedSize;
+  /** Only for a `vm-set` that names the priority. */
+  readonly priority?: number;
   /** Only for `vm-preempt`: the VM that preempts this one. */
   readonly by?: string;
   /** Only for `vm-rename`. */

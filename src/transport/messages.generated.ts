@@ -4192,6 +4192,7 @@ export interface VmCreateRequest {
   readonly folders: readonly SharedFolder[];
   readonly devices: readonly string[];
   readonly cpu: string;
+  readonly description: string;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -4225,6 +4226,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   for (const item of message.folders ?? []) writer.nested(410, writeSharedFolder, item);
   for (const item of message.devices ?? []) writer.string(418, item);
   if (message.cpu) writer.string(426, message.cpu);
+  if (message.description) writer.string(434, message.description);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -4258,6 +4260,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let folders: SharedFolder[] | undefined;
   let devices: string[] | undefined;
   let cpu: string = "";
+  let description: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4351,12 +4354,15 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 426:
         cpu = reader.string("cpu");
         break;
+      case 434:
+        description = reader.string("description");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description };
 }
 
 export interface SharedFolder {
@@ -5182,6 +5188,9 @@ export interface VmSetRequest {
   readonly restartBackoffMs: number;
   readonly eject: boolean;
   readonly disk: string;
+  readonly settings: readonly string[];
+  readonly values: VmCreateRequest | null;
+  readonly isService: boolean;
 }
 
 export function writeVmSetRequest(writer: Writer, message: Init<VmSetRequest>): void {
@@ -5197,6 +5206,9 @@ export function writeVmSetRequest(writer: Writer, message: Init<VmSetRequest>): 
   if (message.restartBackoffMs) writer.uint(80, message.restartBackoffMs);
   if (message.eject) writer.bool(88, message.eject);
   if (message.disk) writer.string(162, message.disk);
+  for (const item of message.settings ?? []) writer.string(170, item);
+  if (message.values !== undefined && message.values !== null) writer.nested(178, writeVmCreateRequest, message.values);
+  if (message.isService) writer.bool(184, message.isService);
 }
 
 export function readVmSetRequest(reader: Reader, end: number): VmSetRequest {
@@ -5212,6 +5224,9 @@ export function readVmSetRequest(reader: Reader, end: number): VmSetRequest {
   let restartBackoffMs: number = 0;
   let eject: boolean = false;
   let disk: string = "";
+  let settings: string[] | undefined;
+  let values: VmCreateRequest | null = null;
+  let isService: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5251,12 +5266,21 @@ export function readVmSetRequest(reader: Reader, end: number): VmSetRequest {
       case 162:
         disk = reader.string("disk");
         break;
+      case 170:
+        (settings ??= []).push(reader.string("settings"));
+        break;
+      case 178:
+        values = reader.nested(readVmCreateRequest);
+        break;
+      case 184:
+        isService = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, cpus, memoryMib, diskMib, labels: labels ?? none, clearLabels, restart, restartLimit, restartBackoffMs, eject, disk };
+  return { request, name, cpus, memoryMib, diskMib, labels: labels ?? none, clearLabels, restart, restartLimit, restartBackoffMs, eject, disk, settings: settings ?? none, values, isService };
 }
 
 export interface VmSetResponse {
@@ -5270,6 +5294,9 @@ export interface VmSetResponse {
   readonly cpusWait: boolean;
   readonly memoryWaits: boolean;
   readonly diskWaitsFor: string;
+  readonly settings: readonly string[];
+  readonly nextStart: readonly string[];
+  readonly notes: readonly string[];
 }
 
 export function writeVmSetResponse(writer: Writer, message: Init<VmSetResponse>): void {
@@ -5283,6 +5310,9 @@ export function writeVmSetResponse(writer: Writer, message: Init<VmSetResponse>)
   if (message.cpusWait) writer.bool(64, message.cpusWait);
   if (message.memoryWaits) writer.bool(72, message.memoryWaits);
   if (message.diskWaitsFor) writer.string(82, message.diskWaitsFor);
+  for (const item of message.settings ?? []) writer.string(90, item);
+  for (const item of message.nextStart ?? []) writer.string(98, item);
+  for (const item of message.notes ?? []) writer.string(106, item);
 }
 
 export function readVmSetResponse(reader: Reader, end: number): VmSetResponse {
@@ -5296,6 +5326,9 @@ export function readVmSetResponse(reader: Reader, end: number): VmSetResponse {
   let cpusWait: boolean = false;
   let memoryWaits: boolean = false;
   let diskWaitsFor: string = "";
+  let settings: string[] | undefined;
+  let nextStart: string[] | undefined;
+  let notes: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5329,12 +5362,21 @@ export function readVmSetResponse(reader: Reader, end: number): VmSetResponse {
       case 82:
         diskWaitsFor = reader.string("disk_waits_for");
         break;
+      case 90:
+        (settings ??= []).push(reader.string("settings"));
+        break;
+      case 98:
+        (nextStart ??= []).push(reader.string("next_start"));
+        break;
+      case 106:
+        (notes ??= []).push(reader.string("notes"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, changed, cpus, memoryMib, diskMib, labels: labels ?? none, restart, cpusWait, memoryWaits, diskWaitsFor };
+  return { index, changed, cpus, memoryMib, diskMib, labels: labels ?? none, restart, cpusWait, memoryWaits, diskWaitsFor, settings: settings ?? none, nextStart: nextStart ?? none, notes: notes ?? none };
 }
 
 export interface VmRenameRequest {

@@ -135,6 +135,6 @@ async function copyTo(path: string, disk: HeldDisk, options: Omit<HeldCopyOption
 
 function diskFull(): UserError {
   return new UserError("DISK_FULL", "the worker has no room for another copy of the disk", {
-    next: "Delete snapshots with `blixard snapshot delete`, or make room there.",
+    next: "Make room there, or write a backup to another machine with `blixard vm backup`.",
   });
 }

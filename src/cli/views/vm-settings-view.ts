@@ -1,17 +1,28 @@
-/** The answer of `vm set`: all settings that can be changed, and which of them wait for the next start. */
+/** The answer of `vm set`: the settings of the VM, and which of them wait for the next start. */
 
 import type { VmSetResponse } from "../../transport/messages.generated.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import type { Answer } from "../terminal/answer.ts";
+import { printable } from "../terminal/printable.ts";
 
-export function vmSet(name: string, set: VmSetResponse): Answer {
-  const { index, changed, cpus, memoryMib, diskMib, labels, restart, cpusWait, memoryWaits, diskWaitsFor } = set;
-  const nextStart = [cpusWait ? "cpus" : "", memoryWaits ? "memory" : "", diskWaitsFor === "" ? "" : "disk"];
-  const waiting = nextStart.filter((setting) => setting !== "");
-  const why = diskWaitsFor === "" ? "" : `; the disk: ${diskWaitsFor}`;
+/** `others`: the settings that were changed besides those of the response, each with its value for people. */
+export function vmSet(name: string, set: VmSetResponse, others: readonly (readonly [string, string])[]): Answer {
+  const { index, changed, cpus, memoryMib, diskMib, labels, restart } = set;
+  const nextStart = waitingIn(set);
   return {
-    json: { name, changed, cpus, memoryMib, diskMib, labels, restart, nextStart: waiting, index },
-    notes: waiting.length === 0 ? [] : [`at the next start of VM ${name}: ${waiting.join(", ")}${why}`],
+    json: {
+      name,
+      changed,
+      cpus,
+      memoryMib,
+      diskMib,
+      labels,
+      restart,
+      settings: Object.fromEntries(others),
+      nextStart,
+      index,
+    },
+    notes: [...nextStartNotes(`VM ${name}`, nextStart, set.diskWaitsFor), ...set.notes],
     text: () => {
       const size = [
         `${cpus} ${cpus === 1 ? "CPU" : "CPUs"}`,
@@ -19,7 +30,21 @@ export function vmSet(name: string, set: VmSetResponse): Answer {
         diskMib === 0 ? "no disk" : `${formatMebibytes(diskMib)} disk`,
       ];
       const labelled = labels.length === 0 ? "no labels" : `labels ${labels.join(", ")}`;
-      return `VM ${name} ${changed ? "has" : "already has"} ${size.join(", ")}, ${labelled}, restart ${restart}`;
+      return [
+        `VM ${name} ${changed ? "has" : "already has"} ${size.join(", ")}, ${labelled}, restart ${restart}`,
+        ...others.map(([setting, text]) => printable(`  ${setting}: ${text}`)),
+      ].join("\n");
     },
   };
+}
+
+/** Returns the settings that wait for the next start. Older daemons name only CPUs, memory and disk. */
+export function waitingIn({ nextStart, cpusWait, memoryWaits, diskWaitsFor }: VmSetResponse): readonly string[] {
+  const sizes = [cpusWait ? "cpus" : "", memoryWaits ? "memory" : "", diskWaitsFor === "" ? "" : "disk"];
+  return [...new Set([...sizes, ...nextStart])].filter((setting) => setting !== "");
+}
+
+export function nextStartNotes(title: string, waiting: readonly string[], diskWaitsFor = ""): readonly string[] {
+  const why = diskWaitsFor === "" ? "" : `; the disk: ${diskWaitsFor}`;
+  return waiting.length === 0 ? [] : [`at the next start of ${title}: ${waiting.join(", ")}${why}`];
 }

@@ -20,32 +20,17 @@ import { printable } from "../terminal/printable.ts";
 import { formatPublishedPort } from "../flags/published-port.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
+import type { SettingDetails } from "../../node/services/setting-details.ts";
+import { differingSettings, type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
+import { settingText } from "../flags/setting-forms.ts";
+import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
-interface VmDetails
-  extends
-    Pick<
-      VmSpec,
-      | "publish"
-      | "restart"
-      | "bootDeadlineMs"
-      | "labels"
-      | "place"
-      | "boot"
-      | "description"
-      | "folders"
-      | "devices"
-      | "cpu"
-    >,
-    Pick<VmRecord, "attempts"> {
+interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
   readonly healthCheck?: HealthCheck;
   readonly health?: string;
   /** Why it is unhealthy. */
   readonly healthDetail?: string;
-  /** If it has several. */
-  readonly disks?: VmSpec["disks"];
-  /** What it gets at its next start. */
-  readonly nextStart?: Pick<VmSpec, "cpus" | "memoryMib">;
   /** Why it does not run yet: "waits for …". */
   readonly waiting?: string;
   /** Why the guest reaches no other machine. */
@@ -177,6 +162,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     addresses = [],
     description,
   } = details;
+  const settings = settingsIn(vm);
   return [
     ["name", vm.name],
     ["description", description ?? null],
@@ -198,6 +184,8 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["health check", healthCheck === undefined ? null : formatHealthCheck(healthCheck)],
     ["labels", labels.join(", ") || null],
     ["wishes", place === undefined ? null : placementPolicyText(place)],
+    ...otherSettings(settings),
+    ["next start", nextStartText(settings)],
     ["placement", placement && placementText(placement)],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
@@ -205,18 +193,34 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
   ];
 }
 
+/** The settings for which `fieldsOf` has lines of their own. */
+const withOwnLine: readonly SettingName[] = [
+  ...(["description", "driver", "image", "program", "cpus", "cpu", "memory", "disk", "volume"] as const),
+  ...(["publish", "share", "device", "restart", "health", "boot-deadline", "label", "placement"] as const),
+];
+
+function otherSettings({ present, hidden }: ViewedSettings): readonly (readonly [string, Cell])[] {
+  return settingNames
+    .filter((name) => !withOwnLine.includes(name))
+    .map((name) => {
+      const text = settingText(name, hidden.includes(name) || settingValue(name, present));
+      return [name.replaceAll("-", " "), text === "none" ? null : text];
+    });
+}
+
+function nextStartText({ present, wanted }: ViewedSettings): string | null {
+  const waiting = differingSettings(present, wanted);
+  return waiting.map((name) => `${name} ${settingText(name, settingValue(name, wanted))}`).join("; ") || null;
+}
+
 /** What the guest sees as its machine. */
 function machineFields(vm: VmView, details: VmDetails): readonly (readonly [string, Cell])[] {
-  const { nextStart, disks = [], boot, folders = [], devices = [] } = details;
+  const { disks = [], boot, folders = [], devices = [] } = details;
   return [
     ["driver", vm.driver],
     ["cpus", vm.cpus],
     ["processor", details.cpu ?? null],
     ["memory", formatMebibytes(vm.memoryMib)],
-    [
-      "next start",
-      nextStart === undefined ? null : `${nextStart.cpus} CPUs, ${formatMebibytes(nextStart.memoryMib)} memory`,
-    ],
     [
       "disk",
       vm.diskMib === 0

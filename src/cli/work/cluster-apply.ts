@@ -1,129 +1,179 @@
 /** Compares a cluster with a file of `apply`, and makes the differences disappear. */
 
-import { rootDisk } from "../../volume-layout.ts";
-import type { Difference } from "../../machine/decisions/vm-difference.ts";
-import type { Plan } from "../../machine/decisions/plan.ts";
-import type { VmCreateRequest, VmPlanResponse, VmSetRequest } from "../../transport/messages.generated.ts";
-import type { Init } from "../../transport/wire.ts";
 import { UserError } from "../../errors.ts";
+import type { PlannedChange, PlannedCreate } from "../../node/services/vm-plan.ts";
+import type { VmCreateRequest, VmSetRequest } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import { isSettingName, type SettingName } from "../../vm-settings.ts";
+import { rootDisk } from "../../volume-layout.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
+import { titleIn } from "../views/apply-view.ts";
+import { waitingIn } from "../views/vm-settings-view.ts";
 import type { WantedItem } from "./cluster-file.ts";
+import { ownFieldsOf, sendSettings, tooOld } from "./vm-set.ts";
+import { hidden, secretsIn } from "../../hidden-secret.ts";
 
 export interface Wanted extends Pick<WantedItem, "kind" | "name"> {
   readonly request: Init<VmCreateRequest>;
+  /** Whether an existing VM should run. Undefined: the file does not say. */
+  readonly start: boolean | undefined;
+  /** The VM of this name is renamed, unless one has the new name. */
+  readonly formerName: string | undefined;
+}
+
+export interface ShownDifference {
+  readonly setting: SettingName | "name" | "start";
+  readonly is: unknown;
+  readonly wanted: unknown;
+  /** See `Difference`. */
+  readonly changeable?: boolean;
 }
 
 export interface Change extends Wanted {
   /** `none`: it is as the file says. */
   readonly action: "create" | "change" | "none";
-  readonly differences: readonly Difference[];
+  readonly differences: readonly ShownDifference[];
+  /** The settings that wait for the next start after the change. */
+  readonly nextStart: readonly string[];
+  readonly diskWaitsFor?: string;
+  readonly notes: readonly string[];
 }
 
-/** Asks the cluster what each VM and service of the file would change. */
+/** Asks the cluster what each VM and service of the file would change. Throws if it would refuse one of the changes. */
 export async function changesFor(daemon: DaemonSession, wanted: readonly Wanted[]): Promise<readonly Change[]> {
+  refuseAmbiguous(wanted);
   const changes: Change[] = [];
   for (const item of wanted) {
-    const response: VmPlanResponse = await daemon.read((asked, options) =>
-      item.kind === "vm" ? asked.vm.plan(item.request, options) : asked.service.plan(item.request, options),
-    );
-    const { differences, refusal } = JSON.parse(response.plan) as Plan & { differences?: readonly Difference[] | null };
-    if (differences === undefined)
-      throw new UserError("NOT_IMPLEMENTED", "this daemon is too old for `apply`", { next: "Upgrade it first." });
-    if (differences !== null)
-      changes.push({ ...item, action: differences.length === 0 ? "none" : "change", differences });
-    else if (refusal === null) changes.push({ ...item, action: "create", differences: [] });
-    else throw new UserError(refusal.code, `${titleOf(item)}: ${refusal.message}`, { next: "Nothing was changed." });
+    if (secretsIn(item.request).includes(hidden)) {
+      const next = `Replace each ${hidden} by its value, or export the file as an operator.`;
+      throw refused(item, { code: "INVALID_ARGUMENT", message: `the file has ${hidden} in place of a secret`, next });
+    }
+    const own = await planFor(daemon, item, item.name);
+    const former =
+      own.differences === null && item.formerName !== undefined && (await planFor(daemon, item, item.formerName));
+    if (former && former.differences !== null) changes.push(renaming(item, former));
+    else if (own.differences !== null) changes.push(changeOf(item, own));
+    else if (own.refusal !== null) throw refused(item, own.refusal);
+    else changes.push({ ...item, action: "create", differences: [], nextStart: [], notes: [] });
   }
   return changes;
 }
 
-/** Throws `CONFLICT` if a difference cannot be removed without making the VM anew, which is left to the user. */
-export function refuseFixed(changes: readonly Change[]): void {
-  for (const change of changes) {
-    const fixed = change.differences.find(({ changeable }) => !changeable);
-    if (fixed === undefined) continue;
-    const { kind, name } = change;
-    const remove = kind === "vm" ? `vm delete ${name}` : `service remove ${name}`;
-    throw new UserError(
-      "CONFLICT",
-      `${titleOf(change)} has ${fixed.setting} ${valueText(fixed.is)}, not ${valueText(fixed.wanted)}; this cannot change while it exists`,
-      {
-        next: `Nothing was changed. Correct the file, or delete it first: \`blixard ${remove}\`${kind === "vm" ? " (with its disks)" : ""}.`,
-      },
-    );
-  }
-}
-
-export async function makeChanges(daemon: DaemonSession, changes: readonly Change[]): Promise<void> {
-  const open = changes.filter(({ action }) => action !== "none");
-  for (const [done, change] of open.entries()) {
-    try {
-      await makeChange(daemon, change);
-    } catch (error) {
-      if (!(error instanceof UserError)) throw error;
-      throw new UserError(error.code, `${titleOf(change)}: ${error.message}`, {
-        next: `${error.place.next ?? ""} ${done} of ${open.length} changes were made; repeat the command for the others.`.trim(),
-      });
+function refuseAmbiguous(wanted: readonly Wanted[]): void {
+  const names = new Set(wanted.filter(({ kind }) => kind === "vm").map(({ name }) => name));
+  for (const item of wanted) {
+    if (item.formerName === undefined) continue;
+    if (names.has(item.formerName)) {
+      const message = `its former name ${item.formerName} is in the file twice`;
+      throw refused(item, { code: "INVALID_ARGUMENT", message, next: "Remove `former-name` from the file." });
     }
+    names.add(item.formerName);
   }
 }
 
-async function makeChange(daemon: DaemonSession, { kind, name, action, request, differences }: Change): Promise<void> {
-  await daemon.write<unknown>((asked, id, options) => {
-    if (action === "change") return asked.vm.set({ ...settingsOf(request, differences), request: id, name }, options);
-    return kind === "vm"
-      ? asked.vm.create({ ...request, request: id }, options)
-      : asked.service.start({ ...request, request: id }, options);
+async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promise<PlannedCreate> {
+  const request = { ...item.request, name };
+  const response = await daemon
+    .read((asked, options) => asked[item.kind].plan(request, options))
+    .catch((error: unknown) => {
+      const isOfItem = error instanceof UserError && error.code === "INVALID_ARGUMENT";
+      throw isOfItem ? refused(item, { code: error.code, message: error.message, next: error.place.next }) : error;
+    });
+  const plan = JSON.parse(response.plan) as Partial<PlannedCreate>;
+  if (plan.differences === undefined) throw tooOld("`apply`");
+  return plan as PlannedCreate;
+}
+
+function changeOf(item: Wanted, plan: PlannedCreate): Change {
+  const { change } = plan;
+  const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])];
+  const fixed = differences.find(({ changeable }) => !changeable);
+  if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
+  if (change?.refusal) throw refused(item, change.refusal);
+  if (change !== undefined && differsInStart(item, change))
+    differences.push({ setting: "start", is: !item.start, wanted: item.start });
+  const action = differences.length === 0 ? "none" : "change";
+  return { ...item, action, differences, nextStart: change?.nextStart ?? [], notes: change?.notes ?? [] };
+}
+
+/** A paused VM was started, and stays paused. */
+function differsInStart({ start }: Wanted, change: PlannedChange): boolean {
+  return start !== undefined && start !== change.start && !(start && change.isPaused);
+}
+
+function renaming(item: Wanted, plan: PlannedCreate): Change {
+  const { formerName, name } = item;
+  if (plan.change === undefined) throw tooOld("`former-name`");
+  if (plan.change.start !== false) {
+    const next = `Stop it first: \`blixard vm stop ${formerName} --wait\`.`;
+    throw refused(item, {
+      code: "WRONG_STATE",
+      message: `only a stopped VM can be renamed, and ${formerName} is not`,
+      next,
+    });
+  }
+  const change = changeOf(item, plan);
+  const renamed = { setting: "name", is: formerName, wanted: name } as const;
+  return { ...change, action: "change", differences: [renamed, ...change.differences] };
+}
+
+function refused(item: Wanted, { code, message, next }: NonNullable<PlannedChange["refusal"]>): UserError {
+  const title = titleIn(item);
+  return new UserError(code, message.startsWith(title) ? message : `${title}: ${message}`, {
+    next: `Nothing was changed. ${next ?? ""}`.trim(),
   });
 }
 
-/** Returns the fields for `vm set` that differ. */
-function settingsOf(request: Init<VmCreateRequest>, differences: readonly Difference[]): Init<VmSetRequest> {
-  const differs = new Set(differences.map(({ setting }) => setting));
-  const { cpus, memoryMib, diskMib, labels = [], restart, restartLimit, restartBackoffMs } = request;
+/** Returns the changes with what the daemon has answered. */
+export async function makeChanges(daemon: DaemonSession, changes: readonly Change[]): Promise<readonly Change[]> {
+  const open = changes.filter(({ action }) => action !== "none");
+  const made = new Map<Change, Change>();
+  for (const change of open) {
+    try {
+      made.set(change, await makeChange(daemon, change));
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      throw new UserError(error.code, `${titleIn(change)}: ${error.message}`, {
+        next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
+      });
+    }
+  }
+  return changes.map((change) => made.get(change) ?? change);
+}
+
+async function makeChange(daemon: DaemonSession, change: Change): Promise<Change> {
+  const { kind, name, action, request, differences, formerName, start } = change;
+  if (action === "create") {
+    await daemon.write((asked, id, options) =>
+      kind === "vm"
+        ? asked.vm.create({ ...request, request: id }, options)
+        : asked.service.start({ ...request, request: id }, options),
+    );
+    return change;
+  }
+  const differs = (setting: string): boolean => differences.some((difference) => difference.setting === setting);
+  if (differs("name"))
+    await daemon.write((asked, id, options) =>
+      asked.vm.rename({ request: id, name: formerName, newName: name }, options),
+    );
+  const fields = setFieldsOf(change);
+  const set = fields && (await sendSettings(daemon, { ...fields, name }));
+  if (differs("start"))
+    await daemon.write((asked, id, options) => asked.vm[start ? "start" : "stop"]({ request: id, name }, options));
+  return set === null ? change : { ...change, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
+}
+
+/** Returns the fields for `vm set` that differ, or null. Where older daemons can make the change, it has their form. */
+function setFieldsOf({ kind, request, differences }: Change): Init<VmSetRequest> | null {
+  const changed = differences.filter(({ setting }) => isSettingName(setting));
+  const settings = changed.map(({ setting }) => setting as SettingName);
+  if (settings.length === 0) return null;
+  if (changed.some(({ changeable }) => !changeable))
+    return { settings, values: request, isService: kind === "service" };
+  const wantedOf = (name: SettingName) => changed.find(({ setting }) => setting === name)?.wanted as number | undefined;
   return {
-    ...(differs.has("cpus") ? { cpus } : {}),
-    ...(differs.has("memory") ? { memoryMib } : {}),
-    ...(differs.has("disk") ? { diskMib, disk: rootDisk } : {}),
-    ...(differs.has("label") ? { labels, clearLabels: labels.length === 0 } : {}),
-    ...(differs.has("restart") ? { restart: restart || "never", restartLimit, restartBackoffMs } : {}),
+    // The daemon knows the defaults that depend on the image.
+    ...ownFieldsOf(settings, { ...request, memoryMib: wantedOf("memory") }),
+    ...(settings.includes("disk") ? { diskMib: wantedOf("disk"), disk: rootDisk } : {}),
   };
-}
-
-const signs = { create: "+", change: "~", none: "=" } as const;
-
-/** `done`: whether the changes were made. */
-export function changesMade(changes: readonly Change[], done: boolean): Answer {
-  return {
-    json: {
-      applied: done,
-      changes: changes.map(({ kind, name, action, differences }) => ({ kind, name, action, differences })),
-    },
-    text: (paint) => {
-      const open = changes.filter(({ action }) => action !== "none");
-      if (open.length === 0) return "the cluster is as the file says";
-      return open
-        .map((change) => {
-          const details = change.differences.map(differenceText).join(", ");
-          const line = `${signs[change.action]} ${titleOf(change)}${details === "" ? "" : `: ${details}`}`;
-          return paint(change.action === "create" ? "good" : "warning", printable(line));
-        })
-        .join("\n");
-    },
-  };
-}
-
-function differenceText({ setting, is, wanted }: Difference): string {
-  return `${setting} ${valueText(is)} → ${valueText(wanted)}`;
-}
-
-function valueText(value: unknown): string {
-  if (value === null || (Array.isArray(value) && value.length === 0)) return "none";
-  return typeof value === "string" ? value : JSON.stringify(value);
-}
-
-function titleOf({ kind, name }: Pick<Change, "kind" | "name">): string {
-  return kind === "vm" ? `VM ${name}` : `service ${name}`;
 }

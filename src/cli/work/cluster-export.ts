@@ -1,140 +1,60 @@
 /** Writes VMs and services in the form that `apply` reads. */
 
-import { stringify } from "yaml";
+import { Document, isScalar, type YAMLMap } from "yaml";
 
-import type { HealthCheck, Nic, PlacementPolicy, Program, VmSpec } from "../../machine/model/records.ts";
-import { nicsOf } from "../../nic.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
-import { probeText } from "../flags/health-check.ts";
-import { formatPublishedPort } from "../flags/published-port.ts";
-import { detailsIn } from "../views/vm-view.ts";
-
-type Setting = string | number | boolean | readonly string[] | undefined;
-type Settings = Readonly<Record<string, Setting>>;
-
-interface Details extends Omit<VmSpec, "name" | "health"> {
-  readonly healthCheck?: HealthCheck;
-  readonly nextStart?: Pick<VmSpec, "cpus" | "memoryMib">;
-}
+import { type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
+import { comesFromFile, type Words, wordsOf } from "../flags/setting-forms.ts";
+import { settingsIn } from "../views/vm-spec-view.ts";
 
 export interface ExportedCluster {
-  readonly vms: Readonly<Record<string, Settings>>;
-  readonly services: Readonly<Record<string, Settings>>;
+  readonly vms: Readonly<Record<string, Words>>;
+  readonly services: Readonly<Record<string, Words>>;
 }
 
 export function exportCluster(vms: readonly VmView[], services: readonly VmView[]): ExportedCluster {
-  const all = (views: readonly VmView[], read: (view: VmView) => Settings): Readonly<Record<string, Settings>> =>
-    Object.fromEntries(views.map((view) => [view.name, withoutDefaults(read(view))]));
-  return { vms: all(vms, vmSettings), services: all(services, serviceSettings) };
+  const all = (views: readonly VmView[], read: (view: VmView) => Words): Readonly<Record<string, Words>> =>
+    Object.fromEntries(views.map((view) => [view.name, read(view)]));
+  return { vms: all(vms, vmWords), services: all(services, serviceWords) };
 }
 
-export function clusterYaml(cluster: ExportedCluster): string {
-  return stringify(cluster, { lineWidth: 0 }).trimEnd();
+/** Returns what a file lacks to create each VM again, by the names of the VMs that lack something. */
+export function omissionsOf(vms: readonly VmView[]): ReadonlyMap<string, readonly string[]> {
+  const omissions = vms.map((view): [string, readonly string[]] => {
+    const { wanted, hidden } = settingsIn(view);
+    const has = (name: SettingName): boolean => hidden.includes(name) || settingValue(name, wanted) !== null;
+    const system = wanted.boot === undefined ? [] : ["the system on its disk"];
+    return [view.name, [...settingNames.filter((name) => comesFromFile(name) && has(name)), ...system]];
+  });
+  return new Map(omissions.filter(([, omitted]) => omitted.length > 0));
 }
 
-function withoutDefaults(settings: Settings): Settings {
-  return Object.fromEntries(
-    Object.entries(settings).filter(
-      ([, value]) => value !== undefined && !(Array.isArray(value) && value.length === 0),
-    ),
-  );
+/** A comment above a VM names what the file omits. */
+export function clusterYaml(cluster: ExportedCluster, omissions: ReadonlyMap<string, readonly string[]>): string {
+  const document = new Document(cluster, { aliasDuplicateObjects: false });
+  for (const { key } of (document.get("vms") as YAMLMap).items) {
+    const omitted = isScalar(key) ? omissions.get(String(key.value)) : undefined;
+    if (isScalar(key) && omitted !== undefined)
+      key.commentBefore = ` Not in this file: ${omitted.join(", ")}. The existing VM keeps that; a new one lacks it.`;
+  }
+  return document.toString({ lineWidth: 0 }).trimEnd();
 }
 
-function vmSettings(view: VmView): Settings {
-  const details = detailsIn<Details>(view) ?? ({} as Details);
-  const { disks = [], publish = [], bootDeadlineMs, priority, preempt, startWithinMs } = details;
-  const root = disks.find(({ port }) => port === 0);
-  const volumes = disks.filter((disk) => disk !== root && disk.isDetached !== true);
-  return {
-    driver: view.driver === "qemu" ? undefined : view.driver,
-    image: view.image === "default" || view.image === "" ? undefined : view.image,
-    cpus: details.nextStart?.cpus ?? view.cpus,
-    cpu: details.cpu,
-    memory: sizeText(details.nextStart?.memoryMib ?? view.memoryMib),
-    disk: disks.length > 0 ? root && sizeText(root.diskMib) : view.diskMib === 0 ? undefined : sizeText(view.diskMib),
-    volume: volumes.map(({ name, diskMib }) => `${name}=${sizeText(diskMib)}`),
-    network:
-      details.network === undefined && details.nics === undefined
-        ? []
-        : nicsOf({ ...details, driver: "qemu" }).map(nicText),
-    share: details.folders?.map(({ name, path }) => `${name}=${path}`),
-    device: details.devices,
-    publish: publish.map(formatPublishedPort),
-    "boot-deadline": durationText(bootDeadlineMs),
-    priority,
-    preempt,
-    "start-within": durationText(startWithinMs),
-    ...commonSettings(details),
-    start: view.desired === "stopped" ? false : undefined,
-  };
+/** Values that a file need not name. */
+const defaults: Words = { driver: "qemu", image: "default", network: ["user"] };
+
+function vmWords(view: VmView): Words {
+  const { start = view.desired === "stopped" ? false : null } = settingsIn(view);
+  return { ...wordsBut(defaults, view), ...(start === null ? {} : { start }) };
 }
 
-function serviceSettings(view: VmView): Settings {
-  const details = detailsIn<Details>(view) ?? ({} as Details);
-  const { argv, env, cwd } = details.run ?? ({ argv: [] } satisfies Program as Program);
-  return {
-    command: argv,
-    env,
-    cwd,
-    cpus: view.cpus === 0 ? undefined : view.cpus,
-    memory: sizeText(view.memoryMib),
-    ...commonSettings(details),
-    restart: details.restart?.when ?? "never",
-  };
+function serviceWords(view: VmView): Words {
+  const words = wordsBut({ ...defaults, driver: "process", cpus: 0 }, view);
+  return { ...words, restart: words["restart"] ?? "never" };
 }
 
-function commonSettings({ restart, healthCheck, labels, place }: Details): Settings {
-  return {
-    restart: restart?.when,
-    "restart-limit": restart?.limit || undefined,
-    "restart-backoff": durationText(restart?.backoffMs),
-    health: healthCheck && probeText(healthCheck.probe),
-    "health-interval": durationText(healthCheck?.intervalMs),
-    "health-timeout": durationText(healthCheck?.timeoutMs),
-    "health-threshold": healthCheck?.threshold,
-    label: labels,
-    ...(place === undefined ? {} : placeSettings(place)),
-  };
-}
-
-function placeSettings({ strategy, label, near, apart, preferNear, preferApart }: PlacementPolicy): Settings {
-  const named = strategy === "spread" || strategy === "locality";
-  return {
-    strategy: named ? undefined : strategy,
-    spread: strategy === "spread" ? label : undefined,
-    prefer: strategy === "locality" ? label : undefined,
-    near,
-    apart,
-    "prefer-near": preferNear,
-    "prefer-apart": preferApart,
-  };
-}
-
-function nicText({ bridge, vlan, mac, addresses = [], gateways = [], dns = [] }: Nic): string {
-  return [
-    bridge === undefined ? "user" : `bridge=${bridge}`,
-    ...(vlan === undefined ? [] : [`vlan=${vlan}`]),
-    ...(mac === undefined ? [] : [`mac=${mac}`]),
-    ...addresses.map((address) => `address=${address}`),
-    ...gateways.map((gateway) => `gateway=${gateway}`),
-    ...dns.map((server) => `dns=${server}`),
-  ].join(",");
-}
-
-/** Sizes and durations are written exactly, with the largest unit that allows it. */
-function sizeText(mib: number): string {
-  return mib % 1_024 === 0 && mib > 0 ? `${mib / 1_024}GiB` : `${mib}MiB`;
-}
-
-const units = [
-  [3_600_000, "h"],
-  [60_000, "m"],
-  [1_000, "s"],
-  [1, "ms"],
-] as const;
-
-function durationText(ms: number | undefined): string | undefined {
-  if (ms === undefined) return undefined;
-  const [length, unit] = units.find(([span]) => ms % span === 0) ?? [1, "ms"];
-  return `${ms / length}${unit}`;
+function wordsBut(omitted: Words, view: VmView): Words {
+  const { wanted } = settingsIn(view);
+  const words = settingNames.flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))));
+  return Object.fromEntries(words.filter(([flag, word]) => JSON.stringify(word) !== JSON.stringify(omitted[flag])));
 }

@@ -7,6 +7,8 @@ import type { Interfaces } from "@oclif/core";
 import { isSeq, type Node } from "yaml";
 
 import { SettingsFile } from "./settings-file.ts";
+import { settingNames } from "../../vm-settings.ts";
+import { comesFromFile } from "../flags/setting-forms.ts";
 
 type Flags = Interfaces.FlagInput;
 
@@ -15,6 +17,8 @@ export interface WantedItem {
   readonly kind: "vm" | "service";
   readonly name: string;
   readonly flags: Readonly<Record<string, unknown>>;
+  /** The settings that the file names. The other flags have their defaults. */
+  readonly named: readonly string[];
   /** The program of a service and its arguments. */
   readonly command: readonly string[];
 }
@@ -25,7 +29,7 @@ export interface ItemFlags {
 }
 
 const sections = { vms: "vm", services: "service" } as const;
-const fileFlags = new Set(["ssh-key", "password-file", "user-data", "meta-data", "network-config"]);
+const fileFlags = new Set<string>(settingNames.filter(comesFromFile));
 
 /** Throws `INVALID_ARGUMENT` with the line of the first mistake. */
 export async function readClusterFile(path: string, flags: ItemFlags): Promise<readonly WantedItem[]> {
@@ -55,7 +59,8 @@ async function itemOf(
 ): Promise<WantedItem> {
   const words: string[] = [];
   let command: readonly string[] = [];
-  for (const entry of file.entries(settings, name)) {
+  const entries = file.entries(settings, name);
+  for (const entry of entries) {
     const [setting, value, settingNode] = entry;
     if (kind === "service" && setting === "command") {
       command = commandOf(file, value);
@@ -68,7 +73,8 @@ async function itemOf(
   }
   if (kind === "service" && command.length === 0)
     throw file.wrong(file.lineOf(node), `service ${name} needs a command`, "For example: command: [sleep, infinity]");
-  return { kind, name, command, flags: await file.parse(words, definitions, node) };
+  const named = entries.map(([setting]) => setting);
+  return { kind, name, named, command, flags: await file.parse(words, definitions, node) };
 }
 
 function commandOf(file: SettingsFile, value: unknown): readonly string[] {

@@ -135,7 +135,7 @@ export async function refuseNeeded(file: string): Promise<void> {
   const needing = (await archivesBeside(file)).find(({ head }) => head.base?.file === basename(file));
   if (needing === undefined) return;
   throw new UserError("CONFLICT", `${needing.path} builds on ${file}, so that file cannot be replaced`, {
-    next: "Name another file, or delete first what builds on this one.",
+    next: "Name another file.",
   });
 }
 

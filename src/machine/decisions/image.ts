@@ -12,6 +12,7 @@ import {
 import type { VmSpec } from "../model/records.ts";
 import { usesWorker } from "../model/worker-resources.ts";
 import type { MachineState } from "../state/state.ts";
+import { reservedSpecs } from "../model/vm-size.ts";
 
 type Command<K extends ImageCommand["kind"]> = Extract<ImageCommand, { kind: K }>;
 
@@ -103,9 +104,11 @@ export function usersOf(
   state: MachineState,
   { name, digest }: Pick<ImageRecord, "name" | "digest">,
 ): readonly string[] {
-  return state.vms.keys().filter((vm) => {
-    const spec = state.vms.get(vm)?.spec;
-    return spec?.imageDigest === digest && findImage(state, spec.image, digest)?.name === name;
+  const uses = (spec: VmSpec): boolean =>
+    spec.imageDigest === digest && findImage(state, spec.image, digest)?.name === name;
+  return state.vms.keys().filter((key) => {
+    const vm = state.vms.get(key);
+    return vm !== undefined && reservedSpecs(vm).some(uses);
   });
 }
 

@@ -91,6 +91,7 @@ function cannotCarry({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, le
   if (spec.network !== undefined && level < networkLevel)
     return phrase("bridge-without-live-move", spec.network.bridge);
   if (usesWorker(spec)) return phrase("resources-without-live-move");
+  if (next?.settings !== undefined) return phrase("settings-without-live-move");
   if (next !== undefined) return phrase("size-without-live-move");
   return null;
 }

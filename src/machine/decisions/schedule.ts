@@ -13,7 +13,7 @@ import type { MachineState } from "../state/state.ts";
 import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { noUsage, type Usage } from "../state/views.ts";
-import { neededSize } from "../model/vm-size.ts";
+import { neededSize, withNextSize } from "../model/vm-size.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { usedMib } from "../../volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
@@ -125,7 +125,12 @@ export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
 /** Returns what a VM needs on a worker. A VM that is not to run needs only its disk. */
 function needOf(vm: VmRecord): VmSpec {
   const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
-  return { ...vm.spec, diskMib: usedMib(vm.spec), ...(runs ? neededSize(vm) : { cpus: 0, memoryMib: 0 }) };
+  // On another worker, it has another process.
+  return {
+    ...withNextSize(vm).spec,
+    diskMib: usedMib(vm.spec),
+    ...(runs ? neededSize(vm) : { cpus: 0, memoryMib: 0 }),
+  };
 }
 
 /** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reserved room. */

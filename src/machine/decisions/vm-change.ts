@@ -1,13 +1,13 @@
 /**
- * Decisions about `vm set` and `vm rename`. Labels, restart policy and the size of the disk change at once. The process
- * of a VM keeps its processors and its memory, so these wait until another process starts (`vm-size.ts`).
+ * Decisions about `vm set` and `vm rename`. `vm-settings.ts` says which settings change at once, and which wait until
+ * another process starts (`vm-patch.ts`).
  */
 
 import type { VmCommand } from "../model/commands.ts";
 import { builtInImage } from "../model/image-record.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
-import { neededSize, type VmSize } from "../model/vm-size.ts";
+import { neededSize, type VmSize, withNextSize } from "../model/vm-size.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
@@ -15,6 +15,12 @@ import { findImage } from "./image.ts";
 import { freeOn, lacking } from "./schedule.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "./volume-growth.ts";
+import { withDisks } from "./volume-addition.ts";
+import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
+import { levelOf, patchLevel } from "../model/level.ts";
+import { hasVolume } from "../model/volume-record.ts";
+import { differingSettings, type SettingName } from "../../vm-settings.ts";
+import { rootDisk } from "../../volume-layout.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -26,36 +32,40 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, "changed");
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
   const emptied = command.eject === true ? withoutIso(state, vm) : vm;
-  const resized = "accepted" in emptied ? emptied : withSize(emptied, command);
-  if ("accepted" in resized) return resized;
-  const problem = imageProblem(state, resized) ?? roomProblem(state, vm, resized);
+  const changed = "accepted" in emptied ? emptied : withPatch(state, emptied, command);
+  if ("accepted" in changed) return changed;
+  const problem = imageProblem(state, changed) ?? roomProblem(state, vm, changed);
   if (problem !== null) return problem;
-  const enlarged = command.diskMib === undefined ? vm.spec : withLargerDisk(state, vm, command.diskMib, command.disk);
+  const enlarged = withWantedDisks(state, changed, command);
   if ("accepted" in enlarged) return enlarged;
-  const { diskMib, disks } = enlarged;
-  const volume = { diskMib, ...(disks === undefined ? {} : { disks }) };
-  const record: VmRecord = {
-    ...resized,
-    spec: withSettings({ ...resized.spec, ...volume }, command),
-    changedIndex: index,
-  };
+  const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
   return accept(answerFor(record, true), { table: "vm", key: name, record }, ...events);
 }
 
-/** Returns the VM with the requested processors and memory, for its present process or for the next one. */
-function withSize(vm: VmRecord, { name, cpus, memoryMib }: Of<"vm-set">): VmRecord | Refused {
-  const { next, ...kept } = vm;
-  const was = next ?? vm.spec;
-  const size = { cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
-  if (isSameSize(was, size)) return vm;
-  if (hasNoProcess(vm)) return { ...kept, spec: { ...vm.spec, ...size } };
-  const { generation, observedGeneration, observed, desired } = vm;
-  if (observedGeneration !== generation || observed !== desired)
-    return refuse("WRONG_STATE", "vm-in-transition", name, observed, desired);
-  return isSameSize(vm.spec, size) ? kept : { ...kept, next: { ...size, generation } };
+/** Returns the VM with the requested settings, for its present process or for the next one. */
+function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, settings }: Of<"vm-set">): VmRecord | Refused {
+  const was = withNextSize(vm).spec;
+  const resized = { ...was, cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
+  const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
+  const record = "accepted" in wanted ? wanted : withWanted(vm, wanted);
+  if ("accepted" in record || isSame(record.spec.health, vm.spec.health)) return record;
+  // The result of another check says nothing.
+  const { health: _, ...unchecked } = record;
+  return unchecked;
 }
+
+function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set">): VmRecord | Refused {
+  const { diskMib, disk, volumes = [] } = command;
+  if (diskMib === undefined) return withDisks(state, vm, volumes);
+  if (!hasVolume(vm.spec) && (disk ?? rootDisk) === rootDisk && levelOf(state) >= patchLevel)
+    return withDisks(state, vm, [{ name: rootDisk, diskMib }, ...volumes]);
+  const spec = withLargerDisk(state, vm, diskMib, disk);
+  return "accepted" in spec ? spec : withDisks(state, { ...vm, spec }, volumes);
+}
+
+const isSame = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other);
 
 function isSameSize(one: VmSize, other: VmSize): boolean {
   return one.cpus === other.cpus && one.memoryMib === other.memoryMib;
@@ -72,15 +82,13 @@ function withoutIso(state: MachineState, vm: VmRecord): VmRecord | Refused {
   return { ...vm, spec: { ...spec, image: builtInImage as VmSpec["image"], boot } };
 }
 
-/** Returns whether the VM has ended, or was never started. */
-function hasNoProcess({ observed, observedGeneration, generation, waiting }: VmRecord): boolean {
-  const isOver = observed === "pending" || observed === "stopped" || observed === "failed";
-  return waiting !== undefined || (isOver && observedGeneration === generation);
-}
-
-function imageProblem(state: MachineState, { spec, next }: VmRecord): Refused | null {
-  const leastMib = state.images.get(spec.image)?.manifest.memoryMib ?? 0;
-  const isTooSmall = spec.imageDigest !== undefined && (next ?? spec).memoryMib < leastMib;
+function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
+  const { spec } = withNextSize(vm);
+  // A VM keeps its version of the image. Below this level, the newest version counts.
+  const image =
+    levelOf(state) < patchLevel ? state.images.get(spec.image) : findImage(state, spec.image, spec.imageDigest);
+  const leastMib = image?.manifest.memoryMib ?? 0;
+  const isTooSmall = spec.imageDigest !== undefined && spec.memoryMib < leastMib;
   return isTooSmall ? refuse("INVALID_ARGUMENT", "image-memory", spec.image, leastMib) : null;
 }
 
@@ -128,13 +136,21 @@ function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, comma
     add(phrase(after.next === undefined ? "vm-resized" : "vm-resized-later", size.cpus, size.memoryMib));
   const labels = (after.spec.labels ?? []).join(", ");
   if ((before.spec.labels ?? []).join(", ") !== labels) add(phrase("vm-relabelled", labels));
-  if (before.spec.image !== after.spec.image) add(phrase("iso-removed", before.spec.image));
+  if (command.eject === true && before.spec.image !== after.spec.image) add(phrase("iso-removed", before.spec.image));
   if (command.restart !== undefined && JSON.stringify(before.spec.restart) !== JSON.stringify(after.spec.restart))
     add(phrase("vm-restart-changed", command.restart.when));
   if (command.diskMib !== undefined && before.spec.diskMib !== after.spec.diskMib)
     events.push(recordVmEvent(state, before, "disk-grown", phrase("disk-grown", command.diskMib)));
+  if (command.settings === undefined && command.volumes === undefined) return events;
+  const wanted = withNextSize(after).spec;
+  const others = differingSettings(withNextSize(before).spec, wanted).filter((name) => !withOwnEvent.has(name));
+  const waiting = differingSettings(after.spec, wanted);
+  const [atOnce, later] = [false, true].map((waits) => others.filter((name) => waiting.includes(name) === waits));
+  if (others.length > 0) add(phrase("settings-changed", atOnce?.join(", ") ?? "", later?.join(", ") ?? ""));
   return events;
 }
+
+const withOwnEvent: ReadonlySet<SettingName> = new Set(["cpus", "memory", "label"]);
 
 /** Decides a new name. A process is known by the name of its VM, so only a VM without one can be renamed. */
 export function decideRename(state: MachineState, { name, newName }: Of<"vm-rename">, index: number): Decision {

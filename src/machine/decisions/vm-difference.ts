@@ -1,78 +1,53 @@
 /** Compares the settings of a VM with those that a user wants (`apply`). */
 
-import { nicsOf } from "../../nic.ts";
+import { type Need, type SettingName, settingNames, settingValue, vmSettings } from "../../vm-settings.ts";
 import { disksOf, rootDisk } from "../../volume-layout.ts";
-import type { VmDisk } from "../model/vm-disks.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
-import { copyOfSpec } from "./vm.ts";
+import type { NewDisk } from "../model/vm-disks.ts";
+import { withNextSize } from "../model/vm-size.ts";
+import { copyOfSpec } from "./vm-spec.ts";
+import { hidden } from "../../hidden-secret.ts";
 
 export interface Difference {
-  /** Name of the flag with which `vm create` takes it. */
-  readonly setting: string;
+  readonly setting: SettingName;
   readonly is: unknown;
   readonly wanted: unknown;
-  /** Whether `vm set` can change it. */
+  /** Whether `cpus`, `memory_mib` and the other single fields of `VmSetRequest` can change it. */
   readonly changeable: boolean;
+  readonly needs: Need;
 }
-
-/** Settings that can change only with the VM itself. */
-const fixed: Readonly<Record<string, (spec: VmSpec) => unknown>> = {
-  driver: ({ driver }) => driver,
-  program: ({ run }) => run,
-  volume: (spec) => furtherDisks(spec).map(({ name, diskMib }) => ({ name, diskMib })),
-  share: ({ folders }) => folders,
-  device: ({ devices }) => devices,
-  cpu: ({ cpu }) => cpu,
-  publish: ({ publish }) => publish,
-  network: nicsOf,
-  "boot-deadline": ({ bootDeadlineMs }) => bootDeadlineMs,
-  health: ({ health }) => health,
-  placement: ({ place }) => place,
-  priority: ({ priority }) => priority,
-  preempt: ({ preempt }) => preempt,
-  "start-within": ({ startWithinMs }) => startWithinMs,
-};
 
 /**
- * Returns what differs. The first boot is over, so its settings are not compared. `imageDigest` is the content of the
- * image that the user demands, if any.
+ * Returns what differs. `asked` has the defaults that follow from its image, except for the size of its disk.
+ * `imageDigest` is the content of the image that the user demands, if any.
  */
 export function differencesOf(vm: VmRecord, asked: VmSpec, imageDigest?: string): readonly Difference[] {
-  const { spec } = vm;
-  const wanted = copyOfSpec(asked);
-  const size = vm.next ?? spec;
-  const first = firstDisk(spec);
-  const wantedMib = firstDisk(wanted)?.diskMib ?? 0;
-  const isProgram = spec.run !== undefined;
-  const changeable: readonly (readonly [string, unknown, unknown, boolean?])[] = [
-    ["cpus", size.cpus, wanted.cpus],
-    ["memory", size.memoryMib, wanted.memoryMib],
-    ["disk", first?.diskMib ?? 0, wantedMib, first?.name === rootDisk && first.diskMib < wantedMib],
-    ["label", spec.labels ?? [], wanted.labels ?? []],
-    ["restart", restartOf(spec), restartOf(wanted)],
-    ["image", imageOf(spec, imageDigest), imageOf(wanted, imageDigest), false],
-  ];
-  const others = Object.entries(fixed).map(([setting, read]) => [setting, read(spec), read(wanted), false] as const);
-  return [...changeable, ...others].flatMap(([setting, is, want, canChange = true]) =>
-    JSON.stringify(is) === JSON.stringify(want)
-      ? []
-      : [{ setting, is: is ?? null, wanted: want ?? null, changeable: canChange && !isProgram }],
-  );
+  const [present, wanted] = [withNextSize(vm).spec, copyOfSpec(asked)];
+  const valueOf = (name: SettingName, spec: VmSpec): unknown =>
+    name === "image" && imageDigest !== undefined
+      ? `${spec.image}@sha256:${spec.imageDigest}`
+      : settingValue(name, spec);
+  return settingNames.flatMap((setting): readonly Difference[] => {
+    const { needs, isKept, isSecret } = vmSettings[setting];
+    const is = valueOf(setting, present);
+    const named = valueOf(setting, wanted);
+    const want = setting === "volume" ? withDisks(is as NewDisk[], named as NewDisk[]) : named;
+    if (JSON.stringify(is) === JSON.stringify(want) || (isKept === true && !want)) return [];
+    // Each hash of a password has another salt.
+    if (setting === "password-file" && is !== null) return [];
+    const values = isSecret === true ? { is: is === null ? null : hidden, wanted: hidden } : { is, wanted: want };
+    return [{ setting, ...values, changeable: hasOwnField(setting, present, wanted), needs }];
+  });
 }
 
-/** The disk with which the VM was created. */
-function firstDisk(spec: VmSpec): VmDisk | undefined {
-  return disksOf(spec).find(({ port }) => port === 0);
+/** Disks that the user does not name stay. */
+function withDisks(present: readonly NewDisk[], named: readonly NewDisk[]): readonly NewDisk[] {
+  return [...new Map([...present, ...named].map((disk) => [disk.name, disk])).values()];
 }
 
-function furtherDisks(spec: VmSpec): readonly VmDisk[] {
-  return disksOf(spec).filter(({ port, isDetached }) => port !== 0 && isDetached !== true);
-}
-
-function restartOf({ restart }: VmSpec): VmSpec["restart"] | null {
-  return restart === undefined || restart.when === "never" ? null : restart;
-}
-
-function imageOf({ image, imageDigest }: VmSpec, demanded: string | undefined): string {
-  return demanded === undefined ? image : `${image}@sha256:${imageDigest}`;
+function hasOwnField(setting: SettingName, present: VmSpec, wanted: VmSpec): boolean {
+  if (present.run !== undefined) return false;
+  if (setting !== "disk") return ["cpus", "memory", "label", "restart"].includes(setting);
+  const first = disksOf(present).find(({ port }) => port === 0);
+  return first?.name === rootDisk && first.diskMib < (settingValue("disk", wanted) as number);
 }

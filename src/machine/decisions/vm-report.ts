@@ -84,7 +84,7 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
     failure: report.failure,
     changedIndex: index,
   };
-  // The process that had the former size is gone.
+  // The process that had the former settings is gone.
   const isNewProcess =
     isOver || (report.observed !== "starting" && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
   const settledRecord = isNewProcess ? withNextSize(record) : record;

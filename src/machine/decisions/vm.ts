@@ -9,25 +9,19 @@
 
 import { present } from "../../assert.ts";
 import type { VmCommand, VmCreated } from "../model/commands.ts";
-import { copyOfCloudInit } from "../model/cloud-init.ts";
-import { copyOfBoot } from "../model/image-record.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
-import { checkCopy } from "../model/health.ts";
-import { copyOfPlacement, listed } from "../model/placement-policy.ts";
 import { pinImage } from "./image.ts";
 import { withVolumes } from "./volume-addition.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
 import { placeNew, startProblem, type Placed } from "./schedule.ts";
-import { diskCopy } from "../model/vm-disks.ts";
-import { networkCopy, nicCopy } from "../model/vm-network.ts";
 import { connectionTaken } from "./vm-addresses.ts";
-import { programCopy } from "../model/program.ts";
 import type { MachineState } from "../state/state.ts";
 import { cancelOf, isForgettable, placeTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";
 import { phrase } from "../texts/wording.ts";
+import { copyOfSpec } from "./vm-spec.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -219,59 +213,4 @@ function unchanged(vm: VmRecord): Decision {
 
 function changed(record: VmRecord): Decision {
   return accept(answerFor(record, true), { table: "vm", key: record.spec.name, record });
-}
-
-/**
- * Copies the specification with its fields in a fixed order instead of that of the request, because rows are compared
- * byte by byte.
- */
-export function copyOfSpec(spec: VmSpec): VmSpec {
-  const {
-    name,
-    driver,
-    cpus,
-    memoryMib,
-    diskMib,
-    image,
-    imageDigest,
-    run,
-    timeoutMs,
-    publish,
-    restart,
-    bootDeadlineMs,
-    health,
-    labels,
-    place,
-    network,
-    nics,
-  } = spec;
-  const { priority, preempt, startWithinMs, cloudInit, disks, boot, description, folders, devices, cpu } = spec;
-  return {
-    ...{ name, driver, cpus, memoryMib, diskMib, image },
-    ...(imageDigest === undefined ? {} : { imageDigest }),
-    ...(run === undefined ? {} : { run: programCopy(run) }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
-    ...(publish === undefined
-      ? {}
-      : { publish: publish.map(({ protocol, address, port, guestPort }) => ({ protocol, address, port, guestPort })) }),
-    ...(restart === undefined
-      ? {}
-      : { restart: { when: restart.when, limit: restart.limit, backoffMs: restart.backoffMs } }),
-    ...(bootDeadlineMs === undefined ? {} : { bootDeadlineMs }),
-    ...(health === undefined ? {} : { health: checkCopy(health) }),
-    ...listed("labels", labels),
-    ...(place === undefined ? {} : { place: copyOfPlacement(place) }),
-    ...(network === undefined ? {} : { network: networkCopy(network) }),
-    ...(nics === undefined ? {} : { nics: nics.map(nicCopy) }),
-    ...(priority === undefined ? {} : { priority }),
-    ...(preempt === undefined ? {} : { preempt }),
-    ...(startWithinMs === undefined ? {} : { startWithinMs }),
-    ...(cloudInit === undefined ? {} : { cloudInit: copyOfCloudInit(cloudInit) }),
-    ...(disks === undefined ? {} : { disks: disks.map(diskCopy) }),
-    ...(boot === undefined ? {} : { boot: copyOfBoot(boot) }),
-    ...(description === undefined ? {} : { description }),
-    ...(folders === undefined ? {} : { folders: folders.map((folder) => ({ name: folder.name, path: folder.path })) }),
-    ...(devices === undefined ? {} : { devices: [...devices] }),
-    ...(cpu === undefined ? {} : { cpu }),
-  };
 }

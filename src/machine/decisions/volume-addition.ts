@@ -3,14 +3,15 @@
 import type { VolumeCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
-import { type NewDisk, withNewDisk } from "../model/vm-disks.ts";
-import { diskLimit, disksOf } from "../../volume-layout.ts";
+import { type NewDisk, type VmDisk, withNewDisk } from "../model/vm-disks.ts";
+import { diskLimit, disksOf, rootDisk } from "../../volume-layout.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { freeOn } from "./schedule.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
+import { withLargerDisk } from "./volume-growth.ts";
 
 /** Returns the specification with these disks behind those that it has, or a refusal. */
 export function withVolumes(spec: VmSpec, added: readonly NewDisk[]): VmSpec | Refused {
@@ -36,19 +37,64 @@ export function decideAddition(
   if (vm === undefined) return noSuchVm(name);
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, "changed");
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
-  const spec = withVolumes(vm.spec, [disk]);
-  if ("accepted" in spec) return spec;
-  const worker = state.workers.get(vm.owner);
-  const freeMib = worker === undefined ? 0 : Math.max(0, freeOn(state, worker, name).diskMib);
-  if (freeMib < disk.diskMib)
-    return refuse("NO_CAPACITY", "disk-without-room", name, worker?.name ?? vm.owner, freeMib, disk.diskMib);
-  // A VM without a volume gets one before its next start. Nothing may look for an older one, although the VM ran.
-  const record: VmRecord = {
-    ...vm,
-    spec,
-    ...(hasVolume(vm.spec) ? {} : { disk: "absent" as const }),
-    changedIndex: index,
-  };
+  const added = withAddedDisk(state, vm, disk);
+  if ("accepted" in added) return added;
+  const record: VmRecord = { ...added, changedIndex: index };
   const event = recordVmEvent(state, vm, "disk-added", phrase("disk-added", disk.name, disk.diskMib));
   return accept(answerFor(record, true), { table: "vm", key: name, record }, event);
+}
+
+function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmRecord | Refused {
+  const spec = withVolumes(vm.spec, [disk]);
+  return "accepted" in spec ? spec : withLargerVolume(state, vm, spec);
+}
+
+/** Returns the VM with the disks of `spec`, if its worker has room for what it needs more than in the state. */
+function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
+  const { name } = spec;
+  const worker = state.workers.get(vm.owner);
+  const freeMib = worker === undefined ? 0 : Math.max(0, freeOn(state, worker, name).diskMib);
+  const moreMib = spec.diskMib - (state.vms.get(name) ?? vm).spec.diskMib;
+  if (freeMib < moreMib)
+    return refuse("NO_CAPACITY", "disk-without-room", name, worker?.name ?? vm.owner, freeMib, moreMib);
+  // A VM without a volume gets one before its next start. Nothing may look for an older one, although the VM ran.
+  return { ...vm, spec, ...(hasVolume(vm.spec) ? {} : { disk: "absent" as const }) };
+}
+
+/** Returns the VM whose guest has these disks with these sizes, besides its other ones. */
+export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly NewDisk[]): VmRecord | Refused {
+  let record = vm;
+  for (const disk of wanted) {
+    const spec = specWithDisk(state, record, disk);
+    const larger = "accepted" in spec ? spec : withLargerVolume(state, record, spec);
+    if ("accepted" in larger) return larger;
+    record = larger;
+  }
+  return record;
+}
+
+function specWithDisk(state: MachineState, vm: VmRecord, wanted: NewDisk): VmSpec | Refused {
+  const { spec } = vm;
+  const { name, diskMib } = wanted;
+  const disks = disksOf(spec);
+  if (disks.some((disk) => disk.name === name)) {
+    const larger = withLargerDisk(state, vm, diskMib, name);
+    return "accepted" in larger ? larger : withChanged(larger, name, attached);
+  }
+  if (name !== rootDisk || disks.some(({ port }) => port === 0)) return withVolumes(spec, [wanted]);
+  if (spec.driver !== "qemu") return { ...spec, diskMib };
+  const added = withVolumes(spec, [wanted]);
+  return "accepted" in added ? added : withChanged(added, name, (disk) => ({ ...disk, port: 0 }));
+}
+
+function attached(disk: VmDisk): VmDisk {
+  const { isDetached: _, ...kept } = disk;
+  return kept;
+}
+
+function withChanged(spec: VmSpec, name: string, change: (disk: VmDisk) => VmDisk): VmSpec {
+  const { disks } = spec;
+  return disks === undefined
+    ? spec
+    : { ...spec, disks: disks.map((disk) => (disk.name === name ? change(disk) : disk)) };
 }

@@ -9,6 +9,7 @@ import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
 import type { ImageCommand } from "./image-record.ts";
 import type { HealthFound, Name, NodeId, VmExit, VmObserved, VmSpec, DriverName } from "./records.ts";
+import type { SpecPatch } from "../../vm-settings.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -129,6 +130,10 @@ export interface VmSettings extends Partial<Pick<VmSpec, "cpus" | "memoryMib" | 
   /** Removes the ISO image from the VM, which then boots from its own disk. */
   readonly eject?: true;
   readonly disk?: string;
+  /** New values of any fields. */
+  readonly settings?: SpecPatch;
+  /** Disks that the guest should have, with their sizes. They are added, enlarged or attached; others stay. */
+  readonly volumes?: readonly NewDisk[];
 }
 
 /**

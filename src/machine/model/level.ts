@@ -99,7 +99,7 @@ export const levels: Readonly<Record<number, Level>> = {
   5: {
     summary: "the log records every start of a VM",
     commands: [],
-    fields: ["vm-report.interrupted", "vm-create.spec.cpu"],
+    fields: ["vm-report.interrupted", "vm-create.spec.cpu", "vm-set.settings", "vm-set.volumes"],
     tables: [],
     entryKinds: [],
   },
@@ -131,6 +131,8 @@ export const processorLevel = 5;
 
 /** From this level on, a request is applied once also if one attempt has the key of a user and another has none. */
 export const sharedRequestLevel = 5;
+/** From this level on, all settings of VMs and services can change (`vm-settings.ts`). */
+export const patchLevel = 5;
 
 /** From this level on, a generation of a VM has one process: every further start needs an entry of the log. */
 export const startLevel = 5;

@@ -7,6 +7,7 @@ import type { Migration, Placement } from "./placement-record.ts";
 import type { VmDisk } from "./vm-disks.ts";
 import type { DiskState } from "./volume-record.ts";
 import type { SharedFolder } from "./worker-resources.ts";
+import type { SpecPatch } from "../../vm-settings.ts";
 
 export type { Migration, Placement, Rejection, Victim } from "./placement-record.ts";
 
@@ -234,10 +235,10 @@ export interface VmRecord {
   /** Absent if the VM has no disk, or if its owner has not reported yet whether a disk from before level 4 exists. */
   readonly disk?: DiskState;
   /**
-   * Processors and memory that the VM gets when another process of it starts (`vm-size.ts`), and the generation at
-   * which a user requested them.
+   * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.
+   * `settings` has the other fields that differ from `spec`.
    */
-  readonly next?: Pick<VmSpec, "cpus" | "memoryMib"> & { readonly generation: number };
+  readonly next?: Pick<VmSpec, "cpus" | "memoryMib"> & { readonly generation: number; readonly settings?: SpecPatch };
   /** Number of consecutive starts that were rolled back because they were not confirmed. */
   readonly rollbacks?: number;
   /**

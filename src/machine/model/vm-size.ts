@@ -1,9 +1,11 @@
 /**
- * Processors and memory of a VM. The process of a VM keeps those with which it was started. If a user changes them
- * meanwhile, `next` has the new ones until another process runs. Until then the VM reserves enough room for both.
+ * The process of a VM keeps the processors, the memory and the other parts of the machine with which it was started. If
+ * a user changes them meanwhile, `next` has the new ones until another process runs. Until then the VM reserves room,
+ * ports, addresses and images for both.
  */
 
 import type { VmRecord, VmSpec } from "./records.ts";
+import { patched } from "../../vm-settings.ts";
 
 export type VmSize = Pick<VmSpec, "cpus" | "memoryMib">;
 
@@ -18,5 +20,11 @@ export function neededSize({ spec, next }: Pick<VmRecord, "spec" | "next">): VmS
 export function withNextSize<Vm extends VmRecord>(vm: Vm): Vm {
   if (vm.next === undefined) return vm;
   const { next, ...kept } = vm;
-  return { ...kept, spec: { ...vm.spec, cpus: next.cpus, memoryMib: next.memoryMib } } as unknown as Vm;
+  const { cpus, memoryMib, settings } = next;
+  return { ...kept, spec: patched(vm.spec, { cpus, memoryMib, ...settings }) } as unknown as Vm;
+}
+
+/** Returns the specifications whose ports, addresses and images the VM reserves. */
+export function reservedSpecs(vm: VmRecord): readonly VmSpec[] {
+  return vm.next?.settings === undefined ? [vm.spec] : [vm.spec, withNextSize(vm).spec];
 }

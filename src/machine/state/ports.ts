@@ -5,14 +5,15 @@ import type { NodeId, PublishedPort, VmSpec } from "../model/records.ts";
 import type { MachineState } from "./state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { reservedSpecs } from "../model/vm-size.ts";
 
 /** Returns why the ports of `spec` are not available on `node`, or null. The text follows the name of the worker. */
 export function portsTaken(state: MachineState, node: NodeId, { name, publish = [] }: VmSpec): Phrase | null {
   for (const port of publish) {
     for (const key of [...(state.publishing.get(portKey(node, port)) ?? [])].sort()) {
       if (key === name) continue;
-      const { spec } = present(state.vms.get(key), "a name of a view has a record");
-      if (spec.publish?.some((other) => collide(port, other)) === true)
+      const specs = reservedSpecs(present(state.vms.get(key), "a name of a view has a record"));
+      if (specs.some((spec) => spec.publish?.some((other) => collide(port, other))))
         return phrase("port-taken", port.protocol, port.address, port.port, key);
     }
   }

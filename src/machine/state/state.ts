@@ -228,7 +228,7 @@ function checkLevel(state: MachineState): void {
 
 function unreadable(what: string, cause: unknown): UserError {
   return new UserError("DATABASE_DAMAGED", `${what} cannot be read: ${String(cause)}`, {
-    next: "Remove the data directory of this node and let it join again; the other nodes hold the state.",
+    next: "Let this node join again with a new data directory; the other nodes hold the state. Keep the old one: it has the disks of its VMs.",
   });
 }
 

@@ -12,6 +12,7 @@ import { portKey } from "./ports.ts";
 import type { ReservationRecord } from "../model/reservation.ts";
 import type { CopyRecord } from "../model/volume-record.ts";
 import { holdsPlace, isOver } from "../model/task-state.ts";
+import { reservedSpecs } from "../model/vm-size.ts";
 
 /** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
 export interface Usage {
@@ -86,9 +87,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     views.migrating.delete(before.spec.name);
     views.queued.delete(before.spec.name);
     drop(views.needingAction, before.owner, before.spec.name);
-    for (const node of holders(before))
-      for (const port of before.spec.publish ?? []) drop(views.publishing, portKey(node, port), before.spec.name);
-    for (const { key } of connectionsFor(before.spec, before.uuid)) drop(views.connected, key, before.spec.name);
+    viewClaims(views, before, drop);
   }
   if (after !== undefined) {
     viewArrival(views, after, 1);
@@ -100,9 +99,16 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     if (after.migration !== undefined) views.migrating.add(after.spec.name);
     if (after.waiting !== undefined) views.queued.add(after.spec.name);
     if (after.owner !== "" && requiredAction(after) !== null) put(views.needingAction, after.owner, after.spec.name);
-    for (const node of holders(after))
-      for (const port of after.spec.publish ?? []) put(views.publishing, portKey(node, port), after.spec.name);
-    for (const { key } of connectionsFor(after.spec, after.uuid)) put(views.connected, key, after.spec.name);
+    viewClaims(views, after, put);
+  }
+}
+
+/** Enters or removes the ports and addresses that no other VM may have. */
+function viewClaims({ publishing, connected }: VmViews, vm: VmRecord, change: typeof put): void {
+  for (const spec of reservedSpecs(vm)) {
+    for (const node of holders(vm))
+      for (const port of spec.publish ?? []) change(publishing, portKey(node, port), spec.name);
+    for (const { key } of connectionsFor(spec, vm.uuid)) change(connected, key, spec.name);
   }
 }
 

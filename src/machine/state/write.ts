@@ -5,7 +5,7 @@ import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { Store } from "./state.ts";
-import type { ReservationRecord } from "../model/reservation.ts";
+import { type ReservationRecord, startWithinMs } from "../model/reservation.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
 
@@ -26,8 +26,8 @@ export interface VmChange {
   readonly generation: number;
   /** The move that is in progress after the step. */
   readonly move?: VmRecord["migration"];
-  /** The room that the VM needs, if the step changes it. */
-  readonly size?: VmSize;
+  /** The room that the VM needs, if the step changes it. Its priority and its time for a start, if these change. */
+  readonly size?: VmSize & { readonly priority?: number; readonly ttlMs?: number };
   /** Kind of the command that caused the step. */
   readonly command: string;
 }
@@ -135,10 +135,16 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
   };
 }
 
-function changedSize(before: VmRecord, after: VmRecord): VmSize | undefined {
+function changedSize(before: VmRecord, after: VmRecord): VmChange["size"] {
   if (before.next === undefined && after.next === undefined && before.spec === after.spec) return undefined;
   const [was, size] = [neededSize(before), neededSize(after)];
-  return was.cpus === size.cpus && was.memoryMib === size.memoryMib ? undefined : size;
+  const [priority, ttlMs] = [after.spec.priority ?? 0, startWithinMs(after.spec)];
+  const rules = {
+    ...(priority === (before.spec.priority ?? 0) ? {} : { priority }),
+    ...(ttlMs === startWithinMs(before.spec) ? {} : { ttlMs }),
+  };
+  const isSame = was.cpus === size.cpus && was.memoryMib === size.memoryMib && Object.keys(rules).length === 0;
+  return isSame ? undefined : { ...size, ...rules };
 }
 
 /** Returns the trace line for the change of a worker, or undefined if its resources are unchanged. */

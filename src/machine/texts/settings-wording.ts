@@ -36,5 +36,16 @@ export const settingsWordings = {
     `${cpus} CPUs, ${memoryMib} MiB memory from its next start on`,
   "vm-relabelled": (labels: string) => (labels === "" ? "no labels" : `labels ${labels}`),
   "vm-restart-changed": (when: string) => `restart ${when}`,
+  "settings-in-transition": (vm: string, observed: string, desired: string, settings: string) =>
+    `${titleOf(vm)} is ${observed}, wanted ${desired}; ${settings} can be changed when it runs or has stopped`,
+  "settings-contradict": (vm: string, problem: string) => `${titleOf(vm)} cannot have these settings: ${problem}`,
+  "settings-without-place": (vm: string, worker: string, why: string) =>
+    `${titleOf(vm)} cannot have these settings on its worker: ${worker} ${why}; choose others, or move it first`,
+  "settings-without-live-move": () =>
+    "gets other settings at its next start, and cannot be moved with its memory before",
+  "image-stays": (vm: string, image: string) =>
+    `${titleOf(vm)} cannot change to the image ${image}: only a kernel can replace a kernel, and an ISO image another one with the same firmware; \`vm set --eject\` removes an ISO image; for others, create a second VM`,
+  "settings-changed": (atOnce: string, later: string) =>
+    [atOnce, later === "" ? "" : `${later} from its next start on`].filter((text) => text !== "").join("; "),
   "vm-renamed": (name: string) => `former name ${name}`,
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -20,6 +20,6 @@ export function refuseOccupied(
   const drain = `blixard worker drain ${name}`;
   throw new UserError("WRONG_STATE", `${name} holds ${has}`, {
     node: id,
-    next: `Move them first with \`${drain}\`. If the machine is off for good: \`${drain} --dead --assert "powered off"\`. A VM with a disk cannot move; delete it if its disk is lost.`,
+    next: `Move them first with \`${drain}\`. If the machine is off for good: \`${drain} --dead --assert "powered off"\`. A VM with a disk then waits for this machine; \`blixard vm status\` says how it can start elsewhere.`,
   });
 }

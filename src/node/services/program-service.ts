@@ -8,14 +8,17 @@ import type { VmCommand } from "../../machine/model/commands.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { programCopy } from "../../machine/model/program.ts";
 import { getVm } from "../../machine/state/query.ts";
-import type { Name, Program, VmSpec } from "../../machine/model/records.ts";
-import type { Program as ProgramMessage, VmCreateRequest } from "../../transport/messages.generated.ts";
+import type { Name, Program } from "../../machine/model/records.ts";
+import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
 import { titleOf, type WorkloadKind } from "../../workload-name.ts";
-import { changeVm, getNamed, listKind, placeAskedFor, planOf, stopOf, uuidOf, optionalFieldsOf } from "./vm-service.ts";
+import { changeVm, getNamed, listKind, placeAskedFor, stopOf, uuidOf } from "./vm-service.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { readAs } from "./service-parts.ts";
 import { consoleOf } from "./console-stream.ts";
+import { withNextSize } from "../../machine/model/vm-size.ts";
+import { programOf, programSpecOf } from "./requested-spec.ts";
+import { planOf } from "./vm-plan.ts";
 
 export function serviceService(parts: VmServiceParts): ServiceHandlers["service"] {
   const nameOf = (name: string): Name => parseWorkload("service", name);
@@ -87,9 +90,10 @@ function startCommand(parts: VmServiceParts, request: VmCreateRequest): VmComman
   }
   const run = programOf(request.run);
   if (known === undefined || known.desired === "deleted") return createProgram(parts, "service", request, run);
-  if (JSON.stringify(known.spec.run) === JSON.stringify(programCopy(run))) return { kind: "vm-start", name };
+  if (JSON.stringify(withNextSize(known).spec.run) === JSON.stringify(programCopy(run)))
+    return { kind: "vm-start", name };
   throw new UserError("CONFLICT", `${titleOf(name)} exists with another program`, {
-    next: `See it with \`blixard service status ${request.name}\`; to change it, remove it first with \`blixard service remove ${request.name}\`.`,
+    next: `See it with \`blixard service status ${request.name}\`; to change it, use \`blixard export\` and \`blixard apply\`.`,
   });
 }
 
@@ -100,22 +104,7 @@ function createProgram(
   request: VmCreateRequest,
   run: Program,
 ): Extract<VmCommand, { kind: "vm-create" }> {
-  const { cpus, memoryMib, node } = request;
-  const spec: VmSpec = {
-    name: parseWorkload(kind, request.name),
-    ...{
-      driver: "process",
-      cpus,
-      memoryMib: memoryMib === 0 ? 64 : memoryMib,
-      diskMib: 0,
-      image: "default" as Name,
-      run,
-    },
-    ...optionalFieldsOf(request),
-  };
+  const { node } = request;
+  const spec = programSpecOf(kind, request, run);
   return { kind: "vm-create", spec, uuid: uuidOf(request.request), start: true, ...placeAskedFor(parts, "node", node) };
-}
-
-export function programOf({ argv, env, cwd }: ProgramMessage): Program {
-  return { argv, ...(env.length === 0 ? {} : { env }), ...(cwd === "" ? {} : { cwd }) };
 }

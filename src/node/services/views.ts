@@ -31,6 +31,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../workload-name.ts";
+import { settingDetails } from "./setting-details.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -133,7 +134,7 @@ function observedState(vm: VmRecord, wait: string | null, blocked: string | unde
 
 function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unknown> {
   const { spec, attempts, graceMs, freshFrom, createdIndex, observedGeneration } = vm;
-  const { imageDigest, publish, restart, bootDeadlineMs, health: healthCheck, labels, place, run, network } = spec;
+  const { health: healthCheck, timeoutMs, boot } = spec;
   const healthFields =
     healthCheck === undefined
       ? {}
@@ -142,37 +143,16 @@ function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unk
           health: healthOf(vm),
           healthDetail: healthOf(vm) === "unhealthy" ? vm.health?.detail : undefined,
         };
-  const { timeoutMs, priority, preempt, startWithinMs, cloudInit, nics } = spec;
   const addresses = addressesOf(vm);
   return {
     state: stateOf(vm),
-    run,
+    ...settingDetails(vm),
     timeoutMs,
     output: vm.output,
-    imageDigest,
-    network,
-    nics,
     addresses: addresses.length === 0 ? undefined : addresses,
-    publish,
-    restart,
-    bootDeadlineMs,
-    labels,
-    place,
     ...healthFields,
-    priority,
-    preempt,
-    startWithinMs,
-    // The user data may contain secrets, and everybody who may see the VM gets these details.
-    hostname: cloudInit?.hostname,
-    sshKeys: cloudInit?.sshKeys,
     waiting: reason ?? vm.waiting?.reason,
-    disks: spec.disks,
-    boot: spec.boot,
-    description: spec.description,
-    folders: spec.folders,
-    devices: spec.devices,
-    cpu: spec.cpu,
-    nextStart: vm.next && { cpus: vm.next.cpus, memoryMib: vm.next.memoryMib },
+    boot,
     rollbacks: vm.rollbacks,
     attempts,
     graceMs,

@@ -1,35 +1,13 @@
 /** Handlers of the gRPC service `Vm`. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
-import { commandProblem } from "../../machine/check-command.ts";
-import type { CloudInit } from "../../machine/model/cloud-init.ts";
-import { levelOf, processorLevel, volumeLevel } from "../../machine/model/level.ts";
+import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
-import { parseName, parseWorkload } from "../../machine/model/names.ts";
-import { pinImage } from "../../machine/decisions/image.ts";
-import { type Difference, differencesOf } from "../../machine/decisions/vm-difference.ts";
-import { planVm, type Plan } from "../../machine/decisions/plan.ts";
-import { withNewDisk } from "../../machine/model/vm-disks.ts";
+import { parseWorkload } from "../../machine/model/names.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
+import type { Name, NodeId } from "../../machine/model/records.ts";
 import type {
-  DriverName,
-  HealthCheck,
-  HealthProbe,
-  Name,
-  Nic,
-  NodeId,
-  PlacementPolicy,
-  VmNetwork,
-  VmSpec,
-} from "../../machine/model/records.ts";
-import type {
-  CloudInit as AskedCloudInit,
-  HealthCheck as HealthCheckMessage,
-  Nic as AskedNic,
-  VmNetwork as AskedNetwork,
-  PlacementWish as AskedPlacement,
   Read,
   RequestId,
   VmCreateRequest,
@@ -48,7 +26,7 @@ import { ConsoleRecords } from "./access-record.ts";
 import { archiveHandlers } from "./archive-service.ts";
 import { consoleOf } from "./console-stream.ts";
 import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
-import { defaultMemoryMib, keptDigest, takesMemoryOfImage } from "./default-memory.ts";
+import { takesMemoryOfImage } from "./default-memory.ts";
 import { diskAdvice } from "./disk-advice.ts";
 import { refuseMoveFromDisk } from "./disk-moves.ts";
 import { ExecInputs } from "./exec-input.ts";
@@ -63,6 +41,8 @@ import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { giveUpDisk, volumeHandlers } from "./volume-service.ts";
 import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "./vm-streams.ts";
+import { planOf } from "./vm-plan.ts";
+import { vmSpecOf } from "./requested-spec.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -222,124 +202,6 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
   };
 }
 
-/** Converts the optional settings of a VM. They are validated when the command is applied. */
-export function optionalFieldsOf({
-  publish,
-  restart,
-  restartLimit,
-  restartBackoffMs,
-  bootDeadlineMs,
-  health,
-  labels,
-  place,
-  network,
-  priority,
-  preempt,
-  startWithinMs,
-  cloudInit,
-  nics,
-  folders,
-  devices,
-  cpu,
-}: VmCreateRequest): Partial<VmSpec> {
-  return {
-    ...(publish.length === 0 ? {} : { publish: publish as unknown as NonNullable<VmSpec["publish"]> }),
-    ...(restart === ""
-      ? {}
-      : { restart: { when: restart as "always", limit: restartLimit, backoffMs: restartBackoffMs || 1_000 } }),
-    ...(bootDeadlineMs === 0 ? {} : { bootDeadlineMs }),
-    ...(health === null ? {} : { health: checkOf(health) }),
-    ...(labels.length === 0 ? {} : { labels }),
-    ...(place === null ? {} : { place: placeOf(place) }),
-    ...(network === null ? {} : { network: networkOf(network) }),
-    ...(nics.length === 0 ? {} : { nics: nics.map(nicOf) }),
-    ...(priority === 0 ? {} : { priority }),
-    ...(preempt ? { preempt } : {}),
-    ...(startWithinMs === 0 ? {} : { startWithinMs }),
-    ...(cloudInit === null ? {} : { cloudInit: cloudInitOf(cloudInit) }),
-    ...(folders.length === 0 ? {} : { folders: folders.map(({ name, path }) => ({ name, path })) }),
-    ...(devices.length === 0 ? {} : { devices }),
-    ...(cpu ? { cpu: cpu as "host" } : {}),
-  };
-}
-
-function cloudInitOf(asked: AskedCloudInit): CloudInit {
-  const { hostname, sshKeys, passwordHash, userData, networkConfig, metaData } = asked;
-  if (/^\$[^$]+\$[^$]*\$?$/.test(passwordHash))
-    throw new UserError("INVALID_ARGUMENT", "the hash of the password is incomplete, so it would become the password", {
-      next: "Give all of it, as in /etc/shadow; `openssl passwd -6` prints one.",
-    });
-  return {
-    ...(hostname === "" ? {} : { hostname }),
-    ...(sshKeys.length === 0 ? {} : { sshKeys }),
-    ...(passwordHash === "" ? {} : { passwordHash }),
-    ...(userData === "" ? {} : { userData }),
-    ...(networkConfig === "" ? {} : { networkConfig }),
-    ...(metaData === "" ? {} : { metaData }),
-  };
-}
-
-function networkOf({ bridge, address, gateway }: AskedNetwork): VmNetwork {
-  return { bridge, ...(address === "" ? {} : { address }), ...(gateway === "" ? {} : { gateway }) };
-}
-
-function nicOf({ bridge, vlan, mac, addresses, gateways, dns }: AskedNic): Nic {
-  return {
-    ...(bridge === "" ? {} : { bridge }),
-    ...(vlan === 0 ? {} : { vlan }),
-    ...(mac === "" ? {} : { mac }),
-    ...(addresses.length === 0 ? {} : { addresses }),
-    ...(gateways.length === 0 ? {} : { gateways }),
-    ...(dns.length === 0 ? {} : { dns }),
-  };
-}
-
-function checkOf({ kind, text, port, path, argv, intervalMs, timeoutMs, threshold }: HealthCheckMessage): HealthCheck {
-  const fields: Readonly<Record<string, object>> = {
-    console: { text },
-    tcp: { port },
-    http: { port, path },
-    exec: { argv },
-  };
-  const probe = { kind, ...fields[kind] } as HealthProbe;
-  return { probe, intervalMs: intervalMs || 10_000, timeoutMs: timeoutMs || 2_000, threshold: threshold || 3 };
-}
-
-function placeOf({ strategy, label, near, apart, preferNear, preferApart }: AskedPlacement): PlacementPolicy {
-  const named = label === "" ? {} : { label };
-  return {
-    strategy: (strategy || "most-available") as PlacementPolicy["strategy"],
-    ...named,
-    near,
-    apart,
-    preferNear,
-    preferApart,
-  };
-}
-
-/** What a create would do, and for an existing VM how it differs from the request. */
-interface PlannedCreate extends Plan {
-  readonly differences: readonly Difference[] | null;
-}
-
-/** Returns what a create would do now. A malformed request is refused as in a create. */
-export function planOf(parts: VmServiceParts, command: Extract<VmCommand, { kind: "vm-create" }>): PlannedCreate {
-  const { spec: asked, node, volumes = [] } = command;
-  const imageDigest = asked.imageDigest ?? keptDigest(parts.replica.machine, asked);
-  const pinned = pinImage(parts.replica.machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
-  const spec = volumes.reduce(withNewDisk, "accepted" in pinned ? asked : pinned);
-  const problem = commandProblem(
-    { kind: "vm-create", spec, uuid: "planned", start: true },
-    levelOf(parts.replica.machine),
-  );
-  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the command is refused: ${problem}`);
-  const vm = getVm(parts.replica.machine, spec.name);
-  return {
-    ...planVm(parts.replica.machine, spec, node),
-    differences: vm === undefined ? null : differencesOf(vm, spec, asked.imageDigest),
-  };
-}
-
 export function stopOf(kind: WorkloadKind, { name, force, graceMs }: VmStopRequest) {
   return { name: parseWorkload(kind, name), force, ...(graceMs === 0 ? {} : { graceMs }) };
 }
@@ -349,24 +211,9 @@ export function stopOf(kind: WorkloadKind, { name, force, graceMs }: VmStopReque
  * VM.
  */
 function createCommand(parts: VmServiceParts, request: VmCreateRequest): Extract<VmCommand, { kind: "vm-create" }> {
-  const { driver, cpus, memoryMib, diskMib, node, start } = request;
-  if (driver !== "qemu" && driver !== "process" && driver !== "runner") {
-    throw new UserError("INVALID_ARGUMENT", `there is no driver ${JSON.stringify(driver)}`, {
-      next: "Use qemu, runner or process.",
-    });
-  }
-  const spec: VmSpec = {
-    name: parseWorkload("vm", request.name),
-    driver: driver satisfies DriverName,
-    cpus: cpus === 0 ? 1 : cpus,
-    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.replica.machine, request) : memoryMib,
-    diskMib,
-    image: parseName(request.image === "" ? "default" : request.image, "image name"),
-    ...(request.imageDigest === "" ? {} : { imageDigest: request.imageDigest }),
-    ...optionalFieldsOf(request),
-  };
+  const { node, start } = request;
+  const spec = vmSpecOf(parts, request);
   refuseTooSmall(spec);
-  if (spec.cpu !== undefined) requireLevel(parts, processorLevel, "VMs can choose their processor");
   const uuid = uuidOf(request.request);
   const volumes = request.disks.length === 0 ? {} : { volumes: request.disks };
   return { kind: "vm-create", spec, uuid, start, ...placeAskedFor(parts, "node", node), ...volumes };

@@ -28,7 +28,7 @@ export class LocalVms {
   readonly #exclusive = new Map<string, Promise<unknown>>();
   /** Processes that the worker does not know yet. */
   #new: VmHandle[] = [];
-  readonly #probes = new WeakMap<VmHandle, ProbeOnce>();
+  readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
   constructor(
     options: Pick<ExecutorOptions, "runs" | "drivers" | "machine" | "log">,
@@ -237,8 +237,11 @@ export class LocalVms {
 
   #probe(request: Extract<Request, { kind: "probe" }>, handle: VmHandle): Promise<string | null> {
     const { uuid, spec, probe, wasHealthy, timeoutMs } = request;
-    const probeOnce = this.#probes.get(handle) ?? probeOf(spec, probe, handle, this.#options.runs.of(uuid), wasHealthy);
-    this.#probes.set(handle, probeOnce);
+    const text = JSON.stringify(probe);
+    const known = this.#probes.get(handle);
+    const probeOnce =
+      known?.text === text ? known.probeOnce : probeOf(spec, probe, handle, this.#options.runs.of(uuid), wasHealthy);
+    this.#probes.set(handle, { text, probeOnce });
     return probeOnce(timeoutMs);
   }
 }

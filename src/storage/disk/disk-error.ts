@@ -20,7 +20,8 @@ export function damaged(directory: string, where: string, what: string, group?: 
     ...(group === undefined ? {} : { group }),
     next:
       "Do not start this node on it. Restore the directory from a copy that was taken after the node last ran, or remove the node " +
-      "from the cluster and let a new one join with an empty directory; the other members hold the data.",
+      "from the cluster and let a new one join with an empty directory; the other members hold the state. " +
+      "Keep this directory: it has the disks of its VMs.",
   });
 }
 

@@ -203,7 +203,7 @@ export class NodeKeys {
       );
     } catch (error) {
       throw new UserError("INVALID_CONFIG", `a key in ${this.#directory} cannot be read: ${String(error)}`, {
-        next: "Restore the file, or remove the data directory and let this node join again.",
+        next: "Restore the file, or let this node join again with a new data directory. Keep the old one: it has the disks of its VMs.",
       });
     }
     this.#sealKey = typeof sealKey === "string" ? Buffer.from(sealKey, "base64") : null;

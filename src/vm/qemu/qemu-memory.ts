@@ -77,16 +77,23 @@ export class QemuMemory implements VmMemory {
     }
   }
 
-  /** Calls `change`, unless the VM moves or its disk is held. Neither begins before the change has ended. */
-  async changeDisks<T>(change: () => Promise<T>): Promise<T> {
+  /**
+   * Calls `change` after the former changes, unless the VM moves or its disk is held. Neither begins before the change
+   * has ended.
+   */
+  changeDisks<T>(change: () => Promise<T>): Promise<T> {
+    const changing = this.#changing.then(() => this.#changeNow(change));
+    this.#changing = changing.catch(() => undefined);
+    return changing;
+  }
+
+  async #changeNow<T>(change: () => Promise<T>): Promise<T> {
     if (this.#disk.isActive || this.isSending || this.isDiskHeld)
       throw new UserError("CONFLICT", "a backup, a snapshot or a move of the VM uses its disks", {
         next: "The VM gets its disks as soon as that has ended.",
       });
     this.isDiskHeld = true;
-    const changing = change().finally(() => (this.isDiskHeld = false));
-    this.#changing = changing.catch(() => undefined);
-    return changing;
+    return change().finally(() => (this.isDiskHeld = false));
   }
 
   async mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {

@@ -24,8 +24,9 @@ export function checkHealth(worker: Worker, own: readonly VmRecord[]): void {
     const running = processes.get(uuid);
     if (spec.health === undefined || running === undefined || !runsAsDesired(vm)) continue;
     const watch = watches.get(uuid);
-    const isSame = watch?.running === running && watch.generation === generation;
-    current.set(uuid, isSame ? watch : { running, generation });
+    const check = JSON.stringify(spec.health);
+    const isSame = watch?.running === running && watch.generation === generation && watch.check === check;
+    current.set(uuid, isSame ? watch : { running, generation, check });
   }
   for (const uuid of watches.keys()) if (!current.has(uuid)) watches.delete(uuid);
   for (const [uuid, watch] of current) {

@@ -127,6 +127,8 @@ export interface PlannedCommand {
 export interface ProcessWatch {
   readonly running: Process;
   readonly generation: number;
+  /** The health check as JSON text. A user can change it while the process runs. */
+  readonly check?: string;
 }
 
 /** Identifies the disks that the guest of a process should have, as JSON text. */

@@ -53,7 +53,7 @@ test("a file is read as Windows saves it", async () => {
 
 describe("a mistake is refused with its line", () => {
   test.for([
-    ["a setting with a typing error", "vms:\n  web:\n    cpu: 2\n", /line 3: cpu is no setting of vm web/, "cpus"],
+    ["a setting with a typing error", "vms:\n  web:\n    cpuss: 2\n", /line 3: cpuss is no setting of vm web/, "cpus"],
     ["an unknown section", "vm:\n  web:\n", /line 1: vm is no section/, "vms"],
     ["a size without meaning", "vms:\n  web:\n    memory: lots\n", /line 3: "lots" is not a size/, "GiB"],
     ["tabs", "vms:\n\tweb:\n\t\tcpus: 2\n", /line 2: /, "not with tabs"],

@@ -89,8 +89,9 @@ test("every field of a command has a level: it is of the first release, or a lat
     ...later,
   ]);
   const present = [...commandShapes, ["envelope", envelopeShapes[lastLevel]!] as const]
-    .filter(([kind]) => Object.hasOwn(first, String(kind)))
-    .flatMap(([kind, shape]) => pathsOf(shape).map((field) => `${kind}.${field}`));
+    .flatMap(([kind, shape]) => pathsOf(shape).map((field) => `${kind}.${field}`))
+    // The fields of a later command have its level, unless a level names them.
+    .filter((field) => Object.hasOwn(first, field.split(".")[0]!) || later.includes(field));
   // A later field has the level of all that it contains.
   const isOwn = (field: string): boolean =>
     !field.endsWith(".kind") && !later.some((one) => field.startsWith(`${one}.`));

@@ -1,0 +1,49 @@
+/** The answer of `apply`: what differs from the file, and what waits for the next start. */
+
+import { isSettingName } from "../../vm-settings.ts";
+import { fullName, titleOf } from "../../workload-name.ts";
+import { settingText } from "../flags/setting-forms.ts";
+import type { Answer } from "../terminal/answer.ts";
+import { printable } from "../terminal/printable.ts";
+import type { Change, ShownDifference } from "../work/cluster-apply.ts";
+import { nextStartNotes } from "./vm-settings-view.ts";
+
+const signs = { create: "+", change: "~", none: "=" } as const;
+
+/** `done`: whether the changes were made. */
+export function changesMade(changes: readonly Change[], done: boolean): Answer {
+  return {
+    json: {
+      applied: done,
+      changes: changes.map(({ kind, name, action, differences, nextStart }) => ({
+        ...{ kind, name, action, nextStart },
+        differences: differences.map(({ setting, is, wanted }) => ({ setting, is, wanted, changeable: true })),
+      })),
+    },
+    notes: changes.flatMap((change) => [
+      ...nextStartNotes(titleIn(change), change.nextStart, change.diskWaitsFor),
+      ...change.notes,
+    ]),
+    text: (paint) => {
+      const open = changes.filter(({ action }) => action !== "none");
+      if (open.length === 0) return "the cluster is as the file says";
+      return open
+        .map((change) => {
+          const details = change.differences.map(differenceText).join("; ");
+          const line = `${signs[change.action]} ${titleIn(change)}${details === "" ? "" : `: ${details}`}`;
+          return paint(change.action === "create" ? "good" : "warning", printable(line));
+        })
+        .join("\n");
+    },
+  };
+}
+
+function differenceText({ setting, is, wanted }: ShownDifference): string {
+  if (setting === "start") return wanted === true ? "start" : "stop";
+  const text = (value: unknown): string => (isSettingName(setting) ? settingText(setting, value) : String(value));
+  return `${setting} ${text(is)} → ${text(wanted)}`;
+}
+
+export function titleIn({ kind, name }: Pick<Change, "kind" | "name">): string {
+  return titleOf(fullName(kind, name));
+}

@@ -1,0 +1,36 @@
+/** The settings of a VM, as far as its view has them. */
+
+import type { HealthCheck, VmSpec } from "../../machine/model/records.ts";
+import type { SettingDetails } from "../../node/services/setting-details.ts";
+import type { VmView } from "../../transport/messages.generated.ts";
+import { patched, type SettingName } from "../../vm-settings.ts";
+
+export interface ViewedSettings {
+  /** What the process of the VM has. */
+  readonly present: VmSpec;
+  /** What it has from its next start on. */
+  readonly wanted: VmSpec;
+  /** Secret settings that it has. The specifications lack them. */
+  readonly hidden: readonly SettingName[];
+  /** See `SettingDetails`. */
+  readonly start: boolean | null | undefined;
+}
+
+export function settingsIn(view: VmView): ViewedSettings {
+  const {
+    healthCheck,
+    hostname,
+    sshKeys,
+    hiddenSettings = [],
+    nextStart = {},
+    start,
+    ...fields
+  } = JSON.parse(view.details || "{}") as SettingDetails & { readonly healthCheck?: HealthCheck };
+  const { name, driver, cpus, memoryMib, diskMib } = view;
+  const present = {
+    ...fields,
+    ...{ name, driver, cpus, memoryMib, diskMib, image: view.image || "default" },
+    ...{ health: healthCheck, cloudInit: { hostname, sshKeys } },
+  } as unknown as VmSpec;
+  return { present, wanted: patched(present, nextStart), hidden: hiddenSettings, start };
+}
