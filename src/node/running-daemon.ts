@@ -180,7 +180,7 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * In this order: another node leads, no requests arrive, no write is in progress, everything is closed.
+   * In this order: another node leads, no requests arrive, no launch and no write is in progress, everything is closed.
    */
   async #shutDown(ended: Ended): Promise<void> {
     const { log, storage, trace, replica, loop, requests, executor, leases, network } = this.#parts;
@@ -197,7 +197,7 @@ export class RunningDaemon implements Daemon {
     monitoring.close();
     await network.server.close(openCallsMs);
     await network.transport.close();
-    await loop.stop();
+    await Promise.all([loop.stop(), executor.completeLaunches()]);
     trace.close();
     await storage.close();
     this.#resolveStopped(ended);

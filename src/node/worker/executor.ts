@@ -3,6 +3,7 @@
  * outcome as an event. The simulator does the same with virtual processes.
  */
 
+import { setTimeout as delay } from "node:timers/promises";
 import { withAdvice } from "../../errors.ts";
 import { step } from "../../worker/vms/step.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../../worker/vms/event.ts";
@@ -26,6 +27,8 @@ import { VmImages } from "./vm-images.ts";
  * is not handed over within the second one after the guest was suspended.
  */
 const moves = { sendWithinMs: 120_000, handOverWithinMs: 5_000 };
+/** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
+const lastLaunchesMs = 5_000;
 /** The maximum delay of a timer in Node. */
 const longestMs = 2 ** 31 - 1;
 
@@ -43,6 +46,7 @@ export class Executor {
   /** Requests in progress, by id. */
   readonly #open = new Map<number, AbortController>();
   readonly #renewals = new Set<Promise<void>>();
+  readonly #launches = new Set<Promise<void>>();
   #events: VmEvent[] = [];
   #isBusy = false;
   #timer: NodeJS.Timeout | undefined;
@@ -76,11 +80,21 @@ export class Executor {
     this.#handle({ kind: "changed" });
   }
 
-  /** Detaches from the VMs. They continue to run. */
+  /** Detaches from the VMs. They continue to run, and no further launch begins. */
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#timer);
     for (const controller of this.#open.values()) controller.abort(new Error("the daemon stops"));
+    this.#vms.stop();
+  }
+
+  /**
+   * Waits after `stop` until the launches that have begun are complete, so that the next daemon finds their processes.
+   * Of a launch that is broken off, nobody knows whether the program ran, so it costs a task its attempt.
+   */
+  async completeLaunches(): Promise<void> {
+    await Promise.race([Promise.all(this.#launches), delay(lastLaunchesMs, undefined, { ref: false })]);
+    if (this.#launches.size > 0) this.#options.log.warn("launches are broken off", { count: this.#launches.size });
     this.#vms.stop();
   }
 
@@ -177,9 +191,10 @@ export class Executor {
         else this.#settle({ kind: "failed", id, reason: withAdvice(error) });
       },
     );
-    if (request.kind !== "renew") return;
-    this.#renewals.add(settled);
-    void settled.finally(() => this.#renewals.delete(settled));
+    if (request.kind !== "renew" && request.kind !== "launch") return;
+    const awaited = request.kind === "renew" ? this.#renewals : this.#launches;
+    awaited.add(settled);
+    void settled.finally(() => awaited.delete(settled));
   }
 
   #settle(event: Extract<VmEvent, { kind: "done" | "failed" }>): void {

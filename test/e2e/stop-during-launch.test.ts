@@ -1,0 +1,43 @@
+/** A daemon that stops in order completes the launches that it has begun (row P5). */
+
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { useRun } from "./run.ts";
+
+const run = useRun();
+const setsid = spawnSync("sh", ["-c", "command -v setsid"], { encoding: "utf8" }).stdout.trim();
+
+test.skipIf(setsid === "")("a task that is being launched runs once, and completes (needs setsid)", async () => {
+  const [bin, launching, ran] = ["bin", "launching", "ran"].map((name) => join(run.directory, name)) as [
+    string,
+    string,
+    string,
+  ];
+  // The guard of the task calls this program. It goes on a second after the daemon has begun to stop.
+  const slowSetsid = `#!/bin/sh
+if [ "$1" != true ]; then
+  : > ${launching}
+  until grep -q '"stopping"' ${join(run.directory, "n1.log")}; do sleep 0.05; done
+  sleep 1
+fi
+exec ${setsid} "$@"
+`;
+  mkdirSync(bin);
+  writeFileSync(join(bin, "setsid"), slowSetsid, { mode: 0o755 });
+  const cluster = await run.cluster(1, { ...steadyVms, environment: { PATH: `${bin}:${process.env["PATH"]}` } });
+  await cluster.work();
+  const node = cluster.any;
+
+  await node.json(["task", "submit", "--name", "once", "--attempts", "1", "--", "sh", "-c", `echo ran >> ${ran}`]);
+  await eventually(() => existsSync(launching), 60_000, "the task is being launched");
+  expect(await node.stop()).toBe(0);
+  await node.start();
+
+  const { status, stdout } = await node.cli(["task", "wait", "once"]);
+  expect({ status, stdout }).toEqual({ status: 0, stdout: expect.stringContaining("completed") });
+  expect(readFileSync(ran, "utf8")).toBe("ran\n");
+});
