@@ -62,7 +62,7 @@ const table = {
   cpus: { fields: ["cpus"], needs: "next-start" },
   cpu: {
     ...{ fields: ["cpu"], needs: "next-start", type: { kind: "choice", options: ["host"] } },
-    help: "Give the guest all features of the processor of its worker. It then moves live only to workers that have them, too. [default: a model that all workers have]",
+    help: "Give the guest all features of the processor of its worker. It then moves live only to workers with the same processor. [default: a model that all workers have]",
   },
   memory: { fields: ["memoryMib"], needs: "next-start" },
   disk: {

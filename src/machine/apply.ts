@@ -287,7 +287,7 @@ function decideOther(
     | TraceViolation
     | UserCommand
     | VolumeCommand
-    | Extract<Command, { kind: "vm-set" | "vm-rename" | "voters-set" }>,
+    | Extract<Command, { kind: "vm-set" | "vm-rename" | "voters-set" | "worker-report" }>,
   moment: Moment,
 ): Decision {
   switch (command.kind) {
@@ -298,6 +298,8 @@ function decideOther(
       return withDisk(state, command, decideVm(state, command, moment.index), moment.index);
     case "trace-violation":
       return decideViolation(state, command);
+    case "worker-report":
+      return decideWorker(state, command, moment.index);
     case "voters-set":
       return decideVoters(command);
     case "access":

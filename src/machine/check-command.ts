@@ -34,6 +34,7 @@ import { credentialShapes } from "./model/credential-record.ts";
 import { imageShapes, manifestProblem } from "./model/image-record.ts";
 import { isLabels } from "./model/labels.ts";
 import { isKnownAt, lastLevel, laterFields, patchLevel } from "./model/level.ts";
+import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
 import { requestHashes } from "./tables/request-hash.ts";
 import { isDeviceName, isFoundAddresses } from "./model/vm-network.ts";
@@ -110,7 +111,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["vm-rename", shape({ kind: isKind, name: isName, newName: isName })],
   ["vm-migrate", shape({ kind: isKind, name: isWorkloadName }, { to: isIdentifier })],
   ["vm-switch", shape({ kind: isKind, name: isWorkloadName, uuid: isIdentifier, generation: isCount(1) })],
-  ["vm-carry", shape({ kind: isKind, name: isName }, { to: isIdentifier, disk: isTrue })],
+  ["vm-carry", shape({ kind: isKind, name: isName }, { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest) })],
   [
     "vm-hand-over",
     shape({
@@ -201,9 +202,10 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
         diskMib: isCount(0, mibLimit),
         drivers: isSetOf(isDriver),
       },
-      { labels: isLabels("key"), bridges: isSetOf(isDeviceName) },
+      { labels: isLabels("key"), bridges: isSetOf(isDeviceName), qemu: isWorkerQemu },
     ),
   ],
+  ["worker-report", shape({ kind: isKind, node: isIdentifier, qemu: isWorkerQemu })],
   ["volume-made", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier, made: isBoolean })],
   [
     "volume-copied",

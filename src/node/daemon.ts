@@ -1,16 +1,16 @@
 /** Creates the parts of the daemon, connects them, and starts it. */
 
-import type { DriverName, NodeId } from "../machine/model/records.ts";
+import type { NodeId } from "../machine/model/records.ts";
 import { Registry } from "../metrics/registry.ts";
 import { members } from "../raft/configuration.ts";
 import type { GroupId } from "../raft/message.ts";
 import { configurationInForce } from "../raft/state.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import type { PeerTransport } from "../transport/transport.ts";
-import type { Probe, VmDriver } from "../vm/driver.ts";
 import {
   type DialNode,
   dial,
+  localQemu,
   monotonicClock,
   openDrivers,
   openImageStore,
@@ -42,6 +42,7 @@ import { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { Executor } from "./worker/executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
+import { LocalQemu } from "./worker/local-qemu.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
@@ -126,8 +127,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
-  const drivers = await openDrivers(config, (spec) => images.guestImage(spec));
-  const probes = await probeAll(drivers);
+  const qemu = new LocalQemu({ ...node, requests, describe: localQemu, log: log.for("qemu") });
+  const { drivers, probes } = await probedDrivers(config, images, qemu);
   const runs = openRunDirectories(config);
   const executor: Executor = new Executor({
     ...{ ...node, drivers, runs, images, requests },
@@ -142,7 +143,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const reload = new Reload({ ...node, inForce, readOptions, log });
   const own = { ...node, ...cluster, log, monitoring, reload };
-  const parts = { ...own, loop, attempts, requests, images, probes, runs, executor, leases };
+  const parts = { ...own, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const network: Network = await openNetwork({
     ...parts,
     stopSoon: (reason, exit) => daemon.stopSoon(reason, exit),
@@ -190,7 +191,8 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   };
 }
 
-async function probeAll(drivers: ReadonlyMap<DriverName, VmDriver>): Promise<ReadonlyMap<DriverName, Probe>> {
+async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu) {
+  const drivers = await openDrivers(config, images.guestImage.bind(images), qemu.modelFor.bind(qemu));
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
-  return new Map(await Promise.all(probes));
+  return { drivers, probes: new Map(await Promise.all(probes)) };
 }

@@ -45,6 +45,7 @@ import { nodeStatus } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import type { Executor } from "./worker/executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
+import type { LocalQemu } from "./worker/local-qemu.ts";
 
 export interface NetworkParts {
   readonly config: DaemonConfig;
@@ -61,6 +62,7 @@ export interface NetworkParts {
   readonly security: TlsSecurity;
   readonly certificates: Certificates;
   readonly images: LocalImages;
+  readonly qemu: LocalQemu;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly runs: RunDirectories;
   readonly executor: Executor;

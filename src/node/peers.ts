@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../errors.ts";
 import type { ErrorCode } from "../errors.ts";
 import type { Command } from "../machine/model/commands.ts";
+import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import { StateLoader } from "../machine/state/state.ts";
 import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import type { Storage } from "../storage/storage.ts";
@@ -32,6 +33,8 @@ export interface VmHere {
   readonly blocked?: string;
   /** Why the guest reaches no other machine through QEMU's user network. Absent: it does, or it has another network. */
   readonly isolated?: string;
+  /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
+  readonly guest?: GuestMachine;
 }
 
 export interface PeerParts {
@@ -134,6 +137,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-dropped",
   "image-hold",
   "trace-use",
+  "worker-report",
 ]);
 
 /**

@@ -29,6 +29,7 @@ import type { Attempts } from "./requests/attempts.ts";
 import type { Requests } from "./requests/requests.ts";
 import type { Executor } from "./worker/executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
+import type { LocalQemu } from "./worker/local-qemu.ts";
 
 /** Why a daemon ended, and the exit status for its process. */
 export interface Ended {
@@ -61,6 +62,7 @@ export interface RunningParts {
   readonly certificates: Certificates;
   readonly traceKeeping: TraceKeeping;
   readonly images: LocalImages;
+  readonly qemu: LocalQemu;
   readonly executor: Executor;
   readonly leases: Leases;
   readonly network: Network;
@@ -101,7 +103,7 @@ export class RunningDaemon implements Daemon {
 
   start(): void {
     const { config, log, identity, replica, loop, attempts, levels, certificates, traceKeeping } = this.#parts;
-    const { images, executor, leases, network, traceCheck, monitoring } = this.#parts;
+    const { images, qemu, executor, leases, network, traceCheck, monitoring } = this.#parts;
     loop.start();
     leases.worker.start();
     images.start();
@@ -115,6 +117,7 @@ export class RunningDaemon implements Daemon {
       levels.maintain();
       certificates.maintain();
       traceKeeping.maintain();
+      qemu.maintain();
       leases.duties.passTime();
       adapt();
     });

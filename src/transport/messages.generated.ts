@@ -7209,7 +7209,8 @@ export interface WorkerRegisterRequest {
   readonly request: RequestId | null;
   readonly cpus: number;
   readonly memoryMib: number;
-  readonly diskMib: number;
+  readonly diskMib: number | null;
+  readonly reset: boolean;
   readonly node: string;
   readonly labels: readonly string[];
   readonly clearLabels: boolean;
@@ -7219,7 +7220,8 @@ export function writeWorkerRegisterRequest(writer: Writer, message: Init<WorkerR
   if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
   if (message.cpus) writer.uint(16, message.cpus);
   if (message.memoryMib) writer.uint(24, message.memoryMib);
-  if (message.diskMib) writer.uint(32, message.diskMib);
+  if (message.diskMib !== undefined && message.diskMib !== null) writer.uint(32, message.diskMib);
+  if (message.reset) writer.bool(64, message.reset);
   if (message.node) writer.string(42, message.node);
   for (const item of message.labels ?? []) writer.string(50, item);
   if (message.clearLabels) writer.bool(56, message.clearLabels);
@@ -7229,7 +7231,8 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
   let request: RequestId | null = null;
   let cpus: number = 0;
   let memoryMib: number = 0;
-  let diskMib: number = 0;
+  let diskMib: number | null = null;
+  let reset: boolean = false;
   let node: string = "";
   let labels: string[] | undefined;
   let clearLabels: boolean = false;
@@ -7248,6 +7251,9 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
       case 32:
         diskMib = reader.uint();
         break;
+      case 64:
+        reset = reader.bool();
+        break;
       case 42:
         node = reader.string("node");
         break;
@@ -7262,7 +7268,7 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
     }
   }
   reader.ended(end);
-  return { request, cpus, memoryMib, diskMib, node, labels: labels ?? none, clearLabels };
+  return { request, cpus, memoryMib, diskMib, reset, node, labels: labels ?? none, clearLabels };
 }
 
 export interface WorkerListRequest {
@@ -7365,6 +7371,8 @@ export interface WorkerView {
   readonly silentMs: number;
   readonly labels: readonly string[];
   readonly bridges: readonly string[];
+  readonly qemu: WorkerQemu | null;
+  readonly staying: readonly StayingWorkload[];
 }
 
 export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void {
@@ -7383,6 +7391,8 @@ export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void
   if (message.silentMs) writer.uint(104, message.silentMs);
   for (const item of message.labels ?? []) writer.string(114, item);
   for (const item of message.bridges ?? []) writer.string(242, item);
+  if (message.qemu !== undefined && message.qemu !== null) writer.nested(250, writeWorkerQemu, message.qemu);
+  for (const item of message.staying ?? []) writer.nested(258, writeStayingWorkload, item);
 }
 
 export function readWorkerView(reader: Reader, end: number): WorkerView {
@@ -7401,6 +7411,8 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
   let silentMs: number = 0;
   let labels: string[] | undefined;
   let bridges: string[] | undefined;
+  let qemu: WorkerQemu | null = null;
+  let staying: StayingWorkload[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -7449,12 +7461,102 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
       case 242:
         (bridges ??= []).push(reader.string("bridges"));
         break;
+      case 250:
+        qemu = reader.nested(readWorkerQemu);
+        break;
+      case 258:
+        (staying ??= []).push(reader.nested(readStayingWorkload));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none };
+  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none, qemu, staying: staying ?? none };
+}
+
+export interface WorkerQemu {
+  readonly version: string;
+  readonly accelerator: string;
+  readonly machines: readonly string[];
+  readonly processor: string;
+  readonly models: readonly string[];
+}
+
+export function writeWorkerQemu(writer: Writer, message: Init<WorkerQemu>): void {
+  if (message.version) writer.string(10, message.version);
+  if (message.accelerator) writer.string(18, message.accelerator);
+  for (const item of message.machines ?? []) writer.string(26, item);
+  if (message.processor) writer.string(34, message.processor);
+  for (const item of message.models ?? []) writer.string(42, item);
+}
+
+export function readWorkerQemu(reader: Reader, end: number): WorkerQemu {
+  let version: string = "";
+  let accelerator: string = "";
+  let machines: string[] | undefined;
+  let processor: string = "";
+  let models: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        version = reader.string("version");
+        break;
+      case 18:
+        accelerator = reader.string("accelerator");
+        break;
+      case 26:
+        (machines ??= []).push(reader.string("machines"));
+        break;
+      case 34:
+        processor = reader.string("processor");
+        break;
+      case 42:
+        (models ??= []).push(reader.string("models"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { version, accelerator, machines: machines ?? none, processor, models: models ?? none };
+}
+
+export interface StayingWorkload {
+  readonly kind: string;
+  readonly name: string;
+  readonly reason: string;
+}
+
+export function writeStayingWorkload(writer: Writer, message: Init<StayingWorkload>): void {
+  if (message.kind) writer.string(10, message.kind);
+  if (message.name) writer.string(18, message.name);
+  if (message.reason) writer.string(26, message.reason);
+}
+
+export function readStayingWorkload(reader: Reader, end: number): StayingWorkload {
+  let kind: string = "";
+  let name: string = "";
+  let reason: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        kind = reader.string("kind");
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        reason = reader.string("reason");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { kind, name, reason };
 }
 
 export interface ImageListRequest {

@@ -5,6 +5,7 @@
 
 import type { Duplex } from "node:stream";
 
+import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
 import type { GuestInput, GuestOutput } from "./guest-agent.ts";
@@ -146,6 +147,8 @@ export interface VmHandle {
   readonly openScreen?: (() => Promise<Duplex | null>) | undefined;
   /** Why the guest is blocked, for people; null or undefined if it is not. It continues when its disk works. */
   readonly blocked?: string | null | undefined;
+  /** The machine that the guest has. Undefined if the driver is not QEMU, or the process has not answered yet. */
+  readonly guest?: GuestMachine | undefined;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */

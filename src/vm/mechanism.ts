@@ -1,6 +1,7 @@
 /** Interface for the differences between drivers. The common code is in `local-driver.ts` and `supervised-vm.ts`. */
 
 import type { Duplex } from "node:stream";
+import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
 import type { Probe, RunDir, VmIdentity, VmMemory, VmStatus, WaitingDisks } from "./driver.ts";
@@ -33,6 +34,8 @@ export interface VmControl {
   status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
+  /** See `VmHandle.guest`. */
+  readonly guest?: GuestMachine | undefined;
   /** Requests that the guest is paused or resumed. `status` shows whether it was. */
   pause(deadlineMs: number): Promise<void>;
   resume(deadlineMs: number): Promise<void>;

@@ -97,6 +97,10 @@ export class SupervisedVm implements VmHandle {
     return this.#closed;
   }
 
+  get guest(): VmHandle["guest"] {
+    return this.#control.guest;
+  }
+
   get blocked(): string | null | undefined {
     return this.#control.blocked;
   }

@@ -36,3 +36,23 @@ export function bootIso(text: string): Buffer {
   bootDisk(text, sector).copy(iso, loader);
   return iso;
 }
+
+/**
+ * Machine code that counts at each tick of the clock, in its memory and in the first word of the second sector. If it
+ * finds that the two differ, it counts that in the second word. After each round it writes the text behind it.
+ */
+const counter = Buffer.from(
+  "31c08ed88ec0fbb402e82a00a1447c3b0600807404ff06028040a3447ca30080b403e81100be467cbaf803ac84c07403eeebf8f4ebd1b001bb0080b90200ba8000cd13c30000",
+  "hex",
+);
+
+/** A disk whose boot loader notices if its memory or its disk has lost something; see `countsOn`. */
+export function countingDisk(): Buffer {
+  const disk = bootDisk("");
+  Buffer.concat([counter, Buffer.from("\r\nlogin: \0", "latin1")]).copy(disk);
+  return disk;
+}
+
+export function countsOn(disk: Buffer): { readonly rounds: number; readonly differences: number } {
+  return { rounds: disk.readUInt16LE(512), differences: disk.readUInt16LE(514) };
+}

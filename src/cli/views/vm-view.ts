@@ -1,5 +1,6 @@
 /** VMs as answers. The desired and the observed state are separate (row S5). */
 
+import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type {
   EventRecord,
   HealthCheck,
@@ -27,6 +28,7 @@ import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
+  readonly guest?: GuestMachine;
   readonly healthCheck?: HealthCheck;
   readonly health?: string;
   /** Why it is unhealthy. */
@@ -215,11 +217,11 @@ function nextStartText({ present, wanted }: ViewedSettings): string | null {
 
 /** What the guest sees as its machine. */
 function machineFields(vm: VmView, details: VmDetails): readonly (readonly [string, Cell])[] {
-  const { disks = [], boot, folders = [], devices = [] } = details;
+  const { disks = [], boot, folders = [], devices = [], guest } = details;
   return [
     ["driver", vm.driver],
     ["cpus", vm.cpus],
-    ["processor", details.cpu ?? null],
+    ["processor", guest === undefined ? (details.cpu ?? null) : `${guest.model}, in QEMU ${guest.version}`],
     ["memory", formatMebibytes(vm.memoryMib)],
     [
       "disk",
@@ -274,6 +276,7 @@ export function observedCell(observed: string): Cell {
     pausing: "warning",
     paused: "warning",
     waiting: "warning",
+    unknown: "warning",
     deleting: "warning",
     pending: "warning",
     stopped: "quiet",

@@ -31,6 +31,8 @@ export const workerListing: Listing<WorkerView> = {
     drivers: { cell: ({ drivers }) => drivers.join(",") },
     labels: { cell: ({ labels }) => labels.join(",") || null },
     bridges: { cell: ({ bridges }) => bridges.join(",") || null },
+    qemu: { cell: ({ qemu }) => qemu?.version ?? null },
+    processor: { cell: ({ qemu }) => qemu?.processor ?? null },
     silent: {
       cell: ({ silentMs }) => `${(silentMs / 1000).toFixed(1)} s`,
       sortBy: ({ silentMs }) => silentMs,
@@ -49,7 +51,7 @@ export function workerList({ workers, freshness }: WorkerListResponse, choice: C
     workers.length === 0 ? "there is no worker yet: `blixard worker register`" : "no worker matches the filters";
   return {
     json: { workers: shown, freshness: freshnessJson(freshness) },
-    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : [])],
+    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : shown.flatMap(stayingNotes))],
     text: (paint) => renderListing(workerListing, shown, choice, paint),
   };
 }
@@ -91,7 +93,12 @@ export function workerRegistered({ worker, index }: WorkerResponse): Answer {
 
 /** `what` follows the name of the worker in the text. */
 export function workerChanged(node: string, what: string, { worker, index }: WorkerResponse): Answer {
-  return { json: { worker, index }, text: () => `worker ${worker?.name ?? node} ${what}` };
+  const notes = worker === null ? [] : stayingNotes(worker);
+  return { json: { worker, index }, notes, text: () => `worker ${worker?.name ?? node} ${what}` };
+}
+
+function stayingNotes({ name, staying }: WorkerView): readonly string[] {
+  return staying.map(({ reason }) => `the drain of ${name} waits: ${reason}`);
 }
 
 function healthText({ health, silentMs }: WorkerView): string {
@@ -110,9 +117,19 @@ function fieldsOf(worker: WorkerView): readonly (readonly [string, string | numb
     ["memory", share(worker.freeMemoryMib, worker.memoryMib)],
     ["disk", share(worker.freeDiskMib, worker.diskMib)],
     ["drivers", worker.drivers.join(", ")],
+    ...qemuFields(worker),
     ["labels", worker.labels.join(", ") || "none"],
     ["bridges", worker.bridges.join(", ") || "none"],
     ["vms", worker.vms],
+    ...worker.staying.map(({ reason }) => ["drain waits", reason] as const),
+  ];
+}
+
+function qemuFields({ qemu }: WorkerView): readonly (readonly [string, string])[] {
+  if (qemu === null) return [];
+  return [
+    ["qemu", `${qemu.version} ${qemu.accelerator === "kvm" ? "with" : "without"} KVM`],
+    ["processor", `${qemu.processor}; best model ${qemu.models[0]}`],
   ];
 }
 

@@ -36,12 +36,13 @@ export function awaitDrained(daemon: DaemonSession, node: string): Promise<Worke
       if (worker === undefined) return { done: false, state: `worker ${node} is unknown` };
       if (worker.admin === "drained") return { done: true, value: { index: 0, worker } };
       if (worker.admin === "active") return { done: false, state: `worker ${worker.name} was made active again` };
+      const reasons = worker.staying.map(({ reason }) => `; ${reason}`).join("");
       return {
         done: false,
-        state: `worker ${worker.name} is draining: ${worker.vms} of its VMs, services and tasks ${worker.vms === 1 ? "is" : "are"} left`,
+        state: `worker ${worker.name} is draining: ${worker.vms} of its VMs, services and tasks ${worker.vms === 1 ? "is" : "are"} left${reasons}`,
       };
     },
     `worker ${node} to be drained`,
-    "VMs without room elsewhere stay, and tasks stay until they end: see `blixard vm list`, `service list` and `task list`; the cluster continues to try.",
+    `The cluster continues to try; \`blixard worker status ${node}\` shows what stays, and \`blixard worker undrain ${node}\` ends the drain.`,
   );
 }

@@ -8,15 +8,15 @@ import { workerRegistered } from "../../cli/views/worker-view.ts";
 export default class WorkerRegister extends DaemonCommand {
   static override summary = "Register a node as a worker, which can run VMs.";
   static override description =
-    "By default the worker offers what the machine has. Run the command again to change the sizes.";
+    "By default the worker offers four virtual CPUs for each processor, three quarters of the memory, and the free disk space. Run the command again to change sizes or labels; those that are not given stay as they are.";
   static override examples = [
     "<%= config.bin %> worker register",
     "<%= config.bin %> worker register --node n2 --cpus 4 --memory 8GiB --label zone=a",
   ];
   static override flags = {
     node: nodeFlag({ description: "The node, by name or id. [default: the node of --addr]" }),
-    cpus: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a number of CPUs", 1, 65535) })({
-      description: "CPUs for VMs.",
+    cpus: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a number of CPUs", 1, 4096) })({
+      description: "Virtual CPUs for VMs. They may be more than the processors.",
       helpValue: "N",
     }),
     memory: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, memoryBounds) })({
@@ -27,6 +27,7 @@ export default class WorkerRegister extends DaemonCommand {
       description: "Disk for VMs, in MiB.",
       helpValue: "SIZE",
     }),
+    reset: Flags.boolean({ description: "Take the sizes that are not given from the machine again." }),
     label: labelFlag({
       description: "Label of the worker, for the placement of VMs. Can be repeated. [default: unchanged]",
     }),
@@ -35,9 +36,9 @@ export default class WorkerRegister extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(WorkerRegister);
-    const { node, cpus, memory: memoryMib, disk: diskMib, label: labels, "no-labels": clearLabels } = flags;
+    const { node, reset, cpus, memory: memoryMib, disk: diskMib, label: labels, "no-labels": clearLabels } = flags;
     const registered = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.worker.register({ request, node, cpus, memoryMib, diskMib, labels, clearLabels }, options),
+      daemon.worker.register({ request, node, cpus, memoryMib, diskMib, reset, labels, clearLabels }, options),
     );
     await this.print(flags, workerRegistered(registered));
   }

@@ -10,8 +10,9 @@ import { accept, refuse, type Decision, type Refused } from "../model/decision.t
 import { recordVmEvent } from "../state/events.ts";
 import { levelOf, networkLevel } from "../model/level.ts";
 import { isExpired } from "./lease.ts";
-import type { Migration, NodeId, VmRecord } from "../model/records.ts";
-import { placeElsewhere } from "./schedule.ts";
+import type { Migration, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
+import { continuationProblem } from "./processor.ts";
+import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "./schedule.ts";
 import { usesWorker } from "../model/worker-resources.ts";
 import type { MachineState } from "../state/state.ts";
 import { diskMove } from "./migration.ts";
@@ -61,7 +62,7 @@ export function decideLiveMove(
 
 /** Decides the beginning of a live migration. From this entry on, room is reserved at the target as well. */
 function decideCarry(state: MachineState, command: Command<"vm-carry">, index: number): Decision {
-  const { name, to } = command;
+  const { name, to, guest } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
@@ -71,7 +72,7 @@ function decideCarry(state: MachineState, command: Command<"vm-carry">, index: n
     return refuse("WRONG_STATE", "vm-without-memory", name, vm.observed, vm.desired);
   }
   if (to === vm.owner) return accept(answerFor(vm, false));
-  const placed = placeElsewhere(state, vm, to);
+  const placed = placeGuest(state, vm, command);
   if ("accepted" in placed) return placed;
   const { placement, writes } = placed;
   const disk = command.disk === true ? diskMove(state, vm, placement.node) : null;
@@ -79,9 +80,26 @@ function decideCarry(state: MachineState, command: Command<"vm-carry">, index: n
   const migration: Migration = {
     ...{ to: placement.node, restart: true, sinceIndex: index, live: true, placement },
     ...(disk === null ? {} : { disk }),
+    ...(guest == null ? {} : { model: guest.model }),
   };
   const record: VmRecord = { ...vm, migration, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record }, ...writes);
+}
+
+/** Places a running guest on a worker whose QEMU and processor can continue it. */
+function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Command<"vm-carry">): Placed {
+  const placed = placeElsewhere(state, vm, to);
+  if ("accepted" in placed || guest === undefined) return placed;
+  const source = state.workers.get(vm.owner);
+  if (guest?.generation !== vm.generation)
+    return refuse("WRONG_STATE", "guest-unknown", name, source?.name ?? vm.owner);
+  const objection: Objection = ({ qemu }) => continuationProblem(guest, source?.qemu, qemu);
+  const target = state.workers.get(placed.placement.node) as WorkerRecord;
+  const problem = objection(target);
+  if (problem === null) return placed;
+  const other = to === undefined ? placeUnopposed(state, vm, objection) : null;
+  if (other !== null && !("accepted" in other)) return other;
+  return refuse("WRONG_STATE", "guest-not-continued", name, target.name, problem);
 }
 
 /** Returns why the VM cannot be migrated live, or null. The text follows the name of the VM. */

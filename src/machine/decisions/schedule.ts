@@ -10,6 +10,7 @@ import { portsTaken } from "../state/ports.ts";
 import { listCopies } from "../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
+import { machineMissing } from "./processor.ts";
 import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { noUsage, type Usage } from "../state/views.ts";
@@ -40,8 +41,16 @@ export interface EvaluatedWorkers {
   readonly unfit: readonly Rejection[];
 }
 
+/** Returns why a worker is rejected although it could start the VM, or null. */
+export type Objection = (worker: WorkerRecord) => Phrase | null;
+
 /** Evaluates all workers. Worker `not`, the present owner, is rejected. */
-export function evaluateWorkers(state: MachineState, spec: VmSpec, not?: NodeId): EvaluatedWorkers {
+export function evaluateWorkers(
+  state: MachineState,
+  spec: VmSpec,
+  not?: NodeId,
+  objection?: Objection,
+): EvaluatedWorkers {
   const rejected: Rejection[] = [];
   const able: Able[] = [];
   const affinity = new Affinity(state, spec);
@@ -52,7 +61,11 @@ export function evaluateWorkers(state: MachineState, spec: VmSpec, not?: NodeId)
     const reason =
       node === not
         ? phrase("is-owner")
-        : (unfitReason(state, worker, spec) ?? affinity.problem(node) ?? ranking.problem(worker));
+        : (unfitReason(state, worker, spec) ??
+          affinity.problem(node) ??
+          ranking.problem(worker) ??
+          objection?.(worker) ??
+          null);
     if (reason !== null) {
       rejected.push({ node, reason });
       continue;
@@ -64,8 +77,8 @@ export function evaluateWorkers(state: MachineState, spec: VmSpec, not?: NodeId)
 }
 
 /** Places a VM on the best worker according to its strategy. */
-function placeBest(state: MachineState, spec: VmSpec, not?: NodeId): Placed {
-  const { able, unfit: rejected } = evaluateWorkers(state, spec, not);
+function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: Objection): Placed {
+  const { able, unfit: rejected } = evaluateWorkers(state, spec, not, objection);
   const best = able[0];
   if (best === undefined) return noCapacity(state, spec, rejected);
   const others = able.slice(1).map((other) => ({ node: other.node, reason: other.words, score: other.score }));
@@ -101,6 +114,11 @@ export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Plac
 /** Places a VM on another worker: the named one, or the best one. */
 export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
   return to === undefined ? placeBest(state, needOf(vm), vm.owner) : placeManually(state, needOf(vm), to);
+}
+
+/** Places a VM on the best other worker to which there is no objection. */
+export function placeUnopposed(state: MachineState, vm: VmRecord, objection: Objection): Placed {
+  return placeBest(state, needOf(vm), vm.owner, objection);
 }
 
 /** Places a VM that has lost its worker. That worker has no lease, so it is not chosen. */
@@ -183,8 +201,8 @@ function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): P
   if (worker.admin !== "active") return phrase("not-active", worker.admin);
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
-  const bridgeless = bridgeMissing(worker, spec);
-  if (bridgeless !== null) return bridgeless;
+  const missing = machineMissing(state, worker, spec) ?? bridgeMissing(worker, spec);
+  if (missing !== null) return missing;
   const taken = portsTaken(state, worker.node, spec);
   if (taken !== null) return taken;
   return lacking(freeOn(state, worker, spec.name), spec);

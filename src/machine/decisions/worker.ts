@@ -5,6 +5,7 @@ import type { WorkerAnswered, WorkerCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { listed } from "../model/placement-policy.ts";
 import { levelOf } from "../model/level.ts";
+import { copyOfQemu, isSameQemu } from "../model/qemu-record.ts";
 import { listCopies, listVms } from "../state/query.ts";
 import type { NodeId, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
@@ -19,6 +20,8 @@ export function decideWorker(state: MachineState, command: WorkerCommand, index:
   switch (command.kind) {
     case "worker-register":
       return decideRegister(state, command, index);
+    case "worker-report":
+      return decideReport(state, command);
     case "worker-admin":
       return decideAdmin(state, command);
     case "worker-remove":
@@ -40,6 +43,7 @@ function decideRegister(
   const { node, name, cpus, memoryMib, diskMib, drivers } = command;
   const before = state.workers.get(node);
   const labels = command.labels ?? before?.labels;
+  const qemu = drivers.includes("qemu") ? (command.qemu ?? before?.qemu) : undefined;
   for (const other of state.workers.keys()) {
     if (other !== node && state.workers.get(other)?.name === name) {
       return refuse("ALREADY_EXISTS", "worker-name-taken", other, name);
@@ -55,9 +59,22 @@ function decideRegister(
     drivers: [...drivers].sort(),
     ...listed("labels", labels),
     ...listed("bridges", command.bridges),
+    ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     registeredIndex: before?.registeredIndex ?? index,
   };
   if (before !== undefined && isSame(before, record)) return accept({ changed: false } satisfies WorkerAnswered);
+  return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
+}
+
+/** Decides what a worker says about its QEMU. Unlike a registration, it changes nothing that an operator has set. */
+function decideReport(
+  state: MachineState,
+  { node, qemu }: Extract<WorkerCommand, { kind: "worker-report" }>,
+): Decision {
+  const worker = state.workers.get(node);
+  if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
+  if (isSameQemu(worker.qemu, qemu)) return accept({ changed: false } satisfies WorkerAnswered);
+  const record: WorkerRecord = { ...worker, qemu: copyOfQemu(qemu) };
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
 }
 
@@ -101,7 +118,8 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
     one.diskMib === other.diskMib &&
     one.drivers.join() === other.drivers.join() &&
     one.labels?.join() === other.labels?.join() &&
-    one.bridges?.join() === other.bridges?.join()
+    one.bridges?.join() === other.bridges?.join() &&
+    isSameQemu(one.qemu, other.qemu)
   );
 }
 

@@ -3,6 +3,7 @@
  * retried request is applied only once (rows P6, R6; Ongaro's dissertation, 6.3).
  */
 
+import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
 import type { NewDisk } from "./vm-disks.ts";
 import type { ErrorCode } from "../../errors.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
@@ -65,6 +66,8 @@ export type VmCommand =
       readonly to?: NodeId;
       /** The disk of the VM moves as well. Without this field, a VM with a disk is refused. */
       readonly disk?: true;
+      /** What the owner has said about the process of this generation; null: nothing. Absent before level 5. */
+      readonly guest?: (GuestMachine & { readonly generation: number }) | null;
     }
   /** Completes the live migration that began at entry `move`: the target has received all of the memory. */
   | {
@@ -248,7 +251,11 @@ export type WorkerCommand =
       readonly labels?: readonly string[];
       /** If absent, the worker has no bridges. */
       readonly bridges?: readonly string[];
+      /** If absent, it does not change. */
+      readonly qemu?: WorkerQemu;
     }
+  /** A worker says that its QEMU or its processor is not as its record has it. */
+  | { readonly kind: "worker-report"; readonly node: NodeId; readonly qemu: WorkerQemu }
   /** The leader sends `drained` when no VM is left on the worker. */
   | { readonly kind: "worker-admin"; readonly node: NodeId; readonly admin: "active" | "draining" | "drained" }
   | { readonly kind: "worker-remove"; readonly node: NodeId };

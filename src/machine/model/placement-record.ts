@@ -44,6 +44,8 @@ export interface Migration {
   /** Set for a live migration (`live-move.ts`). Then `to` and `placement` are decided at the beginning. */
   readonly live?: true;
   readonly placement?: Placement;
+  /** For a live migration: the processor model that the guest has. Default: `host`. */
+  readonly model?: string;
   /** The copying of the VM's disk, which takes place before the VM changes its owner. */
   readonly disk?: DiskMove;
   /** The VM for which this one makes room. The room is free as soon as this VM has ended. */

@@ -4,6 +4,7 @@ import type { Text } from "../texts/phrase.ts";
 import type { CloudInit } from "./cloud-init.ts";
 import type { DiskBoot } from "./image-record.ts";
 import type { Migration, Placement } from "./placement-record.ts";
+import type { WorkerQemu } from "./qemu-record.ts";
 import type { VmDisk } from "./vm-disks.ts";
 import type { DiskState } from "./volume-record.ts";
 import type { SharedFolder } from "./worker-resources.ts";
@@ -279,6 +280,8 @@ export interface WorkerRecord {
   readonly labels?: readonly string[];
   /** Bridges of the machine when the worker registered. Sorted. */
   readonly bridges?: readonly string[];
+  /** Absent if the worker has no QEMU, or has not described it yet. */
+  readonly qemu?: WorkerQemu;
   readonly registeredIndex: number;
 }
 

@@ -15,6 +15,7 @@ import { titleOf } from "../../workload-name.ts";
 import { credentialWordings } from "./credential-wording.ts";
 import { eventWordings } from "./event-wording.ts";
 import { placementWordings } from "./placement-wording.ts";
+import { processorWordings } from "./processor-wording.ts";
 import { refusalWordings } from "./refusal-wording.ts";
 import { settingsWordings } from "./settings-wording.ts";
 import { traceWordings } from "./trace-wording.ts";
@@ -31,6 +32,7 @@ const wordings = {
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,
+  ...processorWordings,
 };
 
 /** Wordings of the first release that differ from the present ones, for clusters at level 1. Never change them. */

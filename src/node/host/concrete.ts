@@ -167,14 +167,17 @@ export function openTrace(
 export async function openDrivers(
   config: DaemonConfig,
   images: (spec: VmSpec) => GuestImage | null,
+  models: (spec: VmSpec, waits: boolean) => Promise<string>,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
-    ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), images, guestAccess: !config.isolateGuests })],
+    ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), images, models, guestAccess: !config.isolateGuests })],
     ["process", processDriver({ user })],
     ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners") })],
   ]);
 }
+
+export { localQemu } from "../../vm/qemu/qemu-driver.ts";
 
 function imagesOf({ dataDir }: DaemonConfig): string {
   return join(dataDir, "images");

@@ -24,6 +24,7 @@ import type { HeldDisks } from "../worker/held-disks.ts";
 import type { IncomingDisks } from "../worker/incoming-disks.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { LocalImages } from "../worker/local-images.ts";
+import type { LocalQemu } from "../worker/local-qemu.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { BackupParts } from "./backup-service.ts";
 import { serviceService, taskService } from "./program-service.ts";
@@ -60,6 +61,7 @@ export interface DaemonParts extends BackupParts {
   readonly incomingDisks: IncomingDisks;
   readonly snapshots: Snapshots;
   readonly images: LocalImages;
+  readonly qemu: LocalQemu;
   readonly builtIn: () => Promise<BuiltInImage | null>;
   readonly vmHere: (uuid: string) => VmHere;
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;

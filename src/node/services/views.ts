@@ -10,6 +10,7 @@ import { taskState } from "../../machine/model/task-state.ts";
 import { listWorkers } from "../../machine/state/query.ts";
 import { addressesOf } from "../../machine/model/vm-network.ts";
 import type { VmHere } from "../peers.ts";
+import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { WorkerView as Worker } from "../../machine/state/query.ts";
 import type { ReservationRecord } from "../../machine/model/reservation.ts";
@@ -27,6 +28,7 @@ import type {
   GroupStatus,
   ReservationView,
   VmView,
+  WorkerQemu as QemuView,
   WorkerView,
 } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -86,27 +88,40 @@ export function freshness(replica: Replica, consistent: boolean): Init<Freshness
   return { nodeId: replica.raft.self, appliedIndex: replica.appliedIndex, stale: !consistent };
 }
 
+export interface Silence {
+  /** For how long the leader has not heard from the worker of a VM, if that is too long. */
+  readonly silentMs?: number | undefined;
+}
+
+/** States that last only while the worker is alive. */
+const liveStates: ReadonlySet<string> = new Set(["starting", "running", "paused"]);
+
 /** `here`: what the worker of the VM has said, if it was asked. */
 export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated">,
+  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest"> & Silence,
 ): Init<VmView> {
-  const { pid, blocked, isolated } = here;
+  const { pid, blocked, isolated, silentMs } = here;
   const level = levelOf(machine);
   const vm = vmInWords(record, level);
   const { spec, uuid, owner, desired, generation, failure, exit, placement, changedIndex } = vm;
   const { name, driver, cpus, memoryMib } = spec;
   const image = spec.boot === undefined ? spec.image : "";
   const wait = diskWait(machine, vm) ?? workerWait(machine, vm);
+  const reported = observedState(vm, wait, blocked);
+  const doubt =
+    silentMs !== undefined && liveStates.has(reported)
+      ? `worker ${ownerName} has not answered for ${Math.round(silentMs / 1000)} s; its last report was: ${reported}`
+      : undefined;
   return {
     ...{ name: shortName(name), driver, cpus, memoryMib, diskMib: usedMib(spec), image },
     uuid,
     ownerId: owner,
     ownerName,
     desired,
-    observed: observedState(vm, wait, blocked),
+    observed: doubt === undefined ? reported : "unknown",
     generation,
     failure: textOf(failure ?? "", level),
     exit: exit === null ? "" : JSON.stringify(exit),
@@ -115,8 +130,9 @@ export function vmView(
     changedIndex,
     movingTo: vm.migration?.live === true ? (vm.migration.to ?? "") : "",
     details: JSON.stringify({
-      ...detailsOf(vm, wait === null ? blocked : `waits for ${wait}`),
+      ...detailsOf(vm, wait === null ? (doubt ?? blocked) : `waits for ${wait}`),
       isolated,
+      guest: here.guest,
     }),
   };
 }
@@ -193,7 +209,12 @@ export function workerView({ worker, usage }: Worker): Init<WorkerView> {
     vms: usage.vms,
     labels: [...(worker.labels ?? [])],
     bridges: [...(worker.bridges ?? [])],
+    ...(worker.qemu === undefined ? {} : { qemu: qemuView(worker.qemu) }),
   };
+}
+
+function qemuView({ version, accelerator, machines, processor, models }: WorkerQemu): Init<QemuView> {
+  return { version, accelerator, processor, machines: [...machines], models: [...models] };
 }
 
 export function reservationView(reservation: ReservationRecord, nodeName: string): Init<ReservationView> {

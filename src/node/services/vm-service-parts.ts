@@ -8,18 +8,17 @@ import type { VmCarryChunk, VmCarryRequest, VmDiskPiece, VmDiskRequest } from ".
 import type { Init } from "../../transport/wire.ts";
 import type { RunDir, VmHandle } from "../../vm/driver.ts";
 import { kindOf, titleOf } from "../../workload-name.ts";
-import type { DialNode } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import type { HeldDisks } from "../worker/held-disks.ts";
 import type { IncomingDisks } from "../worker/incoming-disks.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { ServiceParts } from "./service-parts.ts";
+import type { HealthParts } from "./worker-health.ts";
 
-export interface VmServiceParts extends ServiceParts {
+export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly self: NodeId;
   /** Returns the id of the member with this id or name. */
   readonly resolveNode: (node: string) => NodeId;
-  readonly dialNode: DialNode;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
   /** Returns the process id of a VM that runs here, or 0. */

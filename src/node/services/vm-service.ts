@@ -30,11 +30,12 @@ import { takesMemoryOfImage } from "./default-memory.ts";
 import { diskAdvice } from "./disk-advice.ts";
 import { refuseMoveFromDisk } from "./disk-moves.ts";
 import { ExecInputs } from "./exec-input.ts";
+import { guestField } from "./guest-machine.ts";
 import { requireResources } from "./host-access.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import type { Asked } from "./service-parts.ts";
 import type { VmHere } from "../peers.ts";
-import { freshness, vmView, workerNames } from "./views.ts";
+import { freshness, type Silence, vmView, workerNames } from "./views.ts";
 import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
@@ -43,6 +44,7 @@ import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "./vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
+import { silences } from "./worker-health.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -73,13 +75,17 @@ export async function listKind(
   context: CallContext,
 ): Promise<Init<VmListResponse>> {
   const fresh = await readAs(parts, read, context);
+  const silenceOf = await silences(parts, timeoutOf(context));
   const { machine } = parts.replica;
   const names = workerNames(machine);
   const vms: Init<VmView>[] = [];
   let left = after === null ? Infinity : maxMessageBytes;
   for (const vm of listVms(machine)) {
     if (kindOf(vm.spec.name) !== kind || (after !== null && shortName(vm.spec.name) <= after)) continue;
-    const view = vmView(machine, vm, names.get(vm.owner) ?? "", { pid: parts.localPid(vm.uuid) });
+    const view = vmView(machine, vm, names.get(vm.owner) ?? "", {
+      pid: parts.localPid(vm.uuid),
+      silentMs: silenceOf(vm.owner),
+    });
     left -= viewBytes(view);
     if (left < 0 && vms.length > 0) return { freshness: fresh, vms, truncated: true };
     vms.push(view);
@@ -103,7 +109,10 @@ export async function getNamed(
 ): Promise<Init<VmResponse>> {
   await readAs(parts, read, context);
   const vm = vmNamed(parts, name);
-  return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, await parts.askOwner(vm));
+  const here = await parts.askOwner(vm);
+  const isSilent = here.hasData === undefined && vm.owner !== "";
+  const silentMs = isSilent ? (await silences(parts, timeoutOf(context)))(vm.owner) : undefined;
+  return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, { ...here, silentMs });
 }
 
 /** Returns the worker that the user chose, as a field of a command; no field if none was chosen. */
@@ -126,7 +135,7 @@ async function migrateVm(
   await refuseMoveFromDisk(parts, name, place.to);
   const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
-    ? { kind: "vm-carry", name, ...place, ...disk }
+    ? { kind: "vm-carry", name, ...place, ...disk, ...(await guestField(parts, name)) }
     : { kind: "vm-migrate", name, ...place };
   return changeVm(parts, request, command, context);
 }
@@ -235,7 +244,7 @@ function respond(
   name: string,
   index: number,
   consistent: boolean,
-  here: VmHere = { pid: 0, doing: "" },
+  here: VmHere & Silence = { pid: 0, doing: "" },
 ): Init<VmResponse> {
   const vm = getVm(replica.machine, name);
   const fresh = freshness(replica, consistent);

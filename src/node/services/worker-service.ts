@@ -3,9 +3,12 @@
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
 import { UserError } from "../../errors.ts";
+import { cpuLimit } from "../../machine/decisions/vm-spec.ts";
+import { drainObstacles } from "../../machine/decisions/drain.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { parseName } from "../../machine/model/names.ts";
-import { getWorker, listReservations, listWorkers } from "../../machine/state/query.ts";
+import { getWorker, listReservations, listWorkers, type WorkerView as Worker } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
 import type { DriverName, NodeId, VmRecord } from "../../machine/model/records.ts";
 import type {
   WorkerAdminRequest,
@@ -16,28 +19,32 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { isDeviceName } from "../../machine/model/vm-network.ts";
-import { bridgesHere, type DialNode } from "../host/concrete.ts";
+import { kindOf, shortName } from "../../workload-name.ts";
+import { bridgesHere } from "../host/concrete.ts";
 import { refuseDrainFromDisks } from "./disk-moves.ts";
 import { refuseOccupied } from "../membership/occupied-worker.ts";
 import type { VmHere } from "../peers.ts";
+import type { LocalQemu } from "../worker/local-qemu.ts";
 import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { Asked, ServiceParts } from "./service-parts.ts";
 import { reservationView, workerNames, workerView } from "./views.ts";
+import { healthByNode, type HealthParts } from "./worker-health.ts";
 
+/** Guests are idle most of the time, and the kernel shares the processors among those that are not. */
+const cpusPerProcessor = 4;
 const healthTimeoutMs = 1_000;
+const stayingLimit = 20;
 
-export interface WorkerServiceParts extends ServiceParts {
+export interface WorkerServiceParts extends ServiceParts, HealthParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly dataDir: string;
   readonly acquireLease: (timeoutMs: number) => Promise<void>;
-  /** Health of workers as this node sees it. Valid only on the leader. */
-  readonly health: HealthOf;
-  readonly dialNode: DialNode;
   /** Returns the id of the member with this id or name. */
   readonly resolveNode: (node: string) => NodeId;
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
+  readonly qemu: Pick<LocalQemu, "describeAgain">;
 }
 
 export function workerService(parts: WorkerServiceParts): ServiceHandlers["worker"] {
@@ -76,11 +83,11 @@ export function workerService(parts: WorkerServiceParts): ServiceHandlers["worke
     },
     async list({ read }, context) {
       const fresh = await readAs(parts, read, context);
-      const healthOf = await healthByNode(parts);
+      const healthOf = await healthByNode(parts, healthTimeoutMs);
       return {
         freshness: fresh,
         workers: listWorkers(replica.machine).map((worker) => ({
-          ...workerView(worker),
+          ...viewOf(replica.machine, worker),
           ...healthOf(worker.worker.node),
         })),
       };
@@ -97,7 +104,10 @@ async function register(
   const { cpus, memoryMib, diskMib, node, labels, clearLabels } = asked;
   requireCluster(parts);
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
-  const has = machineHas(parts.dataDir);
+  // The level and the former registration must be the latest ones.
+  await requests.linearize(timeoutOf(context));
+  const qemu = parts.drivers().includes("qemu") ? await parts.qemu.describeAgain() : undefined;
+  const has = (asked.reset ? undefined : replica.machine.workers.get(self.id)) ?? machineHas(parts.dataDir);
   const bridges = (await bridgesHere()).filter((bridge) => isDeviceName(bridge) === null);
   const command: Command = {
     kind: "worker-register",
@@ -105,16 +115,17 @@ async function register(
     name: parseName(self.name, "node name"),
     cpus: cpus === 0 ? has.cpus : cpus,
     memoryMib: memoryMib === 0 ? has.memoryMib : memoryMib,
-    diskMib: diskMib === 0 ? has.diskMib : diskMib,
+    diskMib: diskMib ?? has.diskMib,
     drivers: [...parts.drivers()],
     ...(labels.length === 0 && !clearLabels ? {} : { labels }),
     ...(bridges.length === 0 ? {} : { bridges }),
+    ...(qemu === undefined ? {} : { qemu }),
   };
   // Acquire the lease first. Otherwise VMs could be placed on a worker without a lease, which can never expire.
   await parts.acquireLease(timeoutOf(context));
   const { index } = await requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
   const worker = getWorker(replica.machine, self.id);
-  return worker === undefined ? { index } : { index, worker: workerView(worker) };
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
 }
 
 /** Only the daemon of a node knows what its machine offers, so it gets the request. */
@@ -154,7 +165,7 @@ async function drainDead(
   const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
   const worker = getWorker(parts.replica.machine, node);
-  return worker === undefined ? { index } : { index, worker: workerView(worker) };
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
 }
 
 type WorkerChange = Extract<Command, { kind: "worker-admin" | "worker-remove" }>;
@@ -167,7 +178,7 @@ async function changed(
 ): Promise<Init<WorkerResponse>> {
   const { index } = await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
   const worker = getWorker(parts.replica.machine, command.node);
-  return worker === undefined ? { index } : { index, worker: workerView(worker) };
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
 }
 
 /** Returns the id of the worker with this id or name. The worker may have left the cluster. */
@@ -177,38 +188,23 @@ function workerNamed({ replica }: WorkerServiceParts, node: string): NodeId {
   throw new UserError("NOT_FOUND", `no worker has the id or name ${node}`, { next: "See `blixard worker list`." });
 }
 
-type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
-const unknownHealth: HealthOf = () => ({ health: "unknown", silentMs: 0 });
-
-/**
- * Returns the health of all workers. Only the leader knows it (row W1), so other nodes ask the leader. If it does not
- * answer in time, the health is unknown, so that listings stay fast.
- */
-async function healthByNode(parts: WorkerServiceParts): Promise<HealthOf> {
-  const { raft } = parts.replica;
-  if (raft.role === "Leader") return parts.health;
-  const leader = raft.leader === null ? null : parts.dialNode(raft.leader, healthTimeoutMs);
-  if (leader === null) return unknownHealth;
-  try {
-    const { workers } = await leader.worker.list({ read: { consistent: false } }, { timeoutMs: healthTimeoutMs });
-    const byNode = new Map(workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
-    return (node) => byNode.get(node) ?? unknownHealth(node);
-  } catch {
-    return unknownHealth;
-  } finally {
-    leader.close();
-  }
+/** Returns the view of a worker, and while it is being drained, what cannot leave it. */
+function viewOf(machine: MachineState, worker: Worker): Init<WorkerView> {
+  const { admin, node } = worker.worker;
+  const obstacles = admin === "draining" ? drainObstacles(machine, node, stayingLimit) : [];
+  const staying = obstacles.map(({ name, reason }) => ({ kind: kindOf(name), name: shortName(name), reason }));
+  return { ...workerView(worker), staying };
 }
 
 /**
- * Returns the resources that this machine offers: three quarters of its memory (the rest is reserved for the host), all
- * processors, and the free disk space.
+ * Returns the resources that this machine offers: three quarters of its memory (the rest is reserved for the host),
+ * several virtual CPUs for each processor, and the free disk space.
  */
 function machineHas(dataDir: string): { cpus: number; memoryMib: number; diskMib: number } {
   const mib = 1024 * 1024;
   const { bavail, bsize } = statfsSync(dataDir);
   return {
-    cpus: availableParallelism(),
+    cpus: Math.min(cpuLimit, availableParallelism() * cpusPerProcessor),
     memoryMib: Math.floor((totalmem() * 0.75) / mib),
     diskMib: Math.floor((bavail * bsize) / mib),
   };

@@ -120,7 +120,9 @@ export class Executor {
     const handle = this.#vms.handleOf(uuid);
     const doing = this.#images.doingFor(uuid) || this.disks.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
+    const guest = handle?.guest;
     return {
+      ...(guest === undefined ? {} : { guest }),
       ...{ pid: handle?.identity.pid ?? 0, doing },
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),

@@ -21,6 +21,9 @@ const dialMs = 5_000;
 /** Time within which the target must open the connection for the disk. */
 const diskWithinMs = 10_000;
 
+/** Time within which the end of a process is noticed after its connections have broken. */
+const endWithinMs = 1_000;
+
 /** A promise that is settled from outside. A rejection need not be handled. */
 class Signal<T = void> {
   readonly promise: Promise<T>;
@@ -74,7 +77,8 @@ export class MemoryTransfers {
     signal: AbortSignal,
   ): Promise<ResultOf<"fetch-memory">> {
     const { dialNode, trace, runs } = this.#options;
-    const memory = this.#vms.handleOf(question.uuid)?.memory;
+    const handle = this.#vms.handleOf(question.uuid);
+    const memory = handle?.memory;
     const source = memory === undefined ? null : dialNode(from, dialMs);
     if (memory === undefined || source === null)
       throw new UserError("UNREACHABLE", `node ${from} cannot be asked for the memory`);
@@ -99,7 +103,10 @@ export class MemoryTransfers {
       await disk?.complete(signal);
       return { stillMs: monotonicClock() - stillSinceMs, bytes };
     } catch (error) {
-      throw (await disk?.abandon()) ?? error;
+      const failure = await disk?.abandon();
+      // If the process has ended, its last words are the reason. The worker reads them when it learns of the end.
+      if (failure == null) await Promise.race([handle?.ended, delay(endWithinMs, null, { ref: false })]);
+      throw failure ?? error;
     } finally {
       source.close();
     }

@@ -10,6 +10,7 @@ import type { VmDisk } from "../../machine/model/vm-disks.ts";
 import { macOf, userAddress } from "../../nic.ts";
 import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../volume-layout.ts";
 import { arrivingDisk, diskFile } from "../disk-file.ts";
+import { hostModel, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./qemu-guest-agent.ts";
 import { seedFile } from "./seed.ts";
 import { isUuid, isVmName } from "../vm-name.ts";
@@ -27,6 +28,8 @@ interface MachineBase {
   readonly uuid: string;
   readonly accel: "kvm" | "tcg";
   readonly cpus: number;
+  /** Processor model. Default: `host`. */
+  readonly model?: string | undefined;
   readonly memoryMib: number;
   /** The volume with its disks. Absent: the VM has none. */
   readonly volume?: Volume | undefined;
@@ -77,9 +80,10 @@ const sandbox = "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecont
  * Returns the arguments, without the program. Throws INVALID_ARGUMENT for values that a command line cannot contain.
  */
 export function qemuArguments(machine: QemuMachine): readonly string[] {
-  const { name, uuid, accel, cpus, memoryMib, boot, volume } = machine;
+  const { name, uuid, accel, cpus, memoryMib, boot, volume, model = hostModel } = machine;
   if (!isVmName(name)) throw refuse("name", name);
   if (!isUuid(uuid)) throw refuse("uuid", uuid);
+  if (!/^\w[\w.-]*$/.test(model)) throw refuse("processor model", model);
   /** The devices of a machine without PCI have other names. */
   const bus = boot === undefined ? "device" : "pci";
   const logged = { logfile: "console.log", logappend: "on" };
@@ -88,7 +92,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-name", option({ guest: name }),
     "-uuid", uuid,
     ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot)),
-    "-cpu", accel === "kvm" ? "host,+x2apic" : "max",
+    "-cpu", processorOption(model, accel, machine.waits === true),
     "-m", `${whole("memoryMib", memoryMib)}M`,
     "-smp", String(whole("cpus", cpus)),
     "-nodefaults", "-no-user-config", "-nographic",

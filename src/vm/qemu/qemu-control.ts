@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
+import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { Volume } from "../../volume-layout.ts";
 import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
 import type { HeldDisk } from "../held-disk.ts";
@@ -14,6 +15,7 @@ import { DiskErrors } from "./disk-errors.ts";
 import { connectIn } from "../run-directory.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { holdRunningDisk, releaseFormerHold } from "./qemu-hold.ts";
+import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
 import { type AskQemu, QmpClient } from "./qmp-client.ts";
@@ -45,6 +47,8 @@ export class QemuControl implements VmControl {
   readonly #released: Promise<void>;
   #client: Promise<QmpClient> | null = null;
   #closed = false;
+  #guest: GuestMachine | undefined;
+  #isDescribing = false;
 
   constructor(dir: RunDir, hint: () => void) {
     this.#dir = dir;
@@ -59,6 +63,7 @@ export class QemuControl implements VmControl {
       .then(() => this.#disks.finishFormer())
       .catch(() => undefined) // the next command tries again
       .finally(() => (this.memory.isDiskHeld = false));
+    this.#describe();
   }
 
   /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
@@ -83,6 +88,20 @@ export class QemuControl implements VmControl {
 
   get blocked(): string | null {
     return this.#diskErrors.reason;
+  }
+
+  get guest(): GuestMachine | undefined {
+    this.#describe(); // in case that an earlier attempt has failed
+    return this.#guest;
+  }
+
+  #describe(): void {
+    if (this.#guest !== undefined || this.#isDescribing) return;
+    this.#isDescribing = true;
+    describeProcess(this.#dir, (command) => this.#try(command, {}, firstConnectMs))
+      .then((guest) => (this.#guest = guest))
+      .catch(() => undefined) // QEMU has ended, or does not answer
+      .finally(() => (this.#isDescribing = false));
   }
 
   async pause(deadlineMs: number): Promise<void> {

@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 
 import { UserError } from "../../errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
+import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { macOf, nicsOf, userAddress } from "../../nic.ts";
 import { detectAccelerator, emulationArguments } from "./accelerator.ts";
@@ -21,6 +22,7 @@ import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
 import { QemuControl } from "./qemu-control.ts";
+import { describeQemu } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
 import { seedFile, seedImage } from "./seed.ts";
 import { writeIsolation } from "../run-directory.ts";
@@ -38,6 +40,8 @@ export interface QemuDriverOptions {
    * machine.
    */
   readonly images?: (spec: VmSpec) => GuestImage | null;
+  /** Returns the processor model of a guest, or of one that `waits` for its memory. Default: `host`. */
+  readonly models?: (spec: VmSpec, waits: boolean) => Promise<string>;
   /** Where to find the parts of the image `default`. */
   readonly parts?: GuestParts;
   readonly qemu?: string;
@@ -95,6 +99,11 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
   }
 }
 
+/** Returns what the QEMU of this machine can run. Throws `UserError` if it does not answer. */
+export async function localQemu(options: Pick<QemuDriverOptions, "qemu" | "accel"> = {}): Promise<WorkerQemu> {
+  return describeQemu(program(options), options.accel ?? (await detectAccelerator()));
+}
+
 async function prepare(
   options: QemuDriverOptions & { readonly userNetwork: UserNetwork },
   spec: VmSpec,
@@ -117,7 +126,8 @@ async function prepare(
   const { name, cpus, memoryMib } = spec;
   const volume = spec.diskMib > 0 ? spec : undefined;
   const { group, nics } = await prepareNetwork(options, spec, uuid, dir);
-  const machine = { name, uuid, accel, cpus, memoryMib, volume, waits, nics };
+  const model = await options.models?.(spec, waits);
+  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, waits, nics };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
@@ -298,6 +308,9 @@ async function readText(dir: RunDir, file: string): Promise<string> {
   return readFile(join(dir.path, file), "utf8").catch(() => "");
 }
 
-function program(options: QemuDriverOptions): string {
-  return options.qemu ?? "qemu-system-x86_64";
+/** VMs have a PATH of their own. The QEMU that runs them must be the one that the daemon has asked. */
+function program(options: Pick<QemuDriverOptions, "qemu">): string {
+  const name = "qemu-system-x86_64";
+  const directories = (process.env["PATH"] ?? "").split(":").filter((directory) => directory.startsWith("/"));
+  return options.qemu ?? directories.map((directory) => join(directory, name)).find((path) => existsSync(path)) ?? name;
 }

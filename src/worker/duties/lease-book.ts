@@ -47,7 +47,7 @@ export interface Expiry {
  * Fraction of a lease after which a renewal is overdue. A worker renews every tenth of its lease, so three renewals are
  * then missing.
  */
-const overdueShare = 0.3;
+export const overdueShare = 0.3;
 
 /**
  * Returns the minimum time after which another worker may run the VMs of a worker with this lease: see "Leases and

@@ -5,11 +5,13 @@ import { getVm } from "../../machine/state/query.ts";
 import { titleOf } from "../../workload-name.ts";
 import type { MemoryQuestion } from "./event.ts";
 import { checkDeadline, giveUpMove, isOpen } from "./live-move.ts";
-import { request, RequestFailed, trace, wakeAt } from "./work.ts";
+import { request, RequestFailed, sleep, trace, wakeAt } from "./work.ts";
 import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
 
 /** The target may learn of the move earlier than this node, by up to this time. */
 const knownWithinMs = 5_000;
+/** Time in which the target may abort a failed move first. The source sees only that the target has hung up. */
+const targetsTurnMs = 2_000;
 
 /** Sends the memory of a VM to the target that has asked for it. */
 export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
@@ -22,11 +24,13 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
     return refuse(`the memory of ${titleOf(question.name)} cannot be sent now`);
   leaving.isSending = true;
   const isOver = (): boolean => worker.processes.get(vm.uuid) !== running || !isOpen(worker, vm);
+  let involvesTarget = vm.migration.disk === undefined;
   try {
     if (vm.migration.disk !== undefined) {
       // The target has started a machine with the disks that the state has decided.
       const waits = yield* request(worker, { kind: "fit-disks", uuid: vm.uuid, spec: vm.spec });
       if (waits !== null) throw new RequestFailed(`the VM gets its present disks only at its next start: ${waits}`);
+      involvesTarget = true;
       yield* mirrorDisk(worker, question, leaving, isOver);
     }
     yield* request(worker, { kind: "send-memory", question });
@@ -34,7 +38,7 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
     refuse(error.message);
-    return yield* endFailedSending(worker, vm, running, error.message);
+    return yield* endFailedSending(worker, vm, running, error.message, involvesTarget ? targetsTurnMs : 0);
   }
   running.isSuspended = true;
   const { uuid, generation, spec, migration } = vm;
@@ -70,9 +74,10 @@ function* moveOf(worker: Worker, { name, uuid, move }: MemoryQuestion): Steps<Ca
 }
 
 /** Aborts the move after a failure. The guest may be suspended although the target has not received everything. */
-function* endFailedSending(worker: Worker, vm: Carried, running: Process, reason: string): Steps {
+function* endFailedSending(worker: Worker, vm: Carried, running: Process, reason: string, waitMs: number): Steps {
   const { uuid } = vm;
   if (worker.processes.get(uuid) === running)
     running.isSuspended ||= yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" });
-  yield* giveUpMove(worker, vm, `its memory could not be sent: ${reason}`);
+  if (!running.isSuspended) yield* sleep(worker, waitMs, () => !isOpen(worker, vm));
+  if (isOpen(worker, vm)) yield* giveUpMove(worker, vm, `its memory could not be sent: ${reason}`);
 }

@@ -2,11 +2,12 @@
 
 import { isExpired } from "../../machine/decisions/lease.ts";
 import type { Carried } from "../../machine/decisions/live-move.ts";
+import type { ResultOf } from "./event.ts";
 import { giveUpMove, isOpen, submitStep } from "./live-move.ts";
 import { discard } from "./vm-end.ts";
 import { awaitMemory } from "./vm-launch.ts";
 import { log, request, RequestFailed, trace } from "./work.ts";
-import type { Steps, Worker } from "./worker.ts";
+import type { Process, Steps, Worker } from "./worker.ts";
 
 /** Receives the memory of the VM, and submits a command to become its owner. */
 export function* receiveMemory(worker: Worker, vm: Carried): Steps {
@@ -38,20 +39,14 @@ function* fetchMemory(worker: Worker, vm: Carried): Steps {
   const {
     uuid,
     generation,
-    owner: from,
     migration: { sinceIndex: move, disk },
-    spec: { name, diskMib },
+    spec: { name },
   } = vm;
   const isOver = (): boolean => !isOpen(worker, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
   const running = yield* awaitMemory(worker, vm);
   const beganMs = worker.nowMs;
-  const { stillMs, bytes } = yield* request(
-    worker,
-    { kind: "fetch-memory", from, question: { name, uuid, move }, diskMib: disk === undefined ? 0 : diskMib },
-    // A source whose lease has expired has ended the guest.
-    () => isOver() || worker.processes.get(uuid) !== running || isExpired(worker.machine, from),
-  );
+  const { stillMs, bytes } = yield* fill(worker, vm, running);
   running.stillSinceMs = worker.nowMs - stillMs;
   const tookMs = Math.round(worker.nowMs - beganMs);
   log(worker, "info", "the memory of a VM was received", { vm: name, bytes, tookMs });
@@ -65,4 +60,24 @@ function* fetchMemory(worker: Worker, vm: Carried): Steps {
   if (worker.processes.get(uuid) !== running) throw new RequestFailed("the process that has received it has ended");
   trace(worker, { event: "AskHandOver", vm: name, uuid, generation, move });
   yield* submitStep(worker, vm, { kind: "vm-hand-over", name, uuid, node, generation, move });
+}
+
+/** Gives the process its disk and its memory. If it ends instead, the failure says why, such as a taken port. */
+function* fill(worker: Worker, vm: Carried, running: Process): Steps<ResultOf<"fetch-memory">> {
+  const { uuid, owner: from, spec, migration } = vm;
+  const question = { name: spec.name, uuid, move: migration.sinceIndex };
+  const hasEnded = (): boolean => worker.processes.get(uuid) !== running;
+  try {
+    return yield* request(
+      worker,
+      { kind: "fetch-memory", from, question, diskMib: migration.disk === undefined ? 0 : spec.diskMib },
+      // A source whose lease has expired has ended the guest.
+      () => !isOpen(worker, vm) || hasEnded() || isExpired(worker.machine, from),
+    );
+  } catch (error) {
+    const end = hasEnded() ? worker.ended.get(uuid) : undefined;
+    if (!(error instanceof RequestFailed) || end === undefined) throw error;
+    const why = end.interruption ?? (yield* request(worker, { kind: "read-end-reason", uuid, exit: end.exit }));
+    throw new RequestFailed(`its process there has ended: ${why ?? end.exit.how}`);
+  }
 }

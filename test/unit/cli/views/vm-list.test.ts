@@ -277,6 +277,8 @@ function worker(name: string, labels: readonly string[]): object {
     drivers: [],
     labels,
     bridges: [],
+    qemu: null,
+    staying: [],
     silentMs: 0,
   };
 }

@@ -85,10 +85,25 @@ test("a source that cannot send the disk keeps the VM, which has run on", () => 
   const run = movingWithDisk("n1");
   run.ask({ ...begin, disk: true });
   run.handle({ kind: "memory-asked", question: question(run) });
-  expect(run.fail("mirror-disk", "the target is full")).toEqual([
-    "refuse-memory: the target is full",
-    "submit vm-keep",
-  ]);
+  expect(run.fail("mirror-disk", "the target is full")).toEqual(["refuse-memory: the target is full"]);
+  expect(run.pass(2_000)).toEqual(["submit vm-keep"]);
+});
+
+test("a source to which the target has hung up lets the target say why", () => {
+  const run = moving("n1");
+  run.ask(begin);
+  run.handle({ kind: "memory-asked", question: question(run) });
+  expect(run.fail("send-memory", "hung up")).not.toContain("submit vm-keep");
+  run.ask({ kind: "vm-keep", name: name("web"), uuid: uuidFor("web"), move: moveOf(run), reason: "no such device" });
+  expect(run.pass(2_000)).toEqual([]);
+});
+
+test("a target whose process ends says why", () => {
+  const run = moving("n2");
+  run.results.set("read-end-reason", "port 8080 is taken");
+  run.ask(begin);
+  expect(run.end("web", exited("crash", 1), false)).toContain("submit vm-keep");
+  expect(String(getVm(run.log.state, "web")?.failure)).toMatch(/its process there has ended: port 8080 is taken$/);
 });
 
 test("a VM that gets other disks only at its next start stays where it is", () => {

@@ -1,0 +1,47 @@
+/** Explains why a drain does not go on. It asks the same decisions that the commands of the leader meet. */
+
+import { titleOf } from "../../workload-name.ts";
+import { levelOf } from "../model/level.ts";
+import type { Name, NodeId, VmRecord } from "../model/records.ts";
+import { isOver, isTask } from "../model/task-state.ts";
+import { listVms } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import { textOf } from "../texts/wording.ts";
+import { isExpired } from "./lease.ts";
+import { diskWait, mayHaveData } from "./local-disk.ts";
+import { decideMigrate } from "./migration.ts";
+
+export interface DrainObstacle {
+  readonly name: Name;
+  /** A sentence that names the workload. */
+  readonly reason: string;
+}
+
+/** Returns the first `limit` workloads that cannot leave a worker now, by name. */
+export function drainObstacles(state: MachineState, node: NodeId, limit: number): readonly DrainObstacle[] {
+  const obstacles: DrainObstacle[] = [];
+  for (const vm of listVms(state, node)) {
+    const reason = isOver(vm) ? null : obstacleOf(state, vm);
+    if (reason !== null && obstacles.push({ name: vm.spec.name, reason }) === limit) break;
+  }
+  return obstacles;
+}
+
+function obstacleOf(state: MachineState, vm: VmRecord): string | null {
+  const { name } = vm.spec;
+  const title = titleOf(name);
+  const level = levelOf(state);
+  const wait = diskWait(state, vm);
+  if (wait !== null) return `${title} waits for ${wait}`;
+  if (isExpired(state, vm.owner) && (vm.desired === "deleted" || mayHaveData(vm)))
+    return `${title} waits for its worker, which has its files and does not answer`;
+  if (isTask(vm)) return `${title} is not moved; the drain waits until it ends or is cancelled`;
+  if (vm.desired === "deleted") return null;
+  if (vm.waiting !== undefined) return `${title} ${textOf(vm.waiting.reason, level)}`;
+  // The leader tries again and again to move a VM whose disk did not arrive.
+  if (vm.failure?.[0] === "disk-not-moved") return `${title}: ${textOf(vm.failure, level)}`;
+  if (vm.migration !== undefined) return null;
+  const decision = decideMigrate(state, { kind: "vm-migrate", name }, vm.changedIndex);
+  if (!decision.accepted) return textOf(decision.message, level);
+  return mayHaveData(vm) && vm.disk !== "made" ? `${title} has a disk, which cannot move at level ${level}` : null;
+}

@@ -1,0 +1,31 @@
+/** Texts about processors and versions of QEMU, from level 5 on; see `wording.ts`. */
+
+import { titleOf } from "../../workload-name.ts";
+import type { Wording } from "./phrase.ts";
+
+const ofHost = "the guest has the processor of its worker (--cpu host, or a start by an earlier release)";
+
+export const processorWordings = {
+  "guest-not-continued": (vm: string, worker: string, why: string) =>
+    `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; move it without --live, which restarts it`,
+  "guest-unknown": (vm: string, worker: string) =>
+    `${titleOf(vm)} cannot move with its memory now: its worker ${worker} has not said which machine the guest has; see \`blixard worker list\`, and try again`,
+
+  // These texts follow the name of a worker.
+  "without-machine": (version: string, machine: string) => `has QEMU ${version}, which lacks the machine ${machine}`,
+  "other-accelerator": (has: string, needed: string) =>
+    `runs guests ${has === "kvm" ? "with" : "without"} KVM, and this one runs ${needed === "kvm" ? "with" : "without"} it`,
+  "other-qemu": (has: string, runs: string, machine: string) =>
+    `has QEMU ${has}, the guest runs in QEMU ${runs}, and its machine ${machine} differs between releases`,
+  "older-qemu": (has: string, runs: string) =>
+    `has QEMU ${has}, the guest runs in QEMU ${runs}, and QEMU moves no guest to an older release`,
+  "other-uefi": (has: number, needed: number) =>
+    has === 0
+      ? "has no firmware for UEFI (package ovmf)"
+      : `has a firmware for UEFI of ${has / 1024} KiB, and the guest has one of ${needed / 1024} KiB`,
+  "other-vendor": (has: string, needed: string) => `has a processor of ${has}, and the guest runs on one of ${needed}`,
+  "without-model": (model: string) => `lacks the processor model ${model}, with which the guest was started`,
+  "other-processor": (has: string, needed: string) => `has the processor ${has}, not ${needed}, and ${ofHost}`,
+  "without-features": (count: number, ...first: string[]) =>
+    `lacks the processor features ${first.join(", ")}${count > first.length ? ` and ${count - first.length} more` : ""}, and ${ofHost}`,
+} as const satisfies Readonly<Record<string, Wording>>;

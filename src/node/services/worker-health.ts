@@ -1,0 +1,54 @@
+/** The health of workers, for views. Only the leader knows it (row W1), so other nodes ask the leader. */
+
+import type { NodeId } from "../../machine/model/records.ts";
+import type { WorkerView } from "../../transport/messages.generated.ts";
+import { overdueShare } from "../../worker/duties/lease-book.ts";
+import type { DialNode } from "../host/concrete.ts";
+import type { ServiceParts } from "./service-parts.ts";
+
+export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
+
+export interface HealthParts extends Pick<ServiceParts, "replica"> {
+  /** Health of workers as this node sees it. Valid only on the leader. */
+  readonly health: HealthOf;
+  readonly dialNode: DialNode;
+}
+
+const unknownHealth: HealthOf = () => ({ health: "unknown", silentMs: 0 });
+
+/** Returns the health of all workers. It is unknown if the leader does not answer in time, so listings stay fast. */
+export async function healthByNode(parts: HealthParts, timeoutMs: number): Promise<HealthOf> {
+  const { raft } = parts.replica;
+  if (raft.role === "Leader") return parts.health;
+  const leader = raft.leader === null ? null : parts.dialNode(raft.leader, timeoutMs);
+  if (leader === null) return unknownHealth;
+  try {
+    const { workers } = await leader.worker.list({ read: { consistent: false } }, { timeoutMs });
+    const byNode = new Map(workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
+    return (node) => byNode.get(node) ?? unknownHealth(node);
+  } catch {
+    return unknownHealth;
+  } finally {
+    leader.close();
+  }
+}
+
+/** Returns for how long a worker has been silent; undefined if it is healthy, or that is not known. */
+export type SilenceOf = (node: NodeId) => number | undefined;
+
+/** A view of VMs waits no longer for the leader. Then it shows the last reports. */
+const longestWaitMs = 2_000;
+
+/** Finds the workers whose reports may be outdated. `leftMs` is the time that the call has. */
+export async function silences(parts: HealthParts, leftMs: number): Promise<SilenceOf> {
+  const { machine, raft } = parts.replica;
+  if (machine.leases.keys().every((node) => node === raft.self)) return () => undefined;
+  const healthOf = await healthByNode(parts, Math.ceil(Math.min(longestWaitMs, leftMs / 4)));
+  return (node) => {
+    const lease = machine.leases.get(node);
+    if (node === raft.self || lease?.held !== true) return undefined;
+    const { health, silentMs } = healthOf(node);
+    // A worker with a long lease renews it so seldom that it is degraded in between.
+    return health !== "healthy" && silentMs >= lease.leaseMs * overdueShare ? silentMs : undefined;
+  };
+}

@@ -1,0 +1,92 @@
+/** The QEMU of this machine: keeps the record of the worker up to date, and gives each guest its processor. */
+
+import { UserError } from "../../errors.ts";
+import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
+import { levelOf, processorLevel } from "../../machine/model/level.ts";
+import { hostModel, isSameQemu, type WorkerQemu } from "../../machine/model/qemu-record.ts";
+import type { NodeId, VmSpec } from "../../machine/model/records.ts";
+import { getVm } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import type { Log } from "../host/log.ts";
+import type { Clock } from "../host/loop.ts";
+import { OwnSession } from "../requests/own-session.ts";
+import type { Requests } from "../requests/requests.ts";
+
+export interface LocalQemuOptions {
+  readonly self: NodeId;
+  readonly machine: () => MachineState;
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Throws `UserError` if QEMU does not answer. */
+  readonly describe: () => Promise<WorkerQemu>;
+}
+
+const submitTimeoutMs = 5_000;
+/** Time between two comparisons of the record with this machine. */
+const pauseMs = 5_000;
+
+export class LocalQemu {
+  readonly #options: LocalQemuOptions;
+  readonly #session: OwnSession;
+  #described: Promise<WorkerQemu> | null = null;
+  #notBeforeMs = 0;
+
+  constructor(options: LocalQemuOptions) {
+    this.#options = options;
+    this.#session = new OwnSession(options.requests);
+  }
+
+  /** Asks QEMU again, for a registration. Returns undefined if the cluster records no QEMU, or it does not answer. */
+  async describeAgain(): Promise<WorkerQemu | undefined> {
+    if (levelOf(this.#options.machine()) < processorLevel) return undefined;
+    this.#described = null;
+    return this.#describe().catch((error: unknown) => void this.#warn(error));
+  }
+
+  /** Returns the processor model for a process. One that `waits` for its memory gets the model that the guest has. */
+  async modelFor(spec: VmSpec, waits: boolean): Promise<string> {
+    const { machine, self } = this.#options;
+    if (waits) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
+    if (getsHostModel(machine(), spec)) return hostModel;
+    // A guest that cannot move live is better than none.
+    const own = await this.#describe().catch((error: unknown) => void this.#warn(error));
+    return own === undefined ? hostModel : commonModel(machine(), self, own);
+  }
+
+  /** Must be called periodically. The record is missing after an upgrade, and wrong after a change of the machine. */
+  maintain(): void {
+    const { machine, self, clock } = this.#options;
+    if (clock() < this.#notBeforeMs || levelOf(machine()) < processorLevel) return;
+    if (machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
+    this.#notBeforeMs = Infinity;
+    this.#report().then(
+      () => (this.#notBeforeMs = clock() + pauseMs),
+      (error: unknown) => {
+        this.#options.log.debug("the QEMU of this worker is not recorded yet", { error: String(error) });
+        this.#notBeforeMs = clock() + pauseMs;
+      },
+    );
+  }
+
+  async #report(): Promise<void> {
+    const { machine, self: node } = this.#options;
+    const qemu = await this.#describe();
+    if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
+    await this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs);
+  }
+
+  /** Asks QEMU once, or until it answers. */
+  #describe(): Promise<WorkerQemu> {
+    this.#described ??= this.#options.describe().catch((error: unknown) => {
+      this.#described = null;
+      throw error;
+    });
+    return this.#described;
+  }
+
+  #warn(error: unknown): void {
+    const reason = error instanceof UserError ? error.message : String(error);
+    this.#options.log.warn("the processor models of QEMU are not known", { error: reason });
+  }
+}

@@ -1,0 +1,125 @@
+/** Finds out what the QEMU of this machine can run, and what a running one runs. */
+
+import { spawn } from "node:child_process";
+import { readFile, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+
+import { UserError } from "../../errors.ts";
+import type { Accelerator, GuestMachine, WorkerQemu } from "../../machine/model/qemu-record.ts";
+import type { RunDir } from "../driver.ts";
+import { genericModel, modelOf } from "./processor-model.ts";
+import { uefiFirmware } from "./qemu-arguments.ts";
+
+const answerMs = 30_000;
+
+/** Runs a QMP command, and returns its result. */
+export type Query = (command: string, args?: object) => Promise<unknown>;
+
+interface ModelDefinition {
+  readonly name: string;
+  readonly deprecated?: boolean;
+  readonly "unavailable-features"?: readonly string[];
+}
+
+/** Asks a QEMU without a machine. Throws `UserError DRIVER_UNAVAILABLE` if it does not answer. */
+export async function describeQemu(program: string, accelerator: Accelerator): Promise<WorkerQemu> {
+  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(() => "");
+  const argv = ["-M", "none", "-accel", accelerator, "-nodefaults", "-no-user-config", "-display", "none"];
+  const qemu = spawn(program, [...argv, "-qmp", "stdio"], { timeout: answerMs, killSignal: "SIGKILL" });
+  let errors = "";
+  qemu.on("error", ({ message }) => (errors += message));
+  qemu.stderr.on("data", (text: Buffer) => (errors += text.toString()));
+  qemu.stdin.on("error", () => undefined); // its output ends, too
+  const lines = createInterface({ input: qemu.stdout })[Symbol.asyncIterator]();
+  const query: Query = async (command, args = {}) => {
+    qemu.stdin.write(`${JSON.stringify({ execute: command, arguments: args })}\n`);
+    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+      const answer = JSON.parse(line.value) as { readonly return?: unknown; readonly error?: { desc: string } };
+      if ("return" in answer) return answer.return;
+      if (answer.error === undefined) continue; // the greeting, or an event
+      errors += answer.error.desc;
+      break;
+    }
+    throw new UserError("DRIVER_UNAVAILABLE", `${program} did not answer ${command}: ${errors.trim() || "it ended"}`);
+  };
+  try {
+    await query("qmp_capabilities");
+    return await readDescription(query, accelerator, cpuinfo);
+  } finally {
+    qemu.kill("SIGKILL");
+  }
+}
+
+async function readDescription(query: Query, accelerator: Accelerator, cpuinfo: string): Promise<WorkerQemu> {
+  const machines = (await query("query-machines")) as readonly { readonly name: string }[];
+  const features = await featuresOf(query, accelerator === "kvm" ? "host" : "max");
+  const field = (name: string): string => {
+    const value = new RegExp(`^${name}\\s*:(.*)$`, "m").exec(cpuinfo)?.[1] ?? "";
+    return (
+      value
+        .replaceAll(/[^!-~]+/g, " ")
+        .trim()
+        .slice(0, 128) || "unknown"
+    );
+  };
+  return {
+    version: versionOf(await query("query-version")),
+    accelerator,
+    machines: machines.map(({ name }) => name).filter((name) => /^(microvm|pc-q35-)/.test(name)),
+    uefiBytes: await uefiBytes(),
+    vendor: field("vendor_id"),
+    processor: field("model name"),
+    models: await usableModels(query, features),
+    features,
+  };
+}
+
+/** Returns the models with 64 bits that run here. Only names with a version mean the same in every release of QEMU. */
+async function usableModels(query: Query, offered: readonly string[]): Promise<readonly string[]> {
+  const counts = new Map<string, number>();
+  for (const model of (await query("query-cpu-definitions")) as readonly ModelDefinition[]) {
+    if (!/-v\d+$/.test(model.name) || model.deprecated === true || model["unavailable-features"]?.length !== 0)
+      continue;
+    // The features for nested guests are many, and of no use without `vmx`, which no model has.
+    const features = (await featuresOf(query, model.name)).filter((feature) => !feature.startsWith("vmx-"));
+    if (features.includes("lm")) counts.set(model.name, features.length);
+  }
+  const base = counts.get(genericModel.base);
+  if (base !== undefined && genericModel.features.every((feature) => offered.includes(feature)))
+    counts.set(genericModel.name, base + genericModel.features.length);
+  return [...counts].sort(([one, some], [other, more]) => more - some || (one < other ? 1 : -1)).map(([name]) => name);
+}
+
+async function featuresOf(query: Query, name: string): Promise<readonly string[]> {
+  const { model } = (await query("query-cpu-model-expansion", { type: "static", model: { name } })) as {
+    readonly model: { readonly props: Readonly<Record<string, unknown>> };
+  };
+  return Object.keys(model.props).filter((feature) => model.props[feature] === true);
+}
+
+async function uefiBytes(): Promise<number> {
+  return (await stat(uefiFirmware).catch(() => null))?.size ?? 0;
+}
+
+function versionOf(answer: unknown): string {
+  const { major, minor, micro } = (answer as { readonly qemu: Readonly<Record<string, number>> }).qemu;
+  return `${major}.${minor}.${micro}`;
+}
+
+/** Asks the process itself: an earlier release may have started it, or QEMU may have been upgraded since. */
+export async function describeProcess(dir: RunDir, query: Query): Promise<GuestMachine> {
+  const version = versionOf(await query("query-version"));
+  const { enabled } = (await query("query-kvm")) as { readonly enabled: boolean };
+  const pid = Number(await readFile(join(dir.path, "pid"), "utf8"));
+  const argv = (await readFile(`/proc/${pid}/cmdline`, "utf8")).split("\0");
+  const valueOf = (option: string): string => argv[argv.indexOf(option) + 1] ?? "";
+  const [machine = ""] = valueOf("-M").split(",");
+  return {
+    version,
+    accelerator: enabled ? "kvm" : "tcg",
+    machine,
+    model: modelOf(valueOf("-cpu")),
+    uefiBytes: argv.includes("-bios") ? await uefiBytes() : 0,
+  };
+}

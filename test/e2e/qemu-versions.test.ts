@@ -1,0 +1,124 @@
+/**
+ * Live migrations between two releases of QEMU (row V5): that of this machine, and that of the root file system in
+ * BLIXARD_OTHER_ROOT. A move works, or is refused before it begins.
+ */
+
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { countingDisk, countsOn } from "./boot-disk.ts";
+import { type Cluster, steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { guestsIn } from "./evidence.ts";
+import { expectRefusal, type Json, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
+
+const program = "qemu-system-x86_64";
+const root = process.env["BLIXARD_OTHER_ROOT"] ?? "";
+const reason = missingForQemu() ?? missingRoot();
+const waits = ["--wait", "--timeout", "180s"];
+
+/** The program of the other root, with the libraries, modules and firmware of that root. */
+function otherQemu(): readonly string[] {
+  const libraries = `${root}/usr/lib/x86_64-linux-gnu`;
+  const firmware = ["qemu", "seabios"].flatMap((directory) => ["-L", `${root}/usr/share/${directory}`]);
+  const loader = [`${libraries}/ld-linux-x86-64.so.2`, "--library-path", libraries];
+  return ["env", `QEMU_MODULE_DIR=${libraries}/qemu`, ...loader, `${root}/usr/bin/${program}`, ...firmware];
+}
+
+function missingRoot(): string | null {
+  if (root === "") return "BLIXARD_OTHER_ROOT does not name a root file system with another QEMU";
+  const [here, there] = [[program], otherQemu()].map(([file = "", ...argv]) => {
+    const text = execFileSync(file, [...argv, "--version"], { encoding: "utf8" });
+    return /version (\d+\.\d+)/.exec(text)?.[1];
+  });
+  return here === there ? `${root} has the same release of QEMU as this machine` : null;
+}
+
+describe.skipIf(reason !== null)(
+  `workers with two releases of QEMU${reason === null ? "" : `: skipped, ${reason}`}`,
+  () => {
+    const run = useRun();
+    let cluster: Cluster;
+    let older: TestNode;
+    let newer: TestNode;
+    const qemuOf = async (node: TestNode): Promise<Json> =>
+      (await cluster.any.json(["worker", "status", node.name, "--consistent"])).qemu;
+    const diskOf = (node: TestNode, uuid: string): string => join(node.dataDir, "vms", uuid, "disk.raw");
+    const moveOf = (vm: string, to: TestNode): string[] => ["vm", "migrate", vm, "--to", to.name, "--live", ...waits];
+
+    beforeAll(async () => {
+      cluster = await run.cluster(2, steadyVms);
+      await cluster.work();
+      const [here, there] = cluster.nodes as [TestNode, TestNode];
+      const before = await qemuOf(there);
+      // The worker is upgraded, or the reverse. It corrects its record without a new registration.
+      const directory = join(run.directory, "other-qemu");
+      mkdirSync(directory);
+      const words = otherQemu().map((word) => `'${word}'`);
+      writeFileSync(join(directory, program), `#!/bin/sh\nexec ${words.join(" ")} "$@"\n`, { mode: 0o755 });
+      there.launchOptions = { ...steadyVms, environment: { PATH: `${directory}:${process.env["PATH"]}` } };
+      await there.restart();
+      await eventually(async () => (await qemuOf(there)).version !== before.version, 90_000, "the record is corrected");
+      const isNewer = (await qemuOf(there)).version.localeCompare(before.version, "en", { numeric: true }) > 0;
+      [older, newer] = isNewer ? [here, there] : [there, here];
+    });
+
+    test("a PC moves to the newer release with its memory and its disk, and is refused by the older one", async () => {
+      writeFileSync(join(run.directory, "counting.raw"), countingDisk());
+      await older.json([
+        "image",
+        "import",
+        join(run.directory, "counting.raw"),
+        "--name",
+        "counting",
+        "--memory",
+        "64",
+      ]);
+      const create = async (name: string, node: TestNode): Promise<string> =>
+        (await node.json(["vm", "create", name, "--image", "counting", "--node", node.name, ...waits])).vm.uuid;
+      const countsAt = async (node: TestNode, uuid: string): Promise<void> => {
+        const counts = () => countsOn(readFileSync(diskOf(node, uuid)));
+        const { rounds } = counts();
+        await eventually(() => counts().rounds > rounds + 2, 90_000, `the guest counts on ${node.name}`);
+        expect(counts().differences).toBe(0);
+        expect(guestsIn(run.directory, uuid).map(({ directory }) => directory)).toEqual([
+          expect.stringContaining(node.dataDir),
+        ]);
+      };
+      const [up, down] = await Promise.all([create("up", older), create("down", newer)]);
+      await countsAt(older, up);
+      const { guest } = await cluster.vm("up");
+      await older.json(moveOf("up", newer));
+      await countsAt(newer, up);
+      expect((await cluster.vm("up")).guest).toEqual({ ...guest, version: (await qemuOf(newer)).version });
+
+      expectRefusal(
+        await newer.cli(moveOf("down", older)),
+        6,
+        "WRONG_STATE",
+        /VM down .* older release.*without --live/,
+      );
+      expect(existsSync(join(diskOf(older, down), ".."))).toBe(false);
+      await countsAt(newer, down);
+      await newer.json(["vm", "delete", "up", "down", "--wait"]);
+    });
+
+    test("a microVM is refused in both directions before its disk is copied, and moves with a restart", async () => {
+      const { uuid } = (await older.json(["vm", "create", "small", "--disk", "8", "--node", older.name, ...waits])).vm;
+      const inGuest = async (command: string): Promise<string> =>
+        succeeded(await older.cli(["vm", "exec", "small", "--timeout", "90s", "--", "sh", "-c", command])).stdout;
+      const refusal = /VM small .* machine microvm differs between releases/;
+      await inGuest("printf kept | dd of=/dev/vda conv=fsync");
+      expectRefusal(await older.cli(moveOf("small", newer)), 6, "WRONG_STATE", refusal);
+      expect(existsSync(join(diskOf(newer, uuid), ".."))).toBe(false);
+      await older.json(["vm", "migrate", "small", "--to", newer.name, ...waits]);
+      expectRefusal(await older.cli(moveOf("small", older)), 6, "WRONG_STATE", refusal);
+      expect(await inGuest("head -c 4 /dev/vda")).toBe("kept");
+      await older.json(["vm", "delete", "small", "--wait"]);
+    });
+  },
+);
