@@ -23,7 +23,7 @@ import { specShape } from "../../src/machine/decisions/vm-spec.ts";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import type { VmRecord } from "../../src/machine/model/records.ts";
 import { withNewDisk } from "../../src/machine/model/vm-disks.ts";
-import { withNextSize } from "../../src/machine/model/vm-size.ts";
+import { withNextSettings } from "../../src/machine/model/vm-size.ts";
 import { getVm } from "../../src/machine/state/query.ts";
 import { vmSpecOf } from "../../src/node/services/requested-spec.ts";
 import type { ServiceParts } from "../../src/node/services/service-parts.ts";
@@ -180,7 +180,7 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
 
   expect(stage.differences(flags)).toEqual([setting]);
   stage.set(setting, flags);
-  expect(withNextSize(stage.vm).spec).toEqual(created.vm.spec);
+  expect(withNextSettings(stage.vm).spec).toEqual(created.vm.spec);
   expect(differingSettings(before, stage.vm.spec)).toEqual(needs === "nothing" ? [setting] : []);
   if (needs !== "nothing" && isSecret !== true)
     expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));

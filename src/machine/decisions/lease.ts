@@ -13,7 +13,7 @@ import { placeAgain, placeAtCopy } from "./schedule.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";
-import { withNextSize } from "../model/vm-size.ts";
+import { withNextSettings } from "../model/vm-size.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { phrase } from "../texts/wording.ts";
 
@@ -122,7 +122,7 @@ export function decideReassign(
   if ("accepted" in placed) return placed;
   const { placement } = placed;
   // If the VM was stopped for a move, this completes the move.
-  const { migration, waiting: _, ...kept } = withNextSize(vm);
+  const { migration, waiting: _, ...kept } = withNextSettings(vm);
   const desired = migration?.restart === true ? "running" : vm.desired;
   const runs = desired === "running";
   // A paused VM has lost its memory. It is not started, because the user who paused it does not expect that.

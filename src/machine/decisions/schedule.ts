@@ -14,7 +14,7 @@ import { machineMissing } from "./processor.ts";
 import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { noUsage, type Usage } from "../state/views.ts";
-import { neededSize, withNextSize } from "../model/vm-size.ts";
+import { neededSize, withNextSettings } from "../model/vm-size.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { usedMib } from "../../volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
@@ -145,7 +145,7 @@ function needOf(vm: VmRecord): VmSpec {
   const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
   // On another worker, it has another process.
   return {
-    ...withNextSize(vm).spec,
+    ...withNextSettings(vm).spec,
     diskMib: usedMib(vm.spec),
     ...(runs ? neededSize(vm) : { cpus: 0, memoryMib: 0 }),
   };

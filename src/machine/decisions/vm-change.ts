@@ -7,7 +7,7 @@ import type { VmCommand } from "../model/commands.ts";
 import { builtInImage } from "../model/image-record.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
-import { neededSize, type VmSize, withNextSize } from "../model/vm-size.ts";
+import { neededSize, type VmSize, withNextSettings } from "../model/vm-size.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
@@ -46,7 +46,7 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
 
 /** Returns the VM with the requested settings, for its present process or for the next one. */
 function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, settings }: Of<"vm-set">): VmRecord | Refused {
-  const was = withNextSize(vm).spec;
+  const was = withNextSettings(vm).spec;
   const resized = { ...was, cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
   const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
   const record = "accepted" in wanted ? wanted : withWanted(vm, wanted);
@@ -83,7 +83,7 @@ function withoutIso(state: MachineState, vm: VmRecord): VmRecord | Refused {
 }
 
 function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
-  const { spec } = withNextSize(vm);
+  const { spec } = withNextSettings(vm);
   // A VM keeps its version of the image. Below this level, the newest version counts.
   const image =
     levelOf(state) < patchLevel ? state.images.get(spec.image) : findImage(state, spec.image, spec.imageDigest);
@@ -142,8 +142,8 @@ function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, comma
   if (command.diskMib !== undefined && before.spec.diskMib !== after.spec.diskMib)
     events.push(recordVmEvent(state, before, "disk-grown", phrase("disk-grown", command.diskMib)));
   if (command.settings === undefined && command.volumes === undefined) return events;
-  const wanted = withNextSize(after).spec;
-  const others = differingSettings(withNextSize(before).spec, wanted).filter((name) => !withOwnEvent.has(name));
+  const wanted = withNextSettings(after).spec;
+  const others = differingSettings(withNextSettings(before).spec, wanted).filter((name) => !withOwnEvent.has(name));
   const waiting = differingSettings(after.spec, wanted);
   const [atOnce, later] = [false, true].map((waits) => others.filter((name) => waiting.includes(name) === waits));
   if (others.length > 0) add(phrase("settings-changed", atOnce?.join(", ") ?? "", later?.join(", ") ?? ""));

@@ -4,7 +4,7 @@ import { type Need, type SettingName, settingNames, settingValue, vmSettings } f
 import { disksOf, rootDisk } from "../../volume-layout.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
 import type { NewDisk } from "../model/vm-disks.ts";
-import { withNextSize } from "../model/vm-size.ts";
+import { withNextSettings } from "../model/vm-size.ts";
 import { copyOfSpec } from "./vm-spec.ts";
 import { hidden } from "../../hidden-secret.ts";
 
@@ -22,7 +22,7 @@ export interface Difference {
  * `imageDigest` is the content of the image that the user demands, if any.
  */
 export function differencesOf(vm: VmRecord, asked: VmSpec, imageDigest?: string): readonly Difference[] {
-  const [present, wanted] = [withNextSize(vm).spec, copyOfSpec(asked)];
+  const [present, wanted] = [withNextSettings(vm).spec, copyOfSpec(asked)];
   const valueOf = (name: SettingName, spec: VmSpec): unknown =>
     name === "image" && imageDigest !== undefined
       ? `${spec.image}@sha256:${spec.imageDigest}`

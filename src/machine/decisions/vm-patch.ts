@@ -9,7 +9,7 @@ import { refuse, type Refused } from "../model/decision.ts";
 import type { ImageManifest } from "../model/image-record.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
-import { withNextSize } from "../model/vm-size.ts";
+import { withNextSettings } from "../model/vm-size.ts";
 import { portsTaken } from "../state/ports.ts";
 import type { MachineState } from "../state/state.ts";
 import { findImage, pinImage } from "./image.ts";
@@ -83,7 +83,7 @@ function manifestOf(
  */
 export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   const { next, ...kept } = vm;
-  const changed = differingSettings(withNextSize(vm).spec, wanted);
+  const changed = differingSettings(withNextSettings(vm).spec, wanted);
   if (changed.length === 0) return vm;
   if (hasNoProcess(vm)) return { ...kept, spec: wanted };
   const { generation, observedGeneration, observed, desired } = vm;

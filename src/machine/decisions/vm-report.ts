@@ -8,7 +8,7 @@ import { accept, refuse, type Decision, type Refused } from "../model/decision.t
 import type { VmDesired, VmExit, VmRecord } from "../model/records.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
-import { withNextSize } from "../model/vm-size.ts";
+import { withNextSettings } from "../model/vm-size.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
 export type VmReport = Extract<VmCommand, { kind: "vm-report" }>;
@@ -87,7 +87,7 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
   // The process that had the former settings is gone.
   const isNewProcess =
     isOver || (report.observed !== "starting" && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
-  const settledRecord = isNewProcess ? withNextSize(record) : record;
+  const settledRecord = isNewProcess ? withNextSettings(record) : record;
   return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record: settledRecord });
 }
 
@@ -100,7 +100,7 @@ function decideInterruption(state: MachineState, vm: VmRecord, report: VmReport,
   const hasEnded = vm.observedGeneration === generation && vm.observed === "failed";
   if (vm.desired !== "running" || vm.waiting !== undefined || hasEnded)
     return refuse("WRONG_STATE", "report-impossible", name, vm.observed, vm.desired, generation, "interrupted");
-  const { migration: _, ...kept } = withNextSize(vm);
+  const { migration: _, ...kept } = withNextSettings(vm);
   const record: VmRecord = {
     ...kept,
     generation: generation + 1,

@@ -138,6 +138,7 @@ export const processorLevel = 5;
 
 /** From this level on, a request is applied once also if one attempt has the key of a user and another has none. */
 export const sharedRequestLevel = 5;
+
 /** From this level on, all settings of VMs and services can change (`vm-settings.ts`). */
 export const patchLevel = 5;
 

@@ -17,7 +17,7 @@ export function neededSize({ spec, next }: Pick<VmRecord, "spec" | "next">): VmS
 }
 
 /** Returns the VM as its next process gets it. */
-export function withNextSize<Vm extends VmRecord>(vm: Vm): Vm {
+export function withNextSettings<Vm extends VmRecord>(vm: Vm): Vm {
   if (vm.next === undefined) return vm;
   const { next, ...kept } = vm;
   const { cpus, memoryMib, settings } = next;
@@ -26,5 +26,5 @@ export function withNextSize<Vm extends VmRecord>(vm: Vm): Vm {
 
 /** Returns the specifications whose ports, addresses and images the VM reserves. */
 export function reservedSpecs(vm: VmRecord): readonly VmSpec[] {
-  return vm.next?.settings === undefined ? [vm.spec] : [vm.spec, withNextSize(vm).spec];
+  return vm.next?.settings === undefined ? [vm.spec] : [vm.spec, withNextSettings(vm).spec];
 }

@@ -16,7 +16,7 @@ import { changeVm, getNamed, listKind, placeAskedFor, stopOf, uuidOf } from "./v
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { readAs } from "./service-parts.ts";
 import { consoleOf } from "./console-stream.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { programOf, programSpecOf } from "./requested-spec.ts";
 import { planOf } from "./vm-plan.ts";
 
@@ -90,7 +90,7 @@ function startCommand(parts: VmServiceParts, request: VmCreateRequest): VmComman
   }
   const run = programOf(request.run);
   if (known === undefined || known.desired === "deleted") return createProgram(parts, "service", request, run);
-  if (JSON.stringify(withNextSize(known).spec.run) === JSON.stringify(programCopy(run)))
+  if (JSON.stringify(withNextSettings(known).spec.run) === JSON.stringify(programCopy(run)))
     return { kind: "vm-start", name };
   throw new UserError("CONFLICT", `${titleOf(name)} exists with another program`, {
     next: `See it with \`blixard service status ${request.name}\`; to change it, use \`blixard export\` and \`blixard apply\`.`,

@@ -1,7 +1,7 @@
 /** The settings of a VM as the field `details` of its view has them. Everybody who may see the VM gets these. */
 
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { type SettingName, settingNames, settingValue, type SpecPatch, vmSettings } from "../../vm-settings.ts";
 
 /** Fields that the view has itself, that have another name in it, or that may contain secrets. */
@@ -25,7 +25,7 @@ const secrets = settingNames.filter((name) => vmSettings[name].isSecret === true
 
 export function settingDetails(vm: VmRecord): SettingDetails {
   const { spec, next } = vm;
-  const wanted = withNextSize(vm).spec;
+  const wanted = withNextSettings(vm).spec;
   const hidden = wanted.cloudInit === undefined ? [] : secrets.filter((name) => settingValue(name, wanted) !== null);
   const nextStart = next && { ...next.settings, cpus: next.cpus, memoryMib: next.memoryMib };
   const details: Record<string, unknown> = {};

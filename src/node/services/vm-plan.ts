@@ -10,7 +10,7 @@ import type { VmCommand } from "../../machine/model/commands.ts";
 import { levelOf, patchLevel } from "../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { withNewDisk } from "../../machine/model/vm-disks.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { differingSettings, type SettingName } from "../../vm-settings.ts";
@@ -80,7 +80,7 @@ function outcomeOf(
   const { machine } = parts.replica;
   const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => ({
     refusal,
-    nextStart: differingSettings(after.spec, withNextSize(after).spec),
+    nextStart: differingSettings(after.spec, withNextSettings(after).spec),
     notes: changeNotes(machine, vm, after),
   });
   if (differences.length === 0) return outcome(vm);

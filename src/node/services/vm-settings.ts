@@ -19,7 +19,7 @@ import { findImage } from "../../machine/decisions/image.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
 import { levelOf, patchLevel } from "../../machine/model/level.ts";
 import { withNewDisk } from "../../machine/model/vm-disks.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
@@ -51,7 +51,7 @@ export async function setVm(
   if (request.isService) requireHostAccess(context.caller, "process");
   const patch = request.settings.length === 0 ? {} : await requestedPatch(parts, name, request, context);
   const before = getVm(parts.replica.machine, name);
-  if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSize(before).spec, memoryMib });
+  if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
   const command: VmCommand = {
     kind: "vm-set",
     name,
@@ -82,7 +82,7 @@ export async function setVm(
     memoryWaits: next !== undefined && next.memoryMib !== spec.memoryMib,
     diskWaitsFor,
     settings: request.settings,
-    nextStart: differingSettings(spec, withNextSize(vm).spec),
+    nextStart: differingSettings(spec, withNextSettings(vm).spec),
     notes: changeNotes(parts.replica.machine, before ?? vm, vm),
   };
 }
@@ -107,7 +107,7 @@ async function requestedPatch(
   requireLevel(parts, patchLevel, `${names.join(", ")} can be changed`);
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, name);
-  const { driver, image, imageDigest = "", run } = withNextSize(vm).spec;
+  const { driver, image, imageDigest = "", run } = withNextSettings(vm).spec;
   // The default of the memory depends on the image.
   const kept = {
     ...(names.includes("driver") ? {} : { driver }),
@@ -126,7 +126,7 @@ async function requestedPatch(
 
 /** Returns the fields of a command that gives the VM these settings of `wanted`. Throws if no command can do so. */
 export function patchFor(vm: VmRecord, names: readonly SettingName[], wanted: VmSpec): Patch {
-  const present = withNextSize(vm).spec;
+  const present = withNextSettings(vm).spec;
   const fixed = differingSettings(present, wanted).find(
     (it) => names.includes(it) && vmSettings[it].needs === "new-vm",
   );
@@ -162,7 +162,7 @@ function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: V
 
 /** Returns what a change does not achieve by itself, not even at the next start. */
 export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
-  const [was, spec] = [withNextSize(before).spec, withNextSize(after).spec];
+  const [was, spec] = [withNextSettings(before).spec, withNextSettings(after).spec];
   const changed = differingSettings(was, spec);
   const title = titleOf(spec.name);
   const notes: string[] = [];

@@ -18,7 +18,7 @@ import { canShare, holdStillDisk, monotonicClock, sectionOf } from "../host/conc
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { LocalVms } from "./local-vms.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 
 /** How long to wait until a disk that is held for another client is released. */
 const releaseMs = 5_000;
@@ -46,7 +46,7 @@ export class HeldDisks {
   async *hold(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDiskMessage>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
-    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSize(vm).spec) };
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     if (!hasDisk(vm)) return yield { ...described, bytes: 0 };
     yield* this.#serve(id, await this.open(vm), described, signal);
   }
@@ -55,7 +55,7 @@ export class HeldDisks {
   async *holdCopy(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDiskMessage>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
-    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSize(vm).spec) };
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     yield* this.#serve(id, await this.#openFile(vm.uuid), described, signal);
   }
 

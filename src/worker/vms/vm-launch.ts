@@ -3,7 +3,7 @@
 import type { Carried } from "../../machine/decisions/live-move.ts";
 import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { withNextSize } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../workload-name.ts";
 import { prepareDisk } from "./disk.ts";
@@ -16,7 +16,7 @@ export class StartUsedUp extends RequestFailed {}
 
 /** Starts a new process for the VM, from its image and its disk. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
-  const vm = withNextSize(present);
+  const vm = withNextSettings(present);
   const { uuid, generation, spec } = vm;
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
