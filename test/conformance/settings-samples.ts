@@ -1,34 +1,44 @@
 /**
- * Makes traces/accepted/vm-settings and damaged versions of it. A VM gets other CPUs and memory, and later another name.
+ * Makes traces/accepted/vm-settings, vm-priority and damaged versions of them: a VM gets other settings.
  * Run it when the format of trace lines changes: `npx tsx test/conformance/settings-samples.ts`. It prints all verdicts;
  * check them before you commit.
  */
 
 import { getVm } from "../../src/machine/state/query.ts";
 import type { Name } from "../../src/machine/model/records.ts";
-import { volumeLevel } from "../../src/machine/model/level.ts";
+import { patchLevel, volumeLevel } from "../../src/machine/model/level.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { type Damage, damage, keep } from "./make-samples.ts";
 import { type Files, find, type Line } from "./sample-files.ts";
+import type { Command } from "../../src/machine/model/commands.ts";
 
 const [name, newName] = ["db", "data"] as [Name, Name];
 
-function play({ world, operator }: SimulationParts): void {
+/** A command, after the VM of this name has reached this state. */
+type Step = readonly [vm: Name, observed: string, command: Command];
+
+const resizing: readonly Step[] = [
+  [name, "running", { kind: "vm-set", name, cpus: 2, memoryMib: 32 }],
+  [name, "running", { kind: "vm-restart", name, force: true }],
+  [name, "running", { kind: "vm-stop", name, force: true }],
+  [name, "stopped", { kind: "vm-rename", name, newName }],
+  [newName, "stopped", { kind: "vm-start", name: newName }],
+];
+
+const prioritizing: readonly Step[] = [
+  [name, "running", { kind: "vm-set", name, settings: { priority: 7, startWithinMs: 9_000 } }],
+  [name, "running", { kind: "vm-restart", name, force: true }],
+];
+
+function play({ world, operator }: SimulationParts, steps: readonly Step[]): void {
   world.hangChance = 0;
   const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image: "default" as Name } as const;
   const isNow = (vm: Name, observed: string): boolean => {
     const record = getVm(leaderOf(world)?.replica?.machine ?? ({ vms: new Map() } as never), vm);
     return record?.observed === observed && record.observedGeneration === record.generation;
   };
-  const steps = [
-    [name, "running", { kind: "vm-set", name, cpus: 2, memoryMib: 32 }],
-    [name, "running", { kind: "vm-restart", name, force: true }],
-    [name, "running", { kind: "vm-stop", name, force: true }],
-    [name, "stopped", { kind: "vm-rename", name, newName }],
-    [newName, "stopped", { kind: "vm-start", name: newName }],
-  ] as const;
   let at = 0;
   const proceed = (): void => {
     const step = steps[at];
@@ -45,7 +55,7 @@ function play({ world, operator }: SimulationParts): void {
 
 interface Change {
   vm: string;
-  size?: { cpus: number; memoryMib: number };
+  size?: { cpus: number; memoryMib: number; priority?: number };
 }
 
 function changeWhere(files: Files, holds: (change: Change) => boolean): Change {
@@ -72,9 +82,23 @@ const damages: readonly Damage[] = [
 
 const result = await simulate({
   ...{ seed: 1, nodes: 3, seconds: 9, faults: [], clients: 0, leases: true, level: volumeLevel, upgrade: false },
-  script: play,
+  script: (parts) => play(parts, resizing),
 });
 await damage(
   keep("vm-settings", result, "a running VM gets another size, restarts, stops, and gets another name"),
   damages,
 );
+
+const prioritized = await simulate({
+  ...{ seed: 1, nodes: 3, seconds: 5, faults: [], clients: 0, leases: true, level: patchLevel, upgrade: false },
+  script: (parts) => play(parts, prioritizing),
+});
+await damage(keep("vm-priority", prioritized, "a running VM gets a priority and a time for its starts, and restarts"), [
+  {
+    name: "vm-with-other-priority",
+    about: "a node gives a VM another priority than the entry asks for",
+    change: (files) => {
+      changeWhere(files, ({ size }) => size?.priority === 7).size!.priority = 8;
+    },
+  },
+]);

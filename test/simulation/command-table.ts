@@ -35,6 +35,11 @@ function other(vm: string, node: string, more: Partial<VmSpec> = {}): Command {
 
 const preemptor = ({ owner }: Cast): Command => other("urgent", owner.id, { priority: 9, preempt: true });
 const restart = { when: "always", limit: 0, backoffMs: 2_500 } as const;
+const health = { probe: { kind: "tcp", port: 80 }, intervalMs: 500, timeoutMs: 100, threshold: 3 } as const;
+const otherMachine = {
+  cpus: 3,
+  publish: [{ protocol: "tcp", address: "127.0.0.1", port: 8_080, guestPort: 80 }],
+} as const;
 
 type Variants = (cast: Cast) => Readonly<Record<string, Command | "assert-off">>;
 
@@ -67,6 +72,19 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     "restart always": { kind: "vm-set", name, restart },
     "restart never": { kind: "vm-set", name, restart: { ...restart, when: "never" } },
     eject: { kind: "vm-set", name, eject: true },
+    "priority and deadlines": {
+      kind: "vm-set",
+      name,
+      settings: { priority: 20, startWithinMs: 4_000, bootDeadlineMs: 3_500 },
+    },
+    "no priority": { kind: "vm-set", name, settings: { priority: null, preempt: null } },
+    "machine, health check and disks": {
+      ...{ kind: "vm-set", name, settings: { ...otherMachine, health } },
+      volumes: [
+        { name: "root", diskMib: 96 },
+        { name: "more", diskMib: 8 },
+      ],
+    },
   }),
   "vm-rename": () => ({ "": { kind: "vm-rename", name, newName: "data" as Name } }),
   "vm-migrate": ({ target }) => ({ "": { kind: "vm-migrate", name, to: target.id } }),
@@ -173,6 +191,11 @@ export const states: Readonly<Record<string, VmState>> = {
   "running until it gets another size": {
     reach: running(() => [{ kind: "vm-set", name, cpus: 12, memoryMib: 128 }]),
     holds: (vm) => vm.next !== undefined,
+  },
+  "running until it gets another machine": {
+    kinds: [withDisk],
+    reach: running(() => [{ kind: "vm-set", name, settings: otherMachine }]),
+    holds: (vm) => vm.next?.settings !== undefined,
   },
   restarting: {
     reach: running(
