@@ -144,6 +144,16 @@ export class DaemonSession {
     }
   }
 
+  /** For long work on this machine: aborts with a `TIMEOUT` error when `--timeout` is over. */
+  timeLimit(): AbortSignal {
+    const controller = new AbortController();
+    const late = new UserError("TIMEOUT", `${this.#tooLong()}, and was ended while it read its files`, {
+      next: moreTime,
+    });
+    if (this.#timeoutMs !== null) setTimeout(() => controller.abort(late), this.#leftMs(0)).unref();
+    return controller.signal;
+  }
+
   close(): void {
     this.#connection.close();
   }

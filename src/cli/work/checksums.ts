@@ -40,12 +40,13 @@ export function checksumsIn(text: string): ReadonlyMap<string, Checksum> {
 export interface ChecksumFlags {
   readonly sha256?: string | undefined;
   readonly checksums?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Throws if the content of a file differs from the checksum that the user gave, or if there is none for it. */
 export async function checkSums(
   files: readonly string[],
-  { sha256, checksums }: ChecksumFlags,
+  { sha256, checksums, signal }: ChecksumFlags,
   progress = new Progress(),
 ): Promise<void> {
   if (sha256 !== undefined) {
@@ -54,7 +55,7 @@ export async function checkSums(
       throw new UserError("INVALID_ARGUMENT", "--sha256 is for a single file", {
         next: "Give the checksums of all files with --checksums FILE.",
       });
-    await compare(file, { algorithm: "sha256", digest: sha256 }, progress);
+    await compare(file, { algorithm: "sha256", digest: sha256 }, progress, signal);
   }
   if (checksums === undefined) return;
   const known = checksumsIn(readTextFileSync(checksums));
@@ -64,15 +65,21 @@ export async function checkSums(
       throw new UserError("INVALID_ARGUMENT", `${checksums} has no SHA-256 or SHA-512 checksum for ${basename(file)}`, {
         next: known.size === 0 ? "Give a file such as SHA256SUMS." : `It has one for ${[...known.keys()][0]}.`,
       });
-    await compare(file, expected, progress);
+    await compare(file, expected, progress, signal);
   }
 }
 
-async function compare(file: string, { algorithm, digest }: Checksum, progress: Progress): Promise<void> {
+async function compare(
+  file: string,
+  { algorithm, digest }: Checksum,
+  progress: Progress,
+  signal?: AbortSignal,
+): Promise<void> {
   const { size } = await stat(file);
   const hash = createHash(algorithm);
   let done = 0;
   for await (const data of createReadStream(file, { highWaterMark: 1024 * 1024 })) {
+    signal?.throwIfAborted();
     hash.update(data as Buffer);
     progress.show(`checking ${file}`, shareDone((done += (data as Buffer).length), size));
   }

@@ -37,10 +37,14 @@ export const machine = "pc-q35-7.2";
 
 /**
  * Calls `use` with a raw disk or an ISO image that has the content of this file. A converted disk exists only for this
- * call. Throws `INVALID_ARGUMENT` if the file has no boot loader.
+ * call. Throws `INVALID_ARGUMENT` if the file has no boot loader. `signal` ends the conversion.
  */
-export async function withRawDisk<T>(path: string, use: (disk: RawDisk) => Promise<T>): Promise<T> {
-  return withRawContent(path, async ({ path: raw, head, kind }) => {
+export async function withRawDisk<T>(
+  path: string,
+  use: (disk: RawDisk) => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  return withRawContent(path, signal, async ({ path: raw, head, kind }) => {
     const isIso = isIsoImage(head);
     const boot = isIso ? { firmware: await firmwareOfIso(path, raw, head), machine } : bootOf(path, head, kind);
     return use({ path: raw, boot, isIso });
@@ -55,9 +59,10 @@ export async function withRawVolume<T>(
   path: string,
   isRaw: boolean,
   use: (disk: { readonly path: string; readonly firmware: DiskBoot["firmware"] | null }) => Promise<T>,
+  signal?: AbortSignal,
 ): Promise<T> {
   if (isRaw) return use({ path, firmware: firmwareOf((await headOf(path)).head) });
-  return withRawContent(path, ({ path: raw, head, kind }) => {
+  return withRawContent(path, signal, ({ path: raw, head, kind }) => {
     const other = isIsoImage(head) ? "an ISO image" : kind?.is === "kernel" ? kind.name : undefined;
     if (other !== undefined) throw notDisk(path, other);
     return use({ path: raw, firmware: firmwareOf(head) });
@@ -86,10 +91,14 @@ async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T
  * Unpacks the description of a VM and its disks for a call of `use`, which gets the path of the description; null if
  * the file is no archive. Links in the archive are not followed.
  */
-export async function withUnpackedVm<T>(path: string, use: (description: string | null) => Promise<T>): Promise<T> {
+export async function withUnpackedVm<T>(
+  path: string,
+  use: (description: string | null) => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
   if (kindOfFile((await headOf(path)).head.subarray(0, kindBytes))?.holdsDisk !== true) return use(null);
   return withScratch(async (scratch) => {
-    const names = (await namesIn(path, path, join(scratch, "list"))).filter(
+    const names = (await namesIn({ original: path, signal }, path, join(scratch, "list"))).filter(
       (name) => /\.ovf$/i.test(name) || isDisk(name),
     );
     const description = names.find((name) => /\.ovf$/i.test(name));
@@ -98,12 +107,19 @@ export async function withUnpackedVm<T>(path: string, use: (description: string 
         next: "Import its disk with `blixard image import`.",
       });
     for (const name of names)
-      await run(path, "tar", ["-xOf", "-", "--", name], { from: path, to: join(scratch, basename(name)) });
+      await run({ original: path, signal }, "tar", ["-xOf", "-", "--", name], {
+        from: path,
+        to: join(scratch, basename(name)),
+      });
     return use(join(scratch, basename(description)));
   });
 }
 
-async function withRawContent<T>(path: string, use: (content: RawContent) => Promise<T>): Promise<T> {
+async function withRawContent<T>(
+  path: string,
+  signal: AbortSignal | undefined,
+  use: (content: RawContent) => Promise<T>,
+): Promise<T> {
   return withScratch(async (scratch) => {
     let current = path;
     for (let step = 0; ; step += 1) {
@@ -115,7 +131,7 @@ async function withRawContent<T>(path: string, use: (content: RawContent) => Pro
       if (reason !== null)
         throw new UserError("INVALID_ARGUMENT", `${path} is ${kind?.name ?? "a disk"} that ${reason}`);
       const next = join(scratch, `${step}.raw`);
-      await program(path, current, next);
+      await program({ original: path, signal }, current, next);
       if (current !== path) await rm(current);
       current = next;
     }
@@ -163,27 +179,34 @@ async function headOf(path: string): Promise<{ readonly head: Buffer; readonly b
   }
 }
 
-type Convert = (original: string, from: string, to: string) => Promise<void>;
+/** The work on a file. `original` is the file that the user gave; `signal` ends the work. */
+interface Job {
+  readonly original: string;
+  readonly signal: AbortSignal | undefined;
+}
+
+type Convert = (job: Job, from: string, to: string) => Promise<void>;
 
 /** Returns how to unpack or convert a file of this kind; undefined if that is not necessary. */
 function converterOf(kind: FileKind | undefined): Convert | undefined {
   const { unpack, format, holdsDisk } = kind ?? {};
   if (holdsDisk === true) return extractDisk;
-  if (unpack !== undefined) return (original, from, to) => run(original, unpack, [...unpackArguments], { from, to });
+  if (unpack !== undefined) return (job, from, to) => run(job, unpack, [...unpackArguments], { from, to });
   if (format === undefined) return undefined;
-  return (original, from, to) => {
+  return (job, from, to) => {
     // The file name is no option and no URL, and no file that the header names is opened.
     const file = { driver: "file", filename: from };
     const source = `json:${JSON.stringify({ driver: format, ...(format === "qcow2" && { backing: null }), file })}`;
-    return run(original, "qemu-img", ["convert", "-O", "raw", source, to]);
+    return run(job, "qemu-img", ["convert", "-O", "raw", source, to]);
   };
 }
 
 /** Copies the only disk of an archive, such as an OVA with its description of a VM. */
-async function extractDisk(original: string, from: string, to: string): Promise<void> {
-  const disks = (await namesIn(original, from, `${to}.list`)).filter(isDisk);
+async function extractDisk(job: Job, from: string, to: string): Promise<void> {
+  const disks = (await namesIn(job, from, `${to}.list`)).filter(isDisk);
   const [disk] = disks;
-  if (disk !== undefined && disks.length === 1) return run(original, "tar", ["-xOf", "-", "--", disk], { from, to });
+  const { original } = job;
+  if (disk !== undefined && disks.length === 1) return run(job, "tar", ["-xOf", "-", "--", disk], { from, to });
   throw new UserError(
     "INVALID_ARGUMENT",
     disk === undefined
@@ -196,8 +219,8 @@ async function extractDisk(original: string, from: string, to: string): Promise<
 const isDisk = (name: string): boolean => /\.(?:vmdk|vhdx?|vdi|qcow2|img|raw)(?:\.gz)?$/i.test(name);
 
 /** Returns the names of all files in an archive. `list` is a path for a file in between. */
-async function namesIn(original: string, from: string, list: string): Promise<readonly string[]> {
-  await run(original, "tar", ["--quoting-style=literal", "-tf", "-"], { from, to: list });
+async function namesIn(job: Job, from: string, list: string): Promise<readonly string[]> {
+  await run(job, "tar", ["--quoting-style=literal", "-tf", "-"], { from, to: list });
   const names = (await readFile(list, "utf8")).split("\n");
   await rm(list);
   return names;
@@ -208,12 +231,12 @@ const packages: Readonly<Record<string, string>> = { "qemu-img": "qemu-utils", x
 
 /** Runs a program, from one file to another if they are given. Throws a `UserError` if it fails. */
 async function run(
-  original: string,
+  { original, signal }: Job,
   program: string,
   args: readonly string[],
   files?: { readonly from: string; readonly to: string },
 ): Promise<void> {
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
+  const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], signal });
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-2_000)));
   const ended = new Promise<number | null>((resolve, reject) => {
@@ -229,6 +252,7 @@ async function run(
         ]);
   Promise.resolve(moved).catch(() => undefined); // it is awaited when the program has ended
   const status = await ended.catch((error: NodeJS.ErrnoException) => {
+    signal?.throwIfAborted();
     if (error.code !== "ENOENT") throw error;
     const name = packages[program] ?? program;
     throw new UserError("DRIVER_UNAVAILABLE", `${original} cannot be read without the program ${program}`, {

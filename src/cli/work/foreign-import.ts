@@ -29,6 +29,8 @@ export interface ForeignOptions {
   readonly networks: ReadonlyMap<string, string>;
   /** Keep the MAC addresses. */
   readonly address: boolean;
+  /** Ends the conversion of the disks. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A description is text, and much smaller. */
@@ -136,7 +138,7 @@ export async function withForeign(
 ): Promise<void> {
   requireNetworks(vm, description, options);
   const found = findDisks(vm, description, options);
-  return withDisks(found, async (disks, firmware) => {
+  return withDisks(found, options.signal, async (disks, firmware) => {
     const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));
     if (firmware === null)
       throw new UserError("INVALID_ARGUMENT", `${found[0]?.path} has no boot loader, so the VM cannot boot from it`, {
@@ -154,6 +156,7 @@ type Firmware = ForeignVm["firmware"] | null;
 /** Converts the disks one after the other. `firmware` can start the first one. */
 async function withDisks<T>(
   found: readonly FoundDisk[],
+  signal: AbortSignal | undefined,
   use: (disks: readonly ReadyDisk[], firmware: Firmware) => Promise<T>,
   ready: readonly ReadyDisk[] = [],
   boot: Firmware = null,
@@ -166,10 +169,11 @@ async function withDisks<T>(
       next: `Copy it with \`qemu-img convert -O qcow2 ${path} FILE\`, and give --disk ${disk.device}=FILE.`,
     });
   const isRaw = disk.isRaw && !/\.(?:qcow2|vmdk|vhdx?|vdi|gz|xz|zst|bz2)$/i.test(path);
-  return withRawVolume(path, isRaw, async ({ path: raw, firmware }) => {
+  const useRaw = async ({ path: raw, firmware }: { path: string; firmware: Firmware }): Promise<T> => {
     const { size: bytes } = await stat(raw);
-    return withDisks(others, use, [...ready, { path: raw, bytes }], ready.length === 0 ? firmware : boot);
-  });
+    return withDisks(others, signal, use, [...ready, { path: raw, bytes }], ready.length === 0 ? firmware : boot);
+  };
+  return withRawVolume(path, isRaw, useRaw, signal);
 }
 
 /** Creates the VM, and sends its disks, one behind the other. */
@@ -183,6 +187,7 @@ export async function sendForeign(
   const allocated = await Promise.all(disks.map(async ({ path }) => (await stat(path)).blocks * 512));
   const dataBytes = allocated.reduce((sum, bytes) => sum + bytes, 0);
   const wanted = { spec, bytes: spec.diskMib * pieceBytes, dataBytes, node, start };
+  const limit = daemon.timeLimit();
   return createVmWithDisk(daemon, wanted, async (send) => {
     let first = 0;
     for (const { path, bytes } of disks) {
@@ -191,6 +196,7 @@ export async function sendForeign(
       try {
         for (let place = 0; place * pieceBytes < bytes; place += 1) {
           progress.show(`sending ${basename(path)}`, shareDone(place * pieceBytes, bytes));
+          limit.throwIfAborted();
           if (await holes.cover(place * pieceBytes, pieceBytes)) continue;
           // Behind the end of the file, the piece has zeros.
           const data = Buffer.alloc(pieceBytes);

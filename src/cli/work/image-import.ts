@@ -63,7 +63,11 @@ async function send(daemon: DaemonSession, what: string, path: string, progress:
   try {
     const { size: bytes } = await file.stat();
     if (bytes === 0) throw new UserError("INVALID_ARGUMENT", `${path} is empty`);
-    const sha256 = await hash(file, bytes, (done) => progress.show(`hashing ${what}`, shareDone(done, bytes)));
+    const limit = daemon.timeLimit();
+    const sha256 = await hash(file, bytes, (done) => {
+      limit.throwIfAborted();
+      progress.show(`hashing ${what}`, shareDone(done, bytes));
+    });
     await uploadFile(daemon, { sha256, bytes }, (offset) => {
       progress.show(`sending ${what}`, shareDone(offset, bytes));
       return piece(file, offset);

@@ -65,28 +65,32 @@ export default class ImageImport extends DaemonCommand {
     const { args, flags } = await this.parse(ImageImport);
     const { name, cmdline, memory: memoryMib, ready, "new-version": newVersion } = flags;
     const { kernel, initrd, disk } = args;
-    await checkSums([kernel, ...(initrd === undefined ? [] : [initrd]), ...(disk === undefined ? [] : [disk])], flags);
     const daemon = this.daemon(flags);
+    const signal = daemon.timeLimit();
+    const given = [kernel, initrd, disk].filter((file) => file !== undefined);
+    await checkSums(given, { ...flags, signal });
     let added: ImageResponse;
     if (initrd === undefined) {
       if (cmdline !== undefined)
         throw new UserError("INVALID_ARGUMENT", "--cmdline is for an image with a kernel of its own", {
           next: "Leave it out, or give: KERNEL INITRD [DISK].",
         });
-      added = await withRawDisk(kernel, ({ path, boot, isIso }) =>
-        importImage(daemon, {
-          name,
-          files: isIso ? { iso: path } : { disk: path },
-          original: kernel,
-          boot,
-          memoryMib,
-          ready,
-          newVersion,
-        }),
+      added = await withRawDisk(
+        kernel,
+        ({ path, boot, isIso }) =>
+          importImage(daemon, {
+            name,
+            files: isIso ? { iso: path } : { disk: path },
+            original: kernel,
+            boot,
+            memoryMib,
+            ready,
+            newVersion,
+          }),
+        signal,
       );
     } else {
-      const files = [kernel, initrd, ...(disk === undefined ? [] : [disk])];
-      for (const warning of await checkImageFiles(files)) this.notify(warning);
+      for (const warning of await checkImageFiles(given)) this.notify(warning);
       added = await importImage(daemon, {
         name,
         files: { kernel, initrd, disk },

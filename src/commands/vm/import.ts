@@ -42,13 +42,14 @@ export default class VmImport extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmImport);
-    const isForeign = await withUnpackedVm(args.file, async (unpacked) => {
+    const signal = flags.timeout === undefined ? undefined : this.daemon(flags).timeLimit();
+    const importIfForeign = async (unpacked: string | null): Promise<boolean> => {
       const description = unpacked ?? args.file;
       const foreign = await readForeignVm(description);
-      if (foreign !== null) await this.#importForeign(foreign, description);
+      if (foreign !== null) await this.#importForeign(foreign, description, signal);
       return foreign !== null;
-    });
-    if (isForeign) return;
+    };
+    if (await withUnpackedVm(args.file, importIfForeign, signal)) return;
     const superfluous = (["disk", "disks", "bridge", "dry-run"] as const).find((flag) => {
       const value = flags[flag];
       return Array.isArray(value) ? value.length > 0 : value !== undefined && value !== false;
@@ -60,13 +61,14 @@ export default class VmImport extends DaemonCommand {
     await this.print(flags, vmChanged(name, "imported", created));
   }
 
-  async #importForeign(vm: ForeignVm, file: string): Promise<void> {
+  async #importForeign(vm: ForeignVm, file: string, signal: AbortSignal | undefined): Promise<void> {
     const { flags } = await this.parse(VmImport);
     const { name, node = "", address, start, wait, disks: directory } = flags;
     const options = {
       name,
       address,
       directory,
+      signal,
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),
     };
