@@ -24,7 +24,12 @@ export function filterSecrets({ cluster, kv, vm, service, task, worker, image }:
   return {
     cluster: forViewers(clusterMethods, cluster),
     kv: forViewers(kvMethods, kv),
-    vm: forViewers(vmMethods, { ...vm, create: refusingHidden(vm.create), plan: guardedPlan(vm.plan) }),
+    vm: forViewers(vmMethods, {
+      ...vm,
+      create: refusingHidden(vm.create),
+      set: refusingHidden(vm.set),
+      plan: guardedPlan(vm.plan),
+    }),
     service: forViewers(serviceMethods, {
       ...service,
       start: refusingHidden(service.start),
@@ -62,12 +67,15 @@ async function* eachWithoutSecrets(messages: AsyncIterable<unknown>): AsyncItera
   for await (const message of messages) yield withoutSecrets(message);
 }
 
-type Create<Response> = (request: VmCreateRequest, context: CallContext) => Promise<Response>;
+type Unary<Request, Response> = (request: Request, context: CallContext) => Promise<Response>;
+type Plan = Unary<VmCreateRequest, Init<VmPlanResponse>>;
 
 /** What a viewer has read or exported must not become the setting of a VM or a program. */
-function refusingHidden<Response>(create: Create<Response>): Create<Response> {
+function refusingHidden<Request extends { readonly name: string }, Response>(
+  handle: Unary<Request, Response>,
+): Unary<Request, Response> {
   return async (request, context) => {
-    if (!secretsIn(request).includes(hidden)) return create(request, context);
+    if (!secretsIn(request).includes(hidden)) return handle(request, context);
     throw new UserError("INVALID_ARGUMENT", `a value of ${request.name} is "${hidden}", as viewers read secrets`, {
       next: "Give the real value, or let an operator run `blixard export`.",
     });
@@ -75,7 +83,7 @@ function refusingHidden<Response>(create: Create<Response>): Create<Response> {
 }
 
 /** A plan says whether the settings differ from those of the request. So a viewer could test guesses of a secret. */
-function guardedPlan(plan: Create<Init<VmPlanResponse>>): Create<Init<VmPlanResponse>> {
+function guardedPlan(plan: Plan): Plan {
   return refusingHidden(async (request, context) => {
     const { caller } = context;
     const response = await plan(request, context);

@@ -17,6 +17,7 @@ const argv = ["sleep", "600"];
 let root = "";
 let daemon: Daemon;
 let viewer: Connection;
+let local: Connection;
 
 async function run(...words: readonly string[]): Promise<string> {
   const { exit, stdout, stderr } = await blixard(...words);
@@ -36,14 +37,17 @@ beforeAll(async () => {
   for (const role of ["viewer", "operator"])
     await run("login", daemon.address, "--token", await admin("user", "add", role, "--role", role), "--context", role);
   await admin("kv", "put", "/password", secret);
-  await admin("vm", "create", "db", "--driver", "process", "--no-start");
+  local = connectClient(daemon.address, { timeoutMs: 30_000 });
+  const cloudInit = { userData: `#!/bin/sh\n# ${secret}`, passwordHash: `$6$${secret}$${"a".repeat(86)}` };
+  const request = { client: "test", sequence: 1 };
+  await local.vm.create({ request, name: "db", driver: "process", cpus: 1, memoryMib: 64, cloudInit });
   await admin("service", "start", "db", "--env", `PASSWORD=${secret}=\n${secret}`, "--wait", "--", ...argv);
   await admin("task", "submit", "--name", "db", "--env", `TOKEN=${secret}`, "--wait", "--", "true");
   viewer = connectClient(daemon.address, { timeoutMs: 30_000, security: (await readContext("viewer")).security });
 });
 afterAll(async () => {
   vi.unstubAllEnvs();
-  viewer.close();
+  for (const connection of [viewer, local]) connection.close();
   await admin("service", "stop", "db", "--wait");
   await daemon.stop();
   rmSync(root, { recursive: true });
@@ -113,9 +117,21 @@ test("the export of a viewer says that it has hidden values, and cannot be appli
   const file = join(root, "cluster.yaml");
   writeFileSync(file, stdout.replaceAll("db:", "copy:"));
   const applied = await blixard("apply", file, "--yes", "--addr", daemon.address);
-  expect(applied.stderr).toContain('a value of copy is "(hidden)"');
+  expect(applied.stderr).toContain("service copy: the file has (hidden) in place of a secret");
   expect(applied.exit).toBe(2);
   for (const kind of ["vm", "service"]) expect(await admin(kind, "list")).not.toContain("copy");
+});
+
+test("the daemon takes a hidden value from no client", async () => {
+  const request = { client: "other", sequence: 1 };
+  const values = { request, name: "new", run: { argv, env: ["A=(hidden)"] } };
+  for (const call of [
+    () => local.service.start(values),
+    () => local.task.submit(values),
+    () => local.vm.create({ request, name: "new", cloudInit: { userData: "(hidden)" } }),
+    () => local.vm.set({ request, name: "db", isService: true, settings: ["program"], values }),
+  ])
+    await expect(call()).rejects.toThrow('is "(hidden)", as viewers read secrets');
 });
 
 test("a hash that cloud-init would take for the password is refused", async () => {
