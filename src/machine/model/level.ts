@@ -97,7 +97,8 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   5: {
-    summary: "the log records every start of a VM, and guests get a processor that all workers have",
+    summary:
+      "the log records every start of a VM, all settings of VMs can change, and guests get a processor that all workers have",
     commands: ["worker-report"],
     fields: [
       "vm-report.interrupted",
