@@ -93,7 +93,8 @@ function changeOf(item: Wanted, plan: PlannedCreate): Change {
   if (change !== undefined && differsInStart(item, change))
     differences.push({ setting: "start", is: !item.start, wanted: item.start });
   const action = differences.length === 0 ? "none" : "change";
-  return { ...item, action, differences, nextStart: change?.nextStart ?? [], notes: change?.notes ?? [] };
+  const unknown = item.start === undefined ? [] : [`this daemon is too old to compare \`start\` of ${titleIn(item)}`];
+  return { ...item, action, differences, nextStart: change?.nextStart ?? [], notes: change?.notes ?? unknown };
 }
 
 /** A paused VM was started, and stays paused. */
