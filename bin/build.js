@@ -62,7 +62,7 @@ export async function step(what, work) {
   }
 }
 
-/** Runs a program. Its output is shown only if it fails. */
+/** Runs a program, and returns the end of its output. If it fails, the error contains that. */
 export function runQuietly(program, args, environment = process.env) {
   const { status, error, stdout, stderr } = spawnSync(program, args, {
     cwd: root,
@@ -71,10 +71,9 @@ export function runQuietly(program, args, environment = process.env) {
     maxBuffer: 64 * 1024 * 1024,
   });
   if (error !== undefined) throw new BuildError(`${program} cannot be run: ${error.message}`);
-  if (status !== 0)
-    throw new BuildError(
-      `${[program, ...args].join(" ")} failed:\n${`${stdout}\n${stderr}`.trim().split("\n").slice(-60).join("\n")}`,
-    );
+  const output = `${stdout}\n${stderr}`.trim().split("\n").slice(-60).join("\n");
+  if (status !== 0) throw new BuildError(`${[program, ...args].join(" ")} failed:\n${output}`);
+  return output;
 }
 
 /** An expected error, which is printed without a stack. */

@@ -13,19 +13,22 @@ const stamp = join(root, "node_modules", ".blixard-lock");
 /** Runs npm for the package in `directory`. The options undo those of an npm that has started this script. */
 export function npm(directory, args, variables = {}) {
   const words = [...args, "--prefix", directory, "--global=false", "--dry-run=false"];
-  const environment = { ...ownHeaders(), ...process.env, ...variables, BLIXARD_SETUP: "1" };
+  const environment = { ...process.env, ...ownHeaders(), ...variables, BLIXARD_SETUP: "1" };
   // Under `npm start`, uses the npm that runs this script, otherwise the one in the path.
   const own = process.env.npm_execpath;
-  if (own?.endsWith("npm-cli.js")) runQuietly(process.execPath, [own, ...words], environment);
-  else runQuietly(process.platform === "win32" ? "npm.cmd" : "npm", words, environment);
+  if (own?.endsWith("npm-cli.js")) return runQuietly(process.execPath, [own, ...words], environment);
+  return runQuietly(process.platform === "win32" ? "npm.cmd" : "npm", words, environment);
 }
 
 /** Names the headers that are installed with this Node. Otherwise node-gyp downloads them, and not from the registry. */
 function ownHeaders() {
+  if (process.env.npm_config_nodedir !== undefined) return {};
   const prefix = dirname(dirname(process.execPath));
   const header = join(prefix, "include/node/node_version.h");
   const version = `#define NODE_MAJOR_VERSION ${process.versions.node.split(".")[0]}\n`;
-  return existsSync(header) && readFileSync(header, "utf8").includes(version) ? { npm_config_nodedir: prefix } : {};
+  if (!existsSync(header) || !readFileSync(header, "utf8").includes(version)) return {};
+  // A Node with shared libraries, as that of conda-forge, has the headers of libuv one level above its own.
+  return { npm_config_nodedir: prefix, CPPFLAGS: `${process.env.CPPFLAGS ?? ""} -I${join(prefix, "include")}` };
 }
 
 function lockHash() {
@@ -46,9 +49,9 @@ function isInstalled() {
 export const hasBuildTools = () => existsSync(join(root, "node_modules/typescript"));
 
 /** Installs the packages of the lock file. Existing packages stay, so that sqlite3 is not compiled again. */
-export function installPackages() {
+export function installPackages(...options) {
   const how = existsSync(installed) ? ["install", "--no-save"] : ["ci"];
-  npm(root, [...how, "--include=dev", "--include=optional", "--no-audit", "--no-fund"]);
+  return npm(root, [...how, "--include=dev", "--include=optional", "--no-audit", "--no-fund", ...options]);
 }
 
 /** Installs the packages, unless they are those of the lock file already. */

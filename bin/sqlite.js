@@ -21,11 +21,10 @@ function hasBinary() {
   return directory !== undefined && existsSync(join(directory, "build/Release/node_sqlite3.node"));
 }
 
-/** Downloads the binary, or compiles it if that fails. */
+/** Downloads the binary, or compiles it if that fails. Returns the output, which is the only sign of a failure. */
 function installSqlite() {
   const directory = findSqlite();
-  if (directory === undefined) installPackages();
-  else npm(directory, ["run", "install"]);
+  return directory === undefined ? installPackages("--foreground-scripts") : npm(directory, ["run", "install"]);
 }
 
 const compileSqlite = () => npm(findSqlite(), ["run", "install"], { npm_config_build_from_source: "true" });
@@ -35,13 +34,13 @@ export async function ensureSqlite() {
   if (sqliteLoads()) return;
   let reason = "";
   try {
-    if (!hasBinary()) await step("install sqlite3 (a minute or two)", installSqlite);
-    if (hasBinary() && !sqliteLoads()) await step("compile sqlite3 (a minute or two)", compileSqlite);
+    if (!hasBinary()) reason = await step("install sqlite3 (a minute or two)", installSqlite);
+    if (hasBinary() && !sqliteLoads()) reason = await step("compile sqlite3 (a minute or two)", compileSqlite);
   } catch (error) {
-    reason = `${error.message}\n`;
+    reason = error.message;
   }
   if (sqliteLoads()) return;
-  throw new BuildError(`${reason}sqlite3, which daemons keep their data in, has no binary for this machine: none that works could be downloaded, and compiling it failed.
+  throw new BuildError(`${reason}\nsqlite3, which daemons keep their data in, has no binary for this machine: none that works could be downloaded, and compiling it failed.
   next   Install a C++ compiler, make and Python 3 (Debian: apt install build-essential python3), then run this again.`);
 }
 
