@@ -8216,7 +8216,7 @@ export const clusterMethods = {
   ),
   listUsers: method(
     "/blixard.v1.Cluster/ListUsers",
-    ["admin"],
+    ["viewer"],
     [false, false] as const,
     [writeListUsersRequest, readListUsersRequest],
     [writeListUsersResponse, readListUsersResponse],
@@ -8383,7 +8383,7 @@ export const vmMethods = {
   ),
   inspect: method(
     "/blixard.v1.Vm/Inspect",
-    ["node","operator"],
+    ["node","viewer"],
     [false, false] as const,
     [writeVmNameRequest, readVmNameRequest],
     [writeVmInspectResponse, readVmInspectResponse],
@@ -8530,7 +8530,7 @@ export const vmMethods = {
   ),
   listSnapshots: method(
     "/blixard.v1.Vm/ListSnapshots",
-    ["node","operator"],
+    ["node","viewer"],
     [false, false] as const,
     [writeSnapshotListRequest, readSnapshotListRequest],
     [writeSnapshotListResponse, readSnapshotListResponse],

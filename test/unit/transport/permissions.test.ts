@@ -40,17 +40,17 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Cluster: {
     [everybody]: "Identify AddMember Login",
     [`node ${users}`]: "ClusterStatus NodeStatus",
-    [users]: "Events Contacts NodeSettings",
+    [users]: "Events Contacts NodeSettings ListUsers",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation",
     [admins]:
-      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken ListUsers SetUserRole RemoveUser",
+      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {
     "node open": "Carry MirrorDisk ReadDisk ExtendDisk",
-    [`node ${users}`]: "Logs",
+    [`node ${users}`]: "Logs Inspect ListSnapshots",
     [`node ${operators}`]:
-      "Inspect Exec Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ListSnapshots ChangeSnapshot",
+      "Exec Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ChangeSnapshot",
     [users]: "List Get Plan ListVolumes",
     [operators]:
       "Create Start Stop Delete Pause Resume Restart Migrate ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",

@@ -89,6 +89,15 @@ test("no method that a viewer may call shows a secret", async () => {
   for (const method of ["task.get", "task.list"]) expect(answers.get(method)).toContain("TOKEN=(hidden)");
 });
 
+test("a viewer inspects VMs, and lists snapshots and users", async () => {
+  const asViewer = async (...words: readonly string[]): Promise<unknown> =>
+    JSON.parse(await run(...words, "--json", "--context", "viewer"));
+  expect(await asViewer("vm", "inspect", "db")).toMatchObject({ vm: { name: "db" } });
+  expect(await asViewer("snapshot", "list", "db")).toMatchObject({ snapshots: [] });
+  expect(await asViewer("user", "list")).toMatchObject({ users: [{ name: "operator" }, { name: "viewer" }] });
+  expect((await viewer.vm.inspect({ name: "service/db" })).record).toContain("PASSWORD=(hidden)");
+});
+
 test("traces contain no secret", () => {
   const directory = join(root, "n1", "traces");
   const lines = readdirSync(directory).map((file) => readFileSync(join(directory, file), "utf8"));
