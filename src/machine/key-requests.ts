@@ -27,14 +27,15 @@ export function keyEventsOf(state: MachineState, entry: LoggedRequest, by: strin
   if ("refused" in envelope || !isTreeCommand(envelope.command) || !isRequestOf(state, envelope, by)) return [];
   const { index, timeMs } = entry;
   const author = by === "" ? authorOf(state, envelope) : null;
-  const common = {
-    ...({ index, timeMs, kind: "key", node: null, text: resultOf(state, envelope, index) } as const),
-    by: author === null ? by || null : author.by,
-    request: `${withoutRequester(envelope.client)}/${envelope.sequence}`,
-  };
+  const text = resultOf(state, envelope, index);
+  const user = author === null ? by || null : author.by;
+  const request = `${withoutRequester(envelope.client)}/${envelope.sequence}`;
   const { command } = envelope;
   const operations = command.kind === "kv-batch" ? command.operations : [command];
-  return operations.map(({ kind, key }, place) => ({ ...common, place, what: kind.slice("kv-".length), subject: key }));
+  return operations.map(({ kind, key: subject }, place) => {
+    const what = kind.slice("kv-".length);
+    return { index, place, timeMs, kind: "key", what, subject, node: null, text, by: user, request };
+  });
 }
 
 function isTreeCommand(command: Envelope["command"]): command is TreeCommand {

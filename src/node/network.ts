@@ -159,6 +159,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
   const { nodeId: id, name } = identity.stored;
   const startedMs = monotonicClock();
   const vmHere = (uuid: string): VmHere => executor.localInfoOf(uuid);
+  const pidOf = (uuid: string): number => executor.handleOf(uuid)?.identity.pid ?? 0;
   return {
     ...parts,
     self: { id, name },
@@ -171,7 +172,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     health: leases.duties.health,
     membership: () => network().membership,
     nodeStatus: () => nodeStatus({ ...parts, ...network(), uptimeSeconds: (monotonicClock() - startedMs) / 1000 }),
-    machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), (uuid) => vmHere(uuid).pid),
+    machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), pidOf),
     runDirectory: runs.of,
     handleOf: (uuid) => executor.handleOf(uuid),
     sendMemory: (request, signal) => executor.memory.serve(request, signal),

@@ -9,7 +9,7 @@ import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
 import { diskWait, mayHaveData } from "./local-disk.ts";
-import { decideMigrate } from "./migration.ts";
+import { decideMigrate, drainPartLength } from "./migration.ts";
 
 export interface DrainObstacle {
   readonly name: Name;
@@ -17,10 +17,13 @@ export interface DrainObstacle {
   readonly reason: string;
 }
 
-/** Returns the first `limit` workloads that cannot leave a worker now, by name. */
+/**
+ * Returns the first `limit` workloads that cannot leave a worker now, by name. Of very many it examines only the first:
+ * those that can leave soon make room for the next.
+ */
 export function drainObstacles(state: MachineState, node: NodeId, limit: number): readonly DrainObstacle[] {
   const obstacles: DrainObstacle[] = [];
-  for (const vm of listVms(state, node)) {
+  for (const vm of listVms(state, node).slice(0, drainPartLength)) {
     const reason = isOver(vm) ? null : obstacleOf(state, vm);
     if (reason !== null && obstacles.push({ name: vm.spec.name, reason }) === limit) break;
   }

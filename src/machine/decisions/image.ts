@@ -11,6 +11,7 @@ import {
 } from "../model/image-record.ts";
 import type { VmSpec } from "../model/records.ts";
 import { usesWorker } from "../model/worker-resources.ts";
+import { listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 
@@ -93,23 +94,23 @@ function decideRemoval(state: MachineState, { name, force }: Command<"image-remo
   if (name === builtInImage) return refuse("WRONG_STATE", "image-built-in", name);
   const image = state.images.get(name);
   if (image === undefined) return noSuchImage(name);
-  const users = force ? [] : usersOf(state, image);
+  const users = force ? [] : (usersOfImages(state).get(name) ?? []);
   if (users.length > 0)
     return refuse("WRONG_STATE", "image-in-use", name, Math.max(0, users.length - 3), ...users.slice(0, 3));
   return accept(answerOf(image, true), { table: "image", key: name, record: null });
 }
 
-/** Returns the names of the VMs that need this image. */
-export function usersOf(
-  state: MachineState,
-  { name, digest }: Pick<ImageRecord, "name" | "digest">,
-): readonly string[] {
-  const uses = (spec: VmSpec): boolean =>
-    spec.imageDigest === digest && findImage(state, spec.image, digest)?.name === name;
-  return state.vms.keys().filter((key) => {
-    const vm = state.vms.get(key);
-    return vm !== undefined && reservedSpecs(vm).some(uses);
-  });
+/** Returns the names of the VMs that need each image of the catalogue, by the name of the image. */
+export function usersOfImages(state: MachineState): ReadonlyMap<string, readonly string[]> {
+  const users = new Map<string, string[]>();
+  for (const { name, image, imageDigest } of listVms(state).flatMap((vm) => reservedSpecs(vm))) {
+    const found = imageDigest === undefined ? undefined : findImage(state, image, imageDigest);
+    if (found === undefined) continue;
+    const others = users.get(found.name);
+    if (others === undefined) users.set(found.name, [name]);
+    else if (others.at(-1) !== name) others.push(name);
+  }
+  return users;
 }
 
 /**

@@ -208,9 +208,10 @@ function failed(vm: VmRecord, failure: Phrase): Partial<VmRecord> {
 
 /**
  * Returns the commands that the leader must propose for VMs that are to move, for tasks and waiting VMs, and for
- * workers that are being drained. Each command may be repeated.
+ * workers that are being drained. Each command may be repeated. `turn` counts the calls: a large drain is examined in
+ * parts, one in each.
  */
-export function pendingMoves(state: MachineState): readonly MoveCommand[] {
+export function pendingMoves(state: MachineState, turn = 0): readonly MoveCommand[] {
   const draining = state.workers.keys().filter((node) => state.workers.get(node)?.admin === "draining");
   const moves: MoveCommand[] = [...pendingTaskSteps(state), ...pendingAdmissions(state)];
   if (draining.length === 0 && state.migrating.size === 0) return moves;
@@ -218,7 +219,7 @@ export function pendingMoves(state: MachineState): readonly MoveCommand[] {
     const vm = state.vms.get(name);
     if (vm !== undefined && isFree(vm)) moves.push(...pendingSwitch(state, vm));
   }
-  for (const node of draining) moves.push(...pendingDrainMoves(state, node));
+  for (const node of draining) moves.push(...pendingDrainMoves(state, node, turn));
   return moves;
 }
 
@@ -238,7 +239,11 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MoveCommand[
   return startProblem(state, vm) === null ? [{ kind: "vm-start", name }] : [];
 }
 
-function pendingDrainMoves(state: MachineState, node: NodeId): readonly MoveCommand[] {
+/** Placing or moving thousands of VMs at once would keep the leader from sending heartbeats (row U4). */
+export const drainPartLength = 250;
+const drainMovesAtOnce = 32;
+
+function pendingDrainMoves(state: MachineState, node: NodeId, turn: number): readonly MoveCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) return [{ kind: "worker-admin", node, admin: "drained" }];
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
   // disk cannot move.
@@ -248,7 +253,11 @@ function pendingDrainMoves(state: MachineState, node: NodeId): readonly MoveComm
     !isTask(vm) &&
     (!mayHaveData(vm) || vm.disk === "made") &&
     (vm.desired === "running" || vm.desired === "stopped");
-  return listVms(state, node)
+  const vms = listVms(state, node);
+  const first = (turn % Math.max(1, Math.ceil(vms.length / drainPartLength))) * drainPartLength;
+  return vms
+    .slice(first, first + drainPartLength)
     .filter((vm) => movable(vm) && !("accepted" in placeElsewhere(state, vm)))
+    .slice(0, drainMovesAtOnce)
     .map((vm) => ({ kind: "vm-migrate", name: vm.spec.name }));
 }

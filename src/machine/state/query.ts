@@ -116,6 +116,11 @@ export function getVm(state: MachineState, name: string): VmRecord | undefined {
   return state.vms.get(name);
 }
 
+export function getVmByUuid(state: MachineState, uuid: string): VmRecord | undefined {
+  const name = state.vmUuids.get(uuid);
+  return name === undefined ? undefined : state.vms.get(name);
+}
+
 /** Returns the images of the catalogue by name, without the built-in one. */
 export function listImages(state: MachineState): readonly ImageRecord[] {
   return recordsOf(state.images);

@@ -86,6 +86,8 @@ export interface MachineState {
   readonly usage: ReadonlyMap<NodeId, Usage>;
   /** View: names of the VMs for which a node must take an action. */
   readonly needingAction: ReadonlyMap<NodeId, ReadonlySet<string>>;
+  /** View: for each worker, the names of its VMs that are not at rest. It need not look at the others. */
+  readonly active: ReadonlyMap<NodeId, ReadonlySet<string>>;
   /** View: number of VMs on each worker that have a mark (see `labels.ts`). */
   readonly vmsByMark: ReadonlyMap<NodeId, ReadonlyMap<string, number>>;
   /** View: names of the VMs that publish a port, by `portKey`. */
@@ -101,8 +103,8 @@ export interface MachineState {
   readonly queued: ReadonlySet<string>;
   /** View: names of the VMs whose start must be confirmed before a deadline. */
   readonly unconfirmed: ReadonlySet<string>;
-  /** View: uuids of all VMs. */
-  readonly vmUuids: ReadonlySet<string>;
+  /** View: the name of each VM, by its uuid. */
+  readonly vmUuids: ReadonlyMap<string, string>;
   /** Index of the last entry that changed a row. It only grows. */
   readonly lastIndex: number;
 }
@@ -131,6 +133,7 @@ export interface Store extends MachineState {
   readonly userSessions: Map<string, readonly Session[]>;
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
+  readonly active: Map<NodeId, Set<string>>;
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
@@ -139,7 +142,7 @@ export interface Store extends MachineState {
   readonly finished: Set<string>;
   readonly queued: Set<string>;
   readonly unconfirmed: Set<string>;
-  readonly vmUuids: Set<string>;
+  readonly vmUuids: Map<string, string>;
   lastIndex: number;
   /** Sum of the hashes of all rows. */
   readonly sum: Lanes;
@@ -287,6 +290,7 @@ function emptyStore(): Store {
     userSessions: new Map(),
     usage: new Map(),
     needingAction: new Map(),
+    active: new Map(),
     vmsByMark: new Map(),
     publishing: new Map(),
     connected: new Map(),
@@ -295,7 +299,7 @@ function emptyStore(): Store {
     finished: new Set(),
     queued: new Set(),
     unconfirmed: new Set(),
-    vmUuids: new Set(),
+    vmUuids: new Map(),
     lastIndex: 0,
     sum,
   };

@@ -10,7 +10,7 @@ import { connectionsFor } from "../model/vm-network.ts";
 import { requiredAction } from "./required-actions.ts";
 import { portKey } from "./ports.ts";
 import type { ReservationRecord } from "../model/reservation.ts";
-import type { CopyRecord } from "../model/volume-record.ts";
+import { type CopyRecord, hasVolume } from "../model/volume-record.ts";
 import { holdsPlace, isOver } from "../model/task-state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 
@@ -27,6 +27,7 @@ export const noUsage: Usage = { cpus: 0, memoryMib: 0, diskMib: 0, vms: 0 };
 interface VmViews {
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
+  readonly active: Map<NodeId, Set<string>>;
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
@@ -34,7 +35,7 @@ interface VmViews {
   readonly waiting: Set<string>;
   readonly finished: Set<string>;
   readonly queued: Set<string>;
-  readonly vmUuids: Set<string>;
+  readonly vmUuids: Map<string, string>;
 }
 
 interface ReservationViews {
@@ -87,6 +88,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     views.migrating.delete(before.spec.name);
     views.queued.delete(before.spec.name);
     drop(views.needingAction, before.owner, before.spec.name);
+    drop(views.active, before.owner, before.spec.name);
     viewClaims(views, before, drop);
   }
   if (after !== undefined) {
@@ -95,10 +97,11 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     if (isOver(after)) views.finished.add(after.spec.name);
     if (after.owner === "" && after.desired === "running" && after.observed === "pending")
       views.waiting.add(after.spec.name);
-    views.vmUuids.add(after.uuid);
+    views.vmUuids.set(after.uuid, after.spec.name);
     if (after.migration !== undefined) views.migrating.add(after.spec.name);
     if (after.waiting !== undefined) views.queued.add(after.spec.name);
     if (after.owner !== "" && requiredAction(after) !== null) put(views.needingAction, after.owner, after.spec.name);
+    if (!isAtRest(after)) put(views.active, after.owner, after.spec.name);
     viewClaims(views, after, put);
   }
 }
@@ -110,6 +113,12 @@ function viewClaims({ publishing, connected }: VmViews, vm: VmRecord, change: ty
       for (const port of spec.publish ?? []) change(publishing, portKey(node, port), spec.name);
     for (const { key } of connectionsFor(spec, vm.uuid)) change(connected, key, spec.name);
   }
+}
+
+/** Returns whether the VM is stopped as it should be, does not move, and the state knows where its disk is. */
+function isAtRest({ desired, generation, observedGeneration, migration, disk, spec }: VmRecord): boolean {
+  const isDiskKnown = disk !== undefined || !hasVolume(spec);
+  return desired === "stopped" && observedGeneration === generation && migration === undefined && isDiskKnown;
 }
 
 function put(names: Map<string, Set<string>>, key: string, name: string): void {

@@ -97,6 +97,8 @@ export class Table<R> implements ReadableTable<R> {
   /** Rows that are not in use, in packed form; null if there are none. `sum` includes their hashes. */
   #packed: PackedTexts | null = null;
   #unpacked = 0;
+  /** The result of `keys`, until a key is added or deleted. */
+  #keys: readonly string[] | undefined;
 
   /**
    * `kind` is the class of the rows, for tables that store records in a different form. `rows` is the map to use, for
@@ -150,7 +152,8 @@ export class Table<R> implements ReadableTable<R> {
 
   /** Sorts the keys, because the order of a Map is that of insertion, which differs after a restart. */
   keys(): readonly string[] {
-    return inOrder(this.#packed === null ? this.rows.keys() : [...this.#packed.keys(), ...this.rows.keys()]);
+    if (this.#packed !== null) return inOrder([...this.#packed.keys(), ...this.rows.keys()]);
+    return (this.#keys ??= inOrder(this.rows.keys()));
   }
 
   set(key: string, record: R): RowChange {
@@ -161,6 +164,7 @@ export class Table<R> implements ReadableTable<R> {
     const row = present(this.rows.get(key) ?? this.#unpack(key), "only a row that is there is deleted");
     subtractLanes(this.#sum, row);
     this.rows.delete(key);
+    this.#keys = undefined;
     this.#asked = undefined;
     row.record = undefined;
     return row;
@@ -236,6 +240,7 @@ export class Table<R> implements ReadableTable<R> {
     const row = new this.#kind(this.name, this.#codec, key);
     row.record = record;
     this.rows.set(key, row);
+    this.#keys = undefined;
     this.#codec.hash(row, this.#seed, key, record);
     row.release();
     return row;
@@ -251,6 +256,7 @@ export class Table<R> implements ReadableTable<R> {
     if (row === undefined) {
       row = new this.#kind(this.name, this.#codec, key);
       this.rows.set(key, row);
+      this.#keys = undefined;
     } else {
       subtractLanes(this.#sum, row);
     }

@@ -12,7 +12,6 @@ import { levelOf } from "../../machine/model/level.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
-import { listVms } from "../../machine/state/query.ts";
 import type {
   HeldDisk,
   HoldDiskRequest,
@@ -183,7 +182,7 @@ async function createWithDisk(
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {
     await readAs(parts, { consistent: true }, context);
-    return listVms(parts.replica.machine).some((vm) => vm.uuid === uuid);
+    return parts.replica.machine.vmUuids.has(uuid);
   };
   return parts.incomingDisks.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
 }

@@ -20,7 +20,7 @@ export interface BackupParts extends ServiceParts {
   readonly loop: Pick<Loop, "writeRowsNow">;
 }
 
-const pageBytes = 256 * 1024;
+const pageBytes = 128 * 1024;
 
 /**
  * Streams a backup that includes everything applied when the request arrived. Rows reach the disk later, so this waits

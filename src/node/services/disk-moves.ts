@@ -9,6 +9,7 @@ import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { kindOf } from "../../workload-name.ts";
 import type { VmHere } from "../peers.ts";
+import { slicesOf } from "./slices.ts";
 
 export interface DiskMoveParts {
   readonly replica: { readonly machine: MachineState };
@@ -36,9 +37,11 @@ export async function refuseDrainFromDisks(parts: DiskMoveParts, node: NodeId): 
   const { machine } = parts.replica;
   const worker = machine.workers.get(node);
   if (worker?.admin !== "active") return;
-  const vms = listVms(machine, node);
-  const held = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
-  const names = vms.filter((_, place) => held[place]).map(({ spec }) => spec.name);
+  const names: string[] = [];
+  for await (const vms of slicesOf(listVms(machine, node))) {
+    const held = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
+    names.push(...vms.filter((_, place) => held[place]).map(({ spec }) => spec.name));
+  }
   if (names.length === 0) return;
   const have = names.length === 1 ? `VM ${names[0]} has its disk` : `VMs ${names.join(", ")} have their disks`;
   throw new UserError(

@@ -12,7 +12,7 @@ import {
   isManifest,
   manifestProblem,
 } from "../../machine/model/image-record.ts";
-import { usersOf } from "../../machine/decisions/image.ts";
+import { usersOfImages } from "../../machine/decisions/image.ts";
 import { parseName } from "../../machine/model/names.ts";
 import { getImage, listImages, listVms, listWorkers } from "../../machine/state/query.ts";
 import type { NodeId } from "../../machine/model/records.ts";
@@ -55,11 +55,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
   };
   return {
     async list({ read }, context) {
-      const fresh = await readAs(parts, read, context);
-      return {
-        freshness: fresh,
-        images: [await builtInView(parts), ...listImages(parts.replica.machine).map((image) => viewOf(parts, image))],
-      };
+      return { freshness: await readAs(parts, read, context), images: await viewsOf(parts) };
     },
     async upload({ sha256, bytes, offset, data, zeros }: ImageUploadRequest) {
       requireCluster(parts);
@@ -174,7 +170,14 @@ async function checkPresence({ images, self }: ImageServiceParts, manifest: Imag
   if (disk !== undefined) prepareSpare(images.store.pathOf(disk.sha256), disk.sha256);
 }
 
-function viewOf({ replica }: ImageServiceParts, image: ImageRecord): Init<ImageView> {
+async function viewsOf(parts: ImageServiceParts): Promise<readonly Init<ImageView>[]> {
+  const builtIn = await builtInView(parts);
+  const { machine } = parts.replica;
+  const users = usersOfImages(machine);
+  return [builtIn, ...listImages(machine).map((image) => viewOf(parts, image, users.get(image.name) ?? []))];
+}
+
+function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
   const { name, digest, manifest, holders, createdIndex } = image;
   return {
     ...{
@@ -183,7 +186,7 @@ function viewOf({ replica }: ImageServiceParts, image: ImageRecord): Init<ImageV
       createdIndex,
       manifest: JSON.stringify(manifest),
       bytes: sizeOf(manifest),
-      vms: [...usersOf(replica.machine, image)],
+      vms,
     },
     ...holdersOf(replica, holders),
   };

@@ -4,6 +4,7 @@ import { readFile, readdir, statfs } from "node:fs/promises";
 import { cpus, freemem, totalmem } from "node:os";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { MachineUse, VmUse } from "../../transport/messages.generated.ts";
+import { slicesOf } from "./slices.ts";
 
 interface Counted {
   readonly parent: number;
@@ -14,6 +15,7 @@ interface Counted {
 /** The unit of times in /proc, which is the same on all processors that Node.js runs on. */
 const ticksPerSecond = 100;
 const pageBytes = 4_096;
+const filesAtOnce = 32;
 
 export async function machineUse(
   dataDir: string,
@@ -25,6 +27,7 @@ export async function machineUse(
     statfs(dataDir),
     readFile("/proc/meminfo", "utf8").catch(() => ""),
   ]);
+  const children = childrenOf(processes);
   // Memory that only caches files is free for programs.
   const available = /^MemAvailable: +(\d+) kB$/m.exec(memory)?.[1];
   const times = cpus().map(({ times: { idle, ...busy } }) => ({ idle, busy: Object.values(busy) }));
@@ -36,7 +39,7 @@ export async function machineUse(
     diskBytes: disk.blocks * disk.bsize,
     freeDiskBytes: disk.bavail * disk.bsize,
     vms: vms.flatMap(({ uuid, spec: { name } }): readonly VmUse[] => {
-      const used = withDescendants(processes, pidOf(uuid));
+      const used = withDescendants(processes, children, pidOf(uuid));
       if (used.length === 0) return [];
       const cpuSeconds = sum(used.map((one) => one.cpuSeconds));
       return [{ uuid, name, cpuSeconds, memoryBytes: sum(used.map((one) => one.memoryBytes)) }];
@@ -48,10 +51,14 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) =>
 
 async function readProcesses(): Promise<ReadonlyMap<number, Counted>> {
   const pids = (await readdir("/proc").catch(() => [])).map(Number).filter((pid) => pid > 0);
-  const read = await Promise.all(
-    pids.map(async (pid) => [pid, parseStat(await readFile(`/proc/${pid}/stat`, "utf8").catch(() => ""))] as const),
-  );
-  return new Map(read.filter((one): one is readonly [number, Counted] => one[1] !== null));
+  const processes = new Map<number, Counted>();
+  const read = async (pid: number): Promise<void> => {
+    const counted = parseStat(await readFile(`/proc/${pid}/stat`, "utf8").catch(() => ""));
+    if (counted !== null) processes.set(pid, counted);
+  };
+  // The writes of the log wait for the same threads as these reads.
+  for await (const slice of slicesOf(pids, filesAtOnce)) await Promise.all(slice.map(read));
+  return processes;
 }
 
 /** Parses /proc/PID/stat. The name of the program is in parentheses and may contain anything. */
@@ -62,9 +69,24 @@ export function parseStat(text: string): Counted | null {
   return { parent: field(4), cpuSeconds: (field(14) + field(15)) / ticksPerSecond, memoryBytes: field(24) * pageBytes };
 }
 
+function childrenOf(processes: ReadonlyMap<number, Counted>): ReadonlyMap<number, readonly number[]> {
+  const children = new Map<number, number[]>();
+  for (const [pid, { parent }] of processes) {
+    const siblings = children.get(parent);
+    if (siblings === undefined) children.set(parent, [pid]);
+    else siblings.push(pid);
+  }
+  return children;
+}
+
 /** Returns the process and all that it has started, directly or not. */
-function withDescendants(processes: ReadonlyMap<number, Counted>, first: number): readonly Counted[] {
-  const found = new Set(processes.has(first) ? [first] : []);
-  for (const pid of found) for (const [child, { parent }] of processes) if (parent === pid) found.add(child);
+function withDescendants(
+  processes: ReadonlyMap<number, Counted>,
+  children: ReadonlyMap<number, readonly number[]>,
+  first: number,
+): readonly Counted[] {
+  if (!processes.has(first)) return [];
+  const found = new Set([first]);
+  for (const pid of found) for (const child of children.get(pid) ?? []) found.add(child);
   return [...found].flatMap((pid) => processes.get(pid) ?? []);
 }

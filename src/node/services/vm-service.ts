@@ -1,5 +1,6 @@
 /** Handlers of the gRPC service `Vm`. */
 
+import { UserError } from "../../errors.ts";
 import { randomUUID } from "node:crypto";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
@@ -34,6 +35,7 @@ import { guestField } from "./guest-machine.ts";
 import { requireResources } from "./host-access.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import type { Asked } from "./service-parts.ts";
+import { slicesOf } from "./slices.ts";
 import type { VmHere } from "../peers.ts";
 import { freshness, type Silence, vmView, workerNames } from "./views.ts";
 import { inspectVm } from "./vm-inspect.ts";
@@ -78,27 +80,42 @@ export async function listKind(
   const silenceOf = await silences(parts, timeoutOf(context));
   const { machine } = parts.replica;
   const names = workerNames(machine);
+  const records = listVms(machine).filter(
+    ({ spec }) => kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after),
+  );
   const vms: Init<VmView>[] = [];
-  let left = after === null ? Infinity : maxMessageBytes;
-  for (const vm of listVms(machine)) {
-    if (kindOf(vm.spec.name) !== kind || (after !== null && shortName(vm.spec.name) <= after)) continue;
-    const view = vmView(machine, vm, names.get(vm.owner) ?? "", {
-      pid: parts.localPid(vm.uuid),
-      silentMs: silenceOf(vm.owner),
-    });
-    left -= viewBytes(view);
-    if (left < 0 && vms.length > 0) return { freshness: fresh, vms, truncated: true };
-    vms.push(view);
+  let textBytes = 0;
+  for await (const slice of slicesOf(records)) {
+    for (const vm of slice) {
+      const view = vmView(machine, vm, names.get(vm.owner) ?? "", {
+        pid: parts.localPid(vm.uuid),
+        silentMs: silenceOf(vm.owner),
+      });
+      textBytes += textBytesOf(view);
+      const isFull = vms.length === pageLength || textBytes + (vms.length + 1) * fixedBytes > maxMessageBytes;
+      if (after !== null && isFull && vms.length > 0) return { freshness: fresh, vms, truncated: true };
+      vms.push(view);
+    }
+    if (after === null && textBytes > maxMessageBytes)
+      throw new UserError(
+        "MESSAGE_TOO_LARGE",
+        `the list has ${records.length} records and exceeds the size of a message`,
+        {
+          next: "Ask for it in pages with the field `after`, or upgrade the client.",
+        },
+      );
   }
   return { freshness: fresh, vms };
 }
 
-/**
- * Upper limit for the size of a VM in a response. Fixed fields take less than 2 KiB; users determine the size of the
- * others.
- */
-function viewBytes({ details = "", placement = "", failure = "", exit = "" }: Init<VmView>): number {
-  return 2_048 + [details, placement, failure, exit].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+/** Most records in a page. It is encoded, and for viewers searched for secrets, in one turn of the event loop. */
+const pageLength = 500;
+/** Upper limit for the size of the fixed fields of a VM in a response. */
+const fixedBytes = 2_048;
+
+/** Returns the size of the fields whose length users determine. */
+function textBytesOf({ details = "", placement = "", failure = "", exit = "" }: Init<VmView>): number {
+  return [details, placement, failure, exit].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
 }
 
 export async function getNamed(

@@ -26,6 +26,7 @@ import { disksOf, usedMib } from "../../volume-layout.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./disk-moves.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "./service-parts.ts";
+import { slicesOf } from "./slices.ts";
 import { workerNames } from "./views.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 
@@ -53,14 +54,15 @@ async function listVolumes(
   const view = (vm: string, uuid: string, node: NodeId, diskMib: number, state: string): Init<VolumeView> => {
     return { vm, uuid, nodeId: node, nodeName: names.get(node) ?? node, diskMib, state };
   };
-  const volumes = listVms(machine)
-    .filter(({ spec }) => hasVolume(spec))
-    .flatMap(({ spec, uuid, owner, disk, migration }) => {
-      const [name, diskMib] = [spec.name, usedMib(spec)];
-      const own = view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk");
-      return migration?.disk === undefined ? [own] : [own, view(name, uuid, migration.disk.to, diskMib, "copying")];
-    });
   const copies = listCopies(machine).map((copy) => view(copy.vm, copy.uuid, copy.node, copy.diskMib, stateOf(copy)));
+  const volumes: Init<VolumeView>[] = [];
+  for await (const vms of slicesOf(listVms(machine), 1_000)) {
+    for (const { spec, uuid, owner, disk, migration } of vms.filter((vm) => hasVolume(vm.spec))) {
+      const [name, diskMib] = [spec.name, usedMib(spec)];
+      volumes.push(view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk"));
+      if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
+    }
+  }
   return { freshness, volumes: [...volumes, ...copies].sort((one, other) => compare(one.vm, other.vm)) };
 }
 

@@ -22,8 +22,10 @@ import type { ServiceParts } from "./service-parts.ts";
 
 /** Limits of a page: entries to search, and approximate size. A slow reader keeps no more than one page in memory. */
 const pageEntries = 1_024;
-const pageBytes = 1024 * 1024;
+const pageBytes = 256 * 1024;
 const eventsPerPage = 256;
+/** Size of the entries that are decoded for one page of events. One entry may be a batch of a thousand keys. */
+const keyEventBytes = 64 * 1024;
 
 /** Streams the changes of keys with a prefix. */
 export async function* watchKeys(
@@ -105,10 +107,15 @@ function keyEventsAfter(
   by: string,
 ): { readonly events: readonly ShownEvent[]; readonly reached: number } {
   const first = Math.max(after, raft.log.startIndex) + 1;
-  const reached = Math.min(end, first + pageEntries - 1);
-  const events =
-    reached < first ? [] : raft.log.slice(first, reached).flatMap((entry) => keyEventsOf(machine, entry, by));
-  return { events, reached: Math.max(after, reached) };
+  const last = Math.min(end, first + pageEntries - 1);
+  const events: ShownEvent[] = [];
+  let bytes = 0;
+  for (const entry of last < first ? [] : raft.log.slice(first, last)) {
+    events.push(...keyEventsOf(machine, entry, by));
+    bytes += entry.end - entry.start;
+    if (bytes >= keyEventBytes) return { events, reached: entry.index };
+  }
+  return { events, reached: Math.max(after, last) };
 }
 
 /** Adds the VMs that wait for a failed worker to the event of its failure. */
@@ -137,8 +144,19 @@ function byEntry(events: readonly ShownEvent[], epoch: number): readonly Init<Ev
   return inOrder.map(([index, ofEntry]) => ({
     index,
     epoch,
-    events: ofEntry.map(({ node, by, request, ...event }) => {
-      return { ...event, nodeId: node ?? "", by: by ?? "", request: request ?? "" };
+    events: ofEntry.map(({ place, timeMs, kind, what, subject, node, text, by, request }) => {
+      return {
+        index,
+        place,
+        timeMs,
+        kind,
+        what,
+        subject,
+        text,
+        nodeId: node ?? "",
+        by: by ?? "",
+        request: request ?? "",
+      };
     }),
   }));
 }

@@ -1,7 +1,7 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
 import { UserError } from "../../errors.ts";
-import { listVms } from "../../machine/state/query.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce } from "../../vm/health-probe.ts";
@@ -56,7 +56,7 @@ export class LocalVms {
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
   filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated"> {
     const { machine, runs } = this.#options;
-    const vm = listVms(machine()).find((one) => one.uuid === uuid);
+    const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     const isRunning = this.#handles.has(uuid);

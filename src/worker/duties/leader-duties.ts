@@ -42,6 +42,7 @@ export class LeaderDuties {
    * progress.
    */
   readonly #busyUntilMs = new Map<string, number>();
+  #turn = 0;
 
   constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
     const pace = new Pace(policy.movesPerMinute);
@@ -92,7 +93,8 @@ export class LeaderDuties {
       effects.push(...this.#rollBack(lapse));
     for (const { spec, uuid, owner, generation } of this.#leases.moves(machine, nowMs, isBusy))
       effects.push(this.#submit({ kind: "vm-reassign", name: spec.name, uuid, from: owner, generation }));
-    for (const command of pendingMoves(machine)) if (!isBusy(subjectOf(command))) effects.push(this.#submit(command));
+    for (const command of pendingMoves(machine, this.#turn++))
+      if (!isBusy(subjectOf(command))) effects.push(this.#submit(command));
     return effects;
   }
 

@@ -1,7 +1,7 @@
 /** Adopts the VMs that an earlier daemon left running (row P5). */
 
 import { arrivalsAt, isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
-import { listVms } from "../../machine/state/query.ts";
+import { getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { removeLeftDirectories } from "./left-directory.ts";
 import { endVm } from "./vm-end.ts";
@@ -17,14 +17,14 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   const unknown: string[] = [];
   const { self } = worker.options;
   for (const uuid of directories) {
-    const vm = recordOf(worker, uuid);
+    const vm = getVmByUuid(worker.machine, uuid);
     if (vm?.owner === self) yield* adopt(worker, vm);
     else unknown.push(uuid);
   }
   noteMissing(worker, directories);
   yield* request(worker, { kind: "catch-up" });
   for (const uuid of unknown) {
-    const vm = recordOf(worker, uuid);
+    const vm = getVmByUuid(worker.machine, uuid);
     if (vm === undefined) yield* reportOrphan(worker, uuid);
     else yield* adopt(worker, vm);
     // Keep VMs that wait for their owner here. Stop those that belong to another worker.
@@ -35,10 +35,6 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   worker.isReady = true;
   worker.isDue = true;
   workBeside(worker, removeLeftDirectories(worker));
-}
-
-function recordOf({ machine }: Worker, uuid: string): VmRecord | undefined {
-  return listVms(machine).find((vm) => vm.uuid === uuid);
 }
 
 /**

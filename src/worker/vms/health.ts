@@ -5,7 +5,7 @@
 
 import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import { healthOf, runsAsDesired } from "../../machine/model/health.ts";
-import { getVm } from "../../machine/state/query.ts";
+import { getVm, getVmByUuid } from "../../machine/state/query.ts";
 import type { HealthCheck, VmRecord } from "../../machine/model/records.ts";
 import { restartDelayMs } from "../../machine/model/restart-policy.ts";
 import { endVm } from "./vm-end.ts";
@@ -30,7 +30,7 @@ export function checkHealth(worker: Worker, own: readonly VmRecord[]): void {
   }
   for (const uuid of watches.keys()) if (!current.has(uuid)) watches.delete(uuid);
   for (const [uuid, watch] of current) {
-    const vm = own.find((one) => one.uuid === uuid);
+    const vm = getVmByUuid(worker.machine, uuid);
     if (watches.get(uuid) === watch || vm?.spec.health === undefined) continue;
     watches.set(uuid, watch);
     workBeside(worker, probeAgain(worker, vm, watch, vm.spec.health));

@@ -3,7 +3,7 @@
  * written data to its directory, the directory stays, because it may be the only copy.
  */
 
-import { listVms } from "../../machine/state/query.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { kindOf } from "../../workload-name.ts";
 import { isTracked, reportCopy } from "./disk.ts";
@@ -15,12 +15,12 @@ const everyMs = 5_000;
 export function* removeLeftDirectories(worker: Worker): Steps {
   for (;;) {
     yield* sleep(worker, everyMs);
-    const directories = new Set(yield* request(worker, { kind: "list-directories" }));
-    if (directories.size === 0) continue;
-    for (const vm of listVms(worker.machine)) {
-      if (directories.has(vm.uuid) && isLeft(worker, vm))
-        workOn(worker, vm.spec.name, () => removeDirectory(worker, vm));
-    }
+    const directories = yield* request(worker, { kind: "list-directories" });
+    const left = directories
+      .flatMap((uuid) => getVmByUuid(worker.machine, uuid) ?? [])
+      .filter((vm) => isLeft(worker, vm));
+    for (const vm of left.sort((one, other) => (one.spec.name < other.spec.name ? -1 : 1)))
+      workOn(worker, vm.spec.name, () => removeDirectory(worker, vm));
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { arrivalsAt, isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
-import { listVms } from "../../machine/state/query.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { checkDeadline, continueVm } from "./live-move.ts";
 import { receiveMemory } from "./memory-target.ts";
@@ -26,7 +26,7 @@ export function checkLiveMoves(worker: Worker, own: readonly VmRecord[]): void {
 /** Decides about a suspended guest: it stays suspended for its move, continues, or is discarded. */
 function checkSuspended(worker: Worker, running: Process): void {
   const { machine, mayRun, options } = worker;
-  const vm = listVms(machine).find(({ uuid }) => uuid === running.uuid);
+  const vm = getVmByUuid(machine, running.uuid);
   const isOwn = vm?.owner === options.self;
   if (vm !== undefined && isCarried(vm) && (isOwn || vm.migration.to === options.self)) return;
   if (isOwn && mustContinue(vm)) return; // its start resumes it

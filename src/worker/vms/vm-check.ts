@@ -4,7 +4,7 @@ import { unreachable } from "../../assert.ts";
 import { ranLast } from "../../machine/decisions/live-move.ts";
 import { isStray, hasUnreportedEnd } from "../../machine/state/vm-mismatch.ts";
 import { requiredActions } from "../../machine/state/required-actions.ts";
-import { listVms } from "../../machine/state/query.ts";
+import { getVm, getVmByUuid } from "../../machine/state/query.ts";
 import type { WorkerAction, VmRecord } from "../../machine/model/records.ts";
 import { watchAddresses } from "./addresses.ts";
 import { checkHealth } from "./health.ts";
@@ -27,7 +27,7 @@ export function checkVms(worker: Worker): void {
     forceStop(worker, action);
     workOn(worker, action.vm.spec.name, () => stepsFor(worker, action));
   }
-  const own = listVms(machine, options.self);
+  const own = vmsToCheck(worker);
   checkRestarts(worker, own);
   checkHealth(worker, own);
   watchAddresses(worker, own);
@@ -40,6 +40,19 @@ export function checkVms(worker: Worker): void {
     if (hasUnreportedEnd(vm, runs) && mayRun) workOn(worker, vm.spec.name, () => handleOwnEnd(worker, vm));
     else if (isStray(vm, runs)) workOn(worker, vm.spec.name, () => endStray(worker, vm));
   }
+}
+
+/**
+ * Returns the VMs of this worker by name, without those that are at rest and of which it remembers nothing. This runs
+ * after each change of any VM, so thousands of stopped VMs must cost no time.
+ */
+function vmsToCheck({ machine, options, processes, leaving }: Worker): readonly VmRecord[] {
+  const names = new Set(machine.active.get(options.self));
+  for (const uuid of [...processes.keys(), ...leaving.keys()]) {
+    const vm = getVmByUuid(machine, uuid);
+    if (vm?.owner === options.self) names.add(vm.spec.name);
+  }
+  return [...names].sort().flatMap((name) => getVm(machine, name) ?? []);
 }
 
 function stepsFor(worker: Worker, { kind, vm }: WorkerAction): Steps {

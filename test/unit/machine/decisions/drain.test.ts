@@ -3,6 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
 import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import type { Command } from "../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
@@ -62,4 +63,17 @@ test("a VM whose disk could not be copied has the reason", () => {
   log.accept({ kind: "volume-copied", ...about, node: "n2", move, failure: "no space left" });
   log.accept({ kind: "vm-switch", ...about, generation: 2 });
   expect(reasons()).toEqual([expect.stringMatching(/^VM db: .*n2.*no space left/)]);
+});
+
+test("a large drain moves a few VMs at a time, also those behind hundreds that cannot leave", () => {
+  log.accept(worker("n1", { drivers: ["process", "qemu"], memoryMib: 2 ** 30 }));
+  for (let at = 1_000; at < 1_600; at++)
+    log.accept({
+      ...create(`vm-${at}`, { node: "n1", driver: at < 1_500 ? "qemu" : "process" }),
+      start: false,
+    } as Command);
+  drain();
+  const turns = [0, 1, 2, 3].map((turn) => pendingMoves(log.state, turn));
+  expect(turns.map(({ length }) => length)).toEqual([0, 0, 32, 0]);
+  expect(turns[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1500" });
 });

@@ -3,7 +3,7 @@ import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { ImageManifest } from "../../../../src/machine/model/image-record.ts";
 import { eventsAfter } from "../../../../src/machine/state/events.ts";
 import { planVm } from "../../../../src/machine/decisions/plan.ts";
-import { usersOf } from "../../../../src/machine/decisions/image.ts";
+import { usersOfImages } from "../../../../src/machine/decisions/image.ts";
 import { getImage, getVm, listImages } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, spec, worker } from "../machine-log.ts";
 
@@ -71,7 +71,8 @@ describe("the catalogue of images", () => {
     log.accept(create("new", qemu));
     log.accept(create("pinned", { ...qemu, imageDigest: hex("a") }));
     const former = `web-${hex("a").slice(0, 12)}`;
-    const usersByImage = (): unknown => listImages(log.state).map((image) => [image.name, usersOf(log.state, image)]);
+    const usersByImage = (): unknown =>
+      listImages(log.state).map((image) => [image.name, usersOfImages(log.state).get(image.name) ?? []]);
     expect(usersByImage()).toEqual([
       ["web", ["new"]],
       [former, ["old", "pinned"]],

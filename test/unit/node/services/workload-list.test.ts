@@ -57,8 +57,9 @@ test("250 tasks of 40 KB are listed, each once and in order, in messages that cl
 });
 
 test("a client without support for pages gets the whole list or an error", async () => {
-  const { vms, truncated } = await ask(daemonWith(250), { read: null, after: null });
-  expect([vms?.length, truncated ?? false]).toEqual([250, false]);
+  const { vms, truncated } = await ask(daemonWith(100), { read: null, after: null });
+  expect([vms?.length, truncated ?? false]).toEqual([100, false]);
+  await expect(ask(daemonWith(250), { read: null, after: null })).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
 });
 
 test("a daemon without support for pages gets one request", async () => {
