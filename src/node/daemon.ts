@@ -10,7 +10,6 @@ import type { PeerTransport } from "../transport/transport.ts";
 import {
   type DialNode,
   dial,
-  localQemu,
   monotonicClock,
   openDrivers,
   openImageStore,
@@ -18,6 +17,7 @@ import {
   openRunDirectories,
   openStorage,
   openTraceWithUpkeep,
+  qemuDescriber,
   serverCheck,
 } from "./host/concrete.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
@@ -127,7 +127,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
-  const qemu = new LocalQemu({ ...node, requests, describe: localQemu, log: log.for("qemu") });
+  const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const { drivers, probes } = await probedDrivers(config, images, qemu);
   const runs = openRunDirectories(config);
   const executor: Executor = new Executor({

@@ -177,7 +177,7 @@ export async function openDrivers(
   ]);
 }
 
-export { localQemu } from "../../vm/qemu/qemu-driver.ts";
+export { qemuDescriber } from "../../vm/qemu/qemu-driver.ts";
 
 function imagesOf({ dataDir }: DaemonConfig): string {
   return join(dataDir, "images");

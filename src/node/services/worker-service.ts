@@ -44,7 +44,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
-  readonly qemu: Pick<LocalQemu, "describeAgain">;
+  readonly qemu: Pick<LocalQemu, "describe">;
 }
 
 export function workerService(parts: WorkerServiceParts): ServiceHandlers["worker"] {
@@ -106,7 +106,7 @@ async function register(
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
-  const qemu = parts.drivers().includes("qemu") ? await parts.qemu.describeAgain() : undefined;
+  const qemu = parts.drivers().includes("qemu") ? await parts.qemu.describe() : undefined;
   const has = (asked.reset ? undefined : replica.machine.workers.get(self.id)) ?? machineHas(parts.dataDir);
   const bridges = (await bridgesHere()).filter((bridge) => isDeviceName(bridge) === null);
   const command: Command = {

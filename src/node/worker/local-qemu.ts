@@ -18,7 +18,7 @@ export interface LocalQemuOptions {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly log: Log;
-  /** Throws `UserError` if QEMU does not answer. */
+  /** Quick unless QEMU has changed. Throws `UserError` if it does not answer. */
   readonly describe: () => Promise<WorkerQemu>;
 }
 
@@ -29,7 +29,6 @@ const pauseMs = 5_000;
 export class LocalQemu {
   readonly #options: LocalQemuOptions;
   readonly #session: OwnSession;
-  #described: Promise<WorkerQemu> | null = null;
   #notBeforeMs = 0;
 
   constructor(options: LocalQemuOptions) {
@@ -37,11 +36,10 @@ export class LocalQemu {
     this.#session = new OwnSession(options.requests);
   }
 
-  /** Asks QEMU again, for a registration. Returns undefined if the cluster records no QEMU, or it does not answer. */
-  async describeAgain(): Promise<WorkerQemu | undefined> {
+  /** Returns the record for a registration; undefined if the cluster records no QEMU, or it does not answer. */
+  async describe(): Promise<WorkerQemu | undefined> {
     if (levelOf(this.#options.machine()) < processorLevel) return undefined;
-    this.#described = null;
-    return this.#describe().catch((error: unknown) => void this.#warn(error));
+    return this.#options.describe().catch((error: unknown) => void this.#warn(error));
   }
 
   /** Returns the processor model for a process. One that `waits` for its memory gets the model that the guest has. */
@@ -50,7 +48,7 @@ export class LocalQemu {
     if (waits) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
     if (getsHostModel(machine(), spec)) return hostModel;
     // A guest that cannot move live is better than none.
-    const own = await this.#describe().catch((error: unknown) => void this.#warn(error));
+    const own = await this.#options.describe().catch((error: unknown) => void this.#warn(error));
     return own === undefined ? hostModel : commonModel(machine(), self, own);
   }
 
@@ -71,18 +69,9 @@ export class LocalQemu {
 
   async #report(): Promise<void> {
     const { machine, self: node } = this.#options;
-    const qemu = await this.#describe();
+    const qemu = await this.#options.describe();
     if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
     await this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs);
-  }
-
-  /** Asks QEMU once, or until it answers. */
-  #describe(): Promise<WorkerQemu> {
-    this.#described ??= this.#options.describe().catch((error: unknown) => {
-      this.#described = null;
-      throw error;
-    });
-    return this.#described;
   }
 
   #warn(error: unknown): void {

@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { access, readFile, writeFile } from "node:fs/promises";
+import { access, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -99,9 +99,22 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
   }
 }
 
-/** Returns what the QEMU of this machine can run. Throws `UserError` if it does not answer. */
-export async function localQemu(options: Pick<QemuDriverOptions, "qemu" | "accel"> = {}): Promise<WorkerQemu> {
-  return describeQemu(program(options), options.accel ?? (await detectAccelerator()));
+/**
+ * Returns a function that says what the QEMU of this machine can run. It asks QEMU again only after an error, or when
+ * the program or its firmware has changed.
+ */
+export function qemuDescriber(options: Pick<QemuDriverOptions, "qemu"> = {}): () => Promise<WorkerQemu> {
+  let last: { readonly files: string; readonly description: Promise<WorkerQemu> } | null = null;
+  return async () => {
+    const file = program(options);
+    const found = await Promise.all([file, uefiFirmware].map((path) => stat(path).catch(() => null)));
+    const files = found.map((one) => `${one?.ino} ${one?.ctimeMs}`).join();
+    if (last?.files !== files) {
+      last = { files, description: detectAccelerator().then((accel) => describeQemu(file, accel)) };
+      last.description.catch(() => (last = null));
+    }
+    return last.description;
+  };
 }
 
 async function prepare(

@@ -1,8 +1,12 @@
 /** What a real QEMU says about itself. */
 
-import { expect, test } from "vitest";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { isWorkerQemu } from "../../../../src/machine/model/qemu-record.ts";
 import { describeQemu } from "../../../../src/vm/qemu/qemu-description.ts";
+import { qemuDescriber } from "../../../../src/vm/qemu/qemu-driver.ts";
 import { missingForQemu } from "../../../e2e/qemu-here.ts";
 
 const reason = missingForQemu();
@@ -23,4 +27,19 @@ test.skipIf(reason !== null)(
 
 test.each(["/no/such/qemu", "false"])("the program %s is no QEMU", async (program) => {
   await expect(describeQemu(program, "tcg")).rejects.toMatchObject({ code: "DRIVER_UNAVAILABLE" });
+});
+
+test.skipIf(reason !== null)("QEMU is asked once, and again when its program is replaced", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-qemu-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const qemu = join(directory, "qemu");
+  const install = (line: string): void => {
+    writeFileSync(`${qemu}.new`, `#!/bin/sh\n${line}\n`, { mode: 0o755 });
+    renameSync(`${qemu}.new`, qemu);
+  };
+  const describe = qemuDescriber({ qemu });
+  install('exec qemu-system-x86_64 "$@"');
+  expect(await describe()).toBe(await describe());
+  install("exit 1");
+  await expect(describe()).rejects.toMatchObject({ code: "DRIVER_UNAVAILABLE" });
 });
