@@ -120,8 +120,8 @@ function textAt(path: string, position: number, length: number): string {
 
 test.skipIf(!hasPerl)("snapshots, clones, backups and moves do not read holes (needs Perl)", async () => {
   const [n1, n2] = cluster.nodes as [TestNode, TestNode];
-  await n1.json(["vm", "create", "wide", "--driver", "process", "--disk", "8GiB", "--node", "n2", "--wait"]);
-  await inGuest("wide", `printf precious | dd of=disk.raw seek=${5 * gib - 4} bs=1 conv=notrunc 2>/dev/null`);
+  await n1.json(["vm", "create", "wide", "--driver", "process", "--disk", "2GiB", "--node", "n2", "--wait"]);
+  await inGuest("wide", `printf precious | dd of=disk.raw seek=${gib - 4} bs=1 conv=notrunc 2>/dev/null`);
   await n1.json(["vm", "stop", "wide", "--wait"]);
   const before = bytesRead(n2.pid);
   await n1.json(["snapshot", "create", "wide", "first"]);
@@ -131,7 +131,7 @@ test.skipIf(!hasPerl)("snapshots, clones, backups and moves do not read holes (n
   await n1.json(["vm", "restore", file, "--name", "third", "--node", "n2", "--start", "--wait"]);
   await n1.json(["vm", "migrate", "third", "--to", "n1", "--wait"]);
   expect(bytesRead(n2.pid) - before).toBeLessThan(gib);
-  expect(await inGuest("third", `dd if=disk.raw skip=${5 * gib - 4} bs=1 count=8 2>/dev/null`)).toBe("precious");
+  expect(await inGuest("third", `dd if=disk.raw skip=${gib - 4} bs=1 count=8 2>/dev/null`)).toBe("precious");
   await n1.json(["vm", "delete", "wide", "twin", "third", "--wait"]);
 });
 

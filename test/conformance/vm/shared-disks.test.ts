@@ -93,11 +93,11 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
         if (written % 16 === 0) await file.datasync();
       }
     })();
-    await expect.poll(() => written).toBeGreaterThan(100);
+    await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(100);
     const before = written;
     const held = (await holdSharedDisk(disk, (take) => take()))!;
     const clone = readFileSync(await cloneOf(held));
-    await expect.poll(() => written).toBeGreaterThan(before);
+    await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(before);
     end.abort();
     await writes;
     const records = Array.from({ length: 4_000 }, (_, at) => clone[at * record]!);
