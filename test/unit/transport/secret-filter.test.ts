@@ -87,6 +87,9 @@ test("no method that a viewer may call shows a secret", async () => {
   for (const method of ["service.get", "service.list", "service.plan"])
     expect(answers.get(method)).toContain("PASSWORD=(hidden)");
   for (const method of ["task.get", "task.list"]) expect(answers.get(method)).toContain("TOKEN=(hidden)");
+  const { spec } = JSON.parse((await viewer.vm.inspect({ name: "db" })).record);
+  expect(spec.cloudInit).toEqual({ passwordHash: "(hidden)", userData: "(hidden)" });
+  expect(answers.get("cluster.listUsers")).toContain('"name":"operator"');
 });
 
 test("a viewer inspects VMs, and lists snapshots and users", async () => {
