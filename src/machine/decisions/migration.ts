@@ -240,8 +240,8 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MoveCommand[
 }
 
 /** Placing or moving thousands of VMs at once would keep the leader from sending heartbeats (row U4). */
-export const drainPartLength = 250;
-const drainMovesAtOnce = 32;
+export const drainPartLength = 100;
+const drainMovesAtOnce = 16;
 
 function pendingDrainMoves(state: MachineState, node: NodeId, turn: number): readonly MoveCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) return [{ kind: "worker-admin", node, admin: "drained" }];

@@ -67,13 +67,13 @@ test("a VM whose disk could not be copied has the reason", () => {
 
 test("a large drain moves a few VMs at a time, also those behind hundreds that cannot leave", () => {
   log.accept(worker("n1", { drivers: ["process", "qemu"], memoryMib: 2 ** 30 }));
-  for (let at = 1_000; at < 1_600; at++)
+  for (let at = 1_000; at < 1_250; at++)
     log.accept({
-      ...create(`vm-${at}`, { node: "n1", driver: at < 1_500 ? "qemu" : "process" }),
+      ...create(`vm-${at}`, { node: "n1", driver: at < 1_200 ? "qemu" : "process" }),
       start: false,
     } as Command);
   drain();
   const turns = [0, 1, 2, 3].map((turn) => pendingMoves(log.state, turn));
-  expect(turns.map(({ length }) => length)).toEqual([0, 0, 32, 0]);
-  expect(turns[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1500" });
+  expect(turns.map(({ length }) => length)).toEqual([0, 0, 16, 0]);
+  expect(turns[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1200" });
 });
