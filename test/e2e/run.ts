@@ -16,6 +16,8 @@ export class Run {
   readonly directory = realpathSync(mkdtempSync(join(tmpdir(), "blixard-e2e-")));
   readonly #clusters: Cluster[] = [];
   failed = false;
+  /** Whether the traces of its clusters are checked after all tests. */
+  isVerified = true;
 
   /** Starts daemons n1 … and forms a cluster. With 0, no daemon is started. */
   async cluster(size: number, launchOptions: LaunchOptions = {}): Promise<Cluster> {
@@ -38,7 +40,7 @@ export class Run {
     const isGood = !this.failed;
     this.failed = true;
     try {
-      if (isGood) for (const cluster of this.#clusters) await cluster.leaveTraces(inject("traces"));
+      if (isGood && this.isVerified) for (const cluster of this.#clusters) await cluster.leaveTraces(inject("traces"));
       this.failed = !isGood;
     } finally {
       await endProcessesIn(this.directory);
