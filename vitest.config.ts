@@ -38,6 +38,7 @@ const longest = [
   "e2e/chaos",
   "e2e/former-commands",
   "e2e/failover",
+  "e2e/bound-vms",
   "e2e/bridge",
   "e2e/disk-moves",
   "e2e/migration",

@@ -66,7 +66,7 @@ Configurations(told) ==
 TableOf(told) ==
     [vm \in {told[k].vm : k \in 1..Len(told)} |->
         LET v == told[CHOOSE k \in 1..Len(told) : told[k].vm = vm]
-        IN  Moving(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, 0), MoveIn(v), 0)]
+        IN  Moving(Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, 0), v), MoveIn(v), 0)]
 
 (* Lines of a cluster without leases tell of none.                         *)
 ToldIn(e, field) == IF field \in DOMAIN e THEN e[field] ELSE <<>>
@@ -74,7 +74,7 @@ ToldIn(e, field) == IF field \in DOMAIN e THEN e[field] ELSE <<>>
 LeasesIn(e) ==
     LET told == ToldIn(e, "leases")
     IN  [w \in {told[k].node : k \in 1..Len(told)} |->
-            LET lease == told[CHOOSE k \in 1..Len(told) : told[k].node = w] IN Lease(lease.epoch, lease.held)]
+            LET lease == told[CHOOSE k \in 1..Len(told) : told[k].node = w] IN LeaseIn(lease)]
 
 -----------------------------------------------------------------------------
 (* Consensus.                                                              *)
@@ -195,7 +195,7 @@ StateAsTold(i, e) ==
 -----------------------------------------------------------------------------
 (* The cluster.                                                            *)
 
-ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm",
+ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "FreeVm", "EndSurvivor",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 (* No node keeps silent about what it came to: whoever applies tells the   *)
@@ -240,6 +240,8 @@ ClusterAction(i, e) ==
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
       [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
+      [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "StopVm"        -> StopVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmEnded"       -> NameAsTold(i, e) /\ VmEnded(i, e.uuid)
@@ -291,7 +293,7 @@ StillAsTold(i, e) ==
 RecoveredTable(told) ==
     [vm \in {told[k].vm : k \in 1..Len(told)} |->
         LET v == told[CHOOSE k \in 1..Len(told) : told[k].vm = vm]
-        IN  [Record(v.uuid, v.owner, v.desired, v.observed, v.generation, v.seen) EXCEPT
+        IN  [Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, v.seen), v) EXCEPT
                 !.size = SizeOf(v), !.room = IF "room" \in DOMAIN v THEN v.room ELSE "", !.move = MoveIn(v)]]
 
 (* What workers offer, and what the recovered VMs take of it.              *)
@@ -427,7 +429,7 @@ DropHistory ==
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
-                   applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers,
+                   applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, trimmed, heard>>
 
 (* What every step must respect besides.                                   *)

@@ -29,9 +29,11 @@ VARIABLES
     lapsed,         \* workers whose lease a committed entry called expired, and that have got no other since
     ownLease,       \* ownLease[i]: the latest state of its own lease that i has ever applied; a restart does not change it
     offers,         \* offers[i]: what workers offer at i, and what is reserved of it
-    rooms           \* history: what the entry at an index did to a reservation or an offer
+    rooms,          \* history: what the entry at an index did to a reservation or an offer
+    free            \* free[p]: process p has no deadline; see "Bound VMs"
 
-leaseVars   == <<leases, holding, grants, lapsed, ownLease, offers, rooms>>
+butFree     == <<leases, holding, grants, lapsed, ownLease, offers, rooms>>
+leaseVars   == <<butFree, free>>
 clusterVars == <<applied, vms, running, ready, doubtful, standing, reports, finished, outcomes, digests, configurations, leaseVars>>
 
 NoLease == [epoch |-> 0, held |-> FALSE]
@@ -55,6 +57,7 @@ ClusterInit ==
     /\ ownLease       = [i \in Server |-> NoLease]
     /\ offers         = [i \in Server |-> <<>>]
     /\ rooms          = <<>>
+    /\ free           = <<>>
 
 -----------------------------------------------------------------------------
 (* Functions as tables.                                                    *)
@@ -65,6 +68,8 @@ Drop(table, key)       == [k \in DOMAIN table \ {key} |-> table[k]]
 
 (* Says `value` of `key`, or agrees with what was said before.             *)
 Agrees(table, key, value) == Has(table, key) => table[key] = value
+
+Process(i, uuid) == [uuid |-> uuid, server |-> i]
 
 NoMove == [index |-> 0, to |-> "", restart |-> FALSE, live |-> FALSE]
 
@@ -130,15 +135,56 @@ OwnLeaseAfter(i, before, after) ==
         ELSE IF after[i].epoch > was.epoch \/ (after[i].epoch = was.epoch /\ ~after[i].held) THEN after[i]
         ELSE was
 
-LeaseOps == {"lease-acquire", "lease-expire"}
+LeaseOps == {"lease-acquire", "lease-expire", "lease-off"}
+
+(* An operator has asserted that the machine is off; until its next lease. *)
+IsOff(table, w) == Has(table, w) /\ Has(table[w], "off")
+LeaseIn(told)   == IF Has(told, "off") THEN [epoch |-> told.epoch, held |-> told.held, off |-> TRUE] ELSE Lease(told.epoch, told.held)
 
 (* What the lease entry c at index k may do where there was `table`.       *)
 IsLeaseOutcome(k, c, table, change) ==
     /\ change.node = c.node
     /\ EpochOf(table, c.node) = c.generation
+    /\ Has(change, "off") <=> c.op = "lease-off"
     /\ CASE c.op = "lease-acquire" -> change.epoch = k /\ change.held
          [] c.op = "lease-expire"  -> IsHeld(table, c.node) /\ change.epoch = c.generation /\ ~change.held
+         [] c.op = "lease-off"     -> IsExpired(table, c.node) /\ change.epoch = c.generation /\ ~change.held
          [] OTHER                  -> FALSE
+
+-----------------------------------------------------------------------------
+(* Bound VMs.  The process of such a VM has no deadline, and runs on       *)
+(* without a lease.  So the VM leaves a worker that does not answer only   *)
+(* after an assertion.  `bond` is "never", or "ending" until the worker    *)
+(* reports that the process is gone; other records lack the field.         *)
+(* free[p] is "bound"; "left" when the VM has left by an assertion, so     *)
+(* that p is taken as ended; or "survived" if p still ran after that.      *)
+
+BondIn(record)       == IF Has(record, "bond") THEN record.bond ELSE ""
+Bonded(record, told) == IF Has(told, "bond") THEN [bond |-> told.bond] @@ record ELSE record
+
+(* The bonds that command c may leave behind.                              *)
+BondsAfter(c, vm) ==
+    LET was == BondIn(vm)
+    IN  IF Has(c, "failover")
+        THEN {IF c.failover = "never" THEN "never" ELSE IF was = "" \/ IsOver(vm) \/ Waits(vm) THEN "" ELSE "ending"}
+        ELSE IF was = "ending" /\ c.op \in {"vm-report", "vm-reassign"} THEN {"ending", ""}
+        ELSE {was}
+
+(* `free` after entries that nobody has applied before.                    *)
+FreeAfter(l, fresh) ==
+    LET gone == {fresh[m].index : m \in {n \in 1..Len(fresh) : l[fresh[n].index].command.op = "vm-reassign"}}
+        left == {Process(l[k].command.node, l[k].command.uuid) : k \in gone}
+    IN  [p \in DOMAIN free |-> IF p \in left THEN "left" ELSE free[p]]
+
+(* No entry ends the bond of a VM while its process runs without deadline. *)
+KeepBonds(l, fresh) ==
+    \A m \in 1..Len(fresh) :
+        LET p == Process(fresh[m].owner, fresh[m].uuid)
+        IN  Has(free, p) /\ p \in running /\ free[p] = "bound" =>
+                BondIn(fresh[m]) # "" \/ l[fresh[m].index].command.op = "vm-reassign"
+
+(* Some nodes were not checked from their beginning.                       *)
+SomeAreAssumed == \E j \in Server : role[j] = Unknown \/ Resumed(j)
 
 -----------------------------------------------------------------------------
 (* The move that command c at index k leaves behind: none but that which   *)
@@ -175,6 +221,7 @@ IsOutcome(c, table, held, change) ==
             /\ c.node # "" => change.owner = c.node
             /\ change.toDesired = (IF c.start THEN "running" ELSE "stopped")
             /\ change.toObserved = "pending" /\ MoveIn(change) = NoMove
+            /\ BondIn(change) = (IF Has(c, "failover") THEN "never" ELSE "")
        ELSE /\ Has(table, c.vm)
             /\ LET vm == table[c.vm]
                IN  /\ change.uuid = vm.uuid /\ (c.op \notin {"vm-reassign", "vm-switch", "vm-retry", "vm-hand-over", "vm-admit"} => change.owner = vm.owner)
@@ -276,6 +323,7 @@ IsOutcome(c, table, held, change) ==
                         [] c.op = "vm-reassign" ->
                              /\ c.uuid = vm.uuid /\ c.node = vm.owner /\ c.generation = vm.generation
                              /\ IsExpired(held, vm.owner)
+                             /\ BondIn(vm) # "" => IsOff(held, vm.owner)
                              /\ IF vm.desired = "deleted"
                                 THEN /\ change.toDesired = "absent" /\ change.toObserved = "absent"
                                      /\ change.owner = vm.owner /\ change.generation = vm.generation
@@ -294,10 +342,11 @@ IsOutcome(c, table, held, change) ==
                         (* does not change during one.                                      *)
                         [] c.op = "vm-set" ->
                              /\ vm.desired # "deleted" /\ ~IsMoving(vm)
-                             /\ "size" \in DOMAIN change
-                             /\ change.size.cpus >= c.size.cpus /\ change.size.memoryMib >= c.size.memoryMib
-                             /\ (change.size @@ vm.size).priority = (c @@ vm.size).priority
-                             /\ "ttlMs" \in DOMAIN change.size => vm.room # "held"
+                             /\ Has(change, "size") \/ BondIn(change) # BondIn(vm)
+                             /\ LET size == IF Has(change, "size") THEN change.size @@ vm.size ELSE vm.size
+                                IN  /\ size.cpus >= c.size.cpus /\ size.memoryMib >= c.size.memoryMib
+                                    /\ size.priority = (c @@ vm.size).priority
+                             /\ Has(change, "size") /\ Has(change.size, "ttlMs") => vm.room # "held"
                              /\ change.toDesired = vm.desired /\ change.toObserved = vm.observed
                              /\ change.generation = vm.generation
                         (* Processes are known by the name of their VM, hence it has none.  *)
@@ -327,6 +376,7 @@ IsOutcome(c, table, held, change) ==
                              /\ c.op \in {"vm-report", "vm-reassign"}
                              /\ DOMAIN change.size = {"cpus", "memoryMib"}
                              /\ change.size.cpus <= vm.size.cpus /\ change.size.memoryMib <= vm.size.memoryMib
+                   /\ change.toDesired = "absent" \/ BondIn(change) \in BondsAfter(c, vm)
                    /\ change.toDesired = "absent" \/ IF c.op = "vm-carry" THEN IsCarry(c, vm, change)
                                                      ELSE MoveIn(change) = MoveAfter(change.index, c, vm)
 
@@ -359,7 +409,7 @@ After(c, table, change) ==
                                  /\ change.toDesired # "running" \/ change.toObserved = "failed" THEN change.generation
                          ELSE IF change.owner = Nil /\ change.toObserved \in {"stopped", "failed"} THEN change.generation
                          ELSE was.seen
-             IN  [Record(change.uuid, change.owner, change.toDesired, change.toObserved, change.generation, seen) EXCEPT
+             IN  [Bonded(Record(change.uuid, change.owner, change.toDesired, change.toObserved, change.generation, seen), change) EXCEPT
                      !.size   = IF c.op = "vm-create" THEN SizeOf(c)
                                 ELSE IF "size" \in DOMAIN change
                                 THEN change.size @@ was.size
@@ -465,7 +515,7 @@ AfterEntry(l, tables, k, changes, granted, booked) ==
                  ELSE IF at = {} THEN tables
                  ELSE LET change == granted[MinOf(at)]
                       IN  IF Cardinality(at) = 1 /\ IsLeaseOutcome(k, c, tables.held, change)
-                          THEN [tables EXCEPT !.held = Put(tables.held, change.node, Lease(change.epoch, change.held))]
+                          THEN [tables EXCEPT !.held = Put(tables.held, change.node, LeaseIn(change))]
                           ELSE Fail
         ELSE IF c.op \in WorkerOps
         THEN IF told = <<>> THEN tables
@@ -526,6 +576,10 @@ Apply(i, n, changes, checks, told, granted, booked) ==
            /\ rooms' = IF vmAt \subseteq DOMAIN rooms THEN rooms
                        ELSE [k \in vmAt \ DOMAIN rooms |-> TellAt(booked, k)] @@ rooms
            /\ lapsed' = LapsedAfter(lapsed, SelectSeq(granted, LAMBDA change : change.index \notin DOMAIN grants))
+           /\ IF free = <<>> \/ changes = <<>> THEN UNCHANGED free
+              ELSE LET fresh == SelectSeq(changes, LAMBDA change : change.index \notin DOMAIN outcomes)
+                   IN  /\ SomeAreAssumed \/ KeepBonds(log[i], fresh)
+                       /\ free' = FreeAfter(log[i], fresh)
            (* Equal digests at equal indices.                               *)
            /\ \A m \in 1..Len(checks) : checks[m].index \in span /\ Agrees(digests, checks[m].index, checks[m].digest)
            /\ digests' = LET fresh == {m \in 1..Len(checks) : ~Has(digests, checks[m].index)}
@@ -589,13 +643,10 @@ Forget(i) ==
     /\ holding'  = [holding EXCEPT ![i] = 0]
     /\ finished' = [finished EXCEPT ![i] = {}]
     /\ doubtful' = doubtful \cup {p \in running : p.server = i /\ ~\E guest \in ready : guest.server = i /\ guest.uuid = p.uuid}
-    /\ UNCHANGED <<running, ready, standing, reports, outcomes, digests, configurations, grants, lapsed, ownLease, rooms>>
+    /\ UNCHANGED <<running, ready, standing, reports, outcomes, digests, configurations, grants, lapsed, ownLease, rooms, free>>
 
 (* What lines tell of a record that they only repeat.                      *)
 Told(vm) == [vm EXCEPT !.seen = 0, !.size = NoSize, !.room = "", !.carried = 0]
-
-(* Some nodes were not checked from their beginning.                       *)
-SomeAreAssumed == \E j \in Server : role[j] = Unknown \/ Resumed(j)
 
 (* The tables at index n follow from what lines have told.                 *)
 AreKnownAt(n) ==
@@ -621,13 +672,18 @@ Restore(i, n, digest, table, held) ==
            /\ \A vm \in DOMAIN told : Told(told[vm]) = Told(table[vm])
            /\ vms' = [vms EXCEPT ![i] = told]
     /\ applied' = [applied EXCEPT ![i] = n]
-    /\ UNCHANGED <<running, ready, doubtful, standing, reports, finished, outcomes, digests, configurations, holding, grants, lapsed, rooms>>
+    /\ UNCHANGED <<running, ready, doubtful, standing, reports, finished, outcomes, digests, configurations, holding, grants, lapsed, rooms, free>>
 
 -----------------------------------------------------------------------------
 (* The executor.                                                           *)
 
-Process(i, uuid) == [uuid |-> uuid, server |-> i]
 Guest(i, uuid, generation) == [uuid |-> uuid, server |-> i, generation |-> generation]
+
+(* The processes that the bound VMs of i may have, as their records say.   *)
+BoundAt(i, table) ==
+    [p \in {Process(i, table[vm].uuid) : vm \in {name \in DOMAIN table : table[name].owner = i /\ BondIn(table[name]) # ""}} |-> "bound"]
+
+WithoutFree(p) == IF Has(free, p) THEN Drop(free, p) ELSE free
 
 (* The cluster is founded anew on the rows at i, which are those of index  *)
 (* n.  Of the processes of its VMs nothing is certain but what their       *)
@@ -642,6 +698,7 @@ RecoverRows(i, n, digest, table, held, offered) ==
         /\ ready'    = {Guest(i, table[vm].uuid, table[vm].seen) : vm \in up}
         /\ lapsed'   = {w \in DOMAIN held : ~held[w].held}
         /\ standing' = {}
+        /\ free'     = BoundAt(i, table)
         /\ UNCHANGED <<applied, vms, reports, finished, configurations, leases, holding, grants, ownLease, offers, rooms>>
 
 IsOwn(i, vm, uuid, generation) ==
@@ -674,7 +731,6 @@ Still(i, uuid, move, kind, generation) ==
     [uuid |-> uuid, server |-> i, move |-> move, kind |-> kind, generation |-> generation]
 
 StandingAt(i, uuid) == {p \in standing : p.server = i /\ p.uuid = uuid}
-ElsewhereStanding(i) == {p \in standing : p.server # i}
 NoneThere(processes) == \A p \in processes : p.kind \in {"waits", "filled"}
 
 (* Which processes i had started before it resumed is not told.            *)
@@ -721,6 +777,7 @@ ResumeRows(i, n, digest, told) ==
         /\ doubtful' = doubtful \cup found
         /\ ready'    = ready \cup {Guest(i, tables.table[vm].uuid, tables.table[vm].seen) : vm \in up}
         /\ finished' = [finished EXCEPT ![i] = {}]
+        /\ free'     = free @@ BoundAt(i, tables.table)
         /\ UNCHANGED <<standing, reports, configurations, grants, rooms>>
 
 Launch(i, vm, uuid, generation) ==
@@ -738,7 +795,8 @@ Launch(i, vm, uuid, generation) ==
     /\ [uuid |-> uuid, generation |-> generation] \notin finished[i]
     /\ running'  = running \cup {Process(i, uuid)}
     /\ doubtful' = doubtful \ {Process(i, uuid)}
-    /\ UNCHANGED <<standing, applied, vms, ready, reports, outcomes, digests, configurations, leaseVars>>
+    /\ free'     = WithoutFree(Process(i, uuid))
+    /\ UNCHANGED <<standing, applied, vms, ready, reports, outcomes, digests, configurations, butFree>>
 
 (* A generation has one process, so every start needs an entry of the log. *)
 (* A daemon that has died may not know of a launch that no entry reports.  *)
@@ -763,9 +821,27 @@ VmReady(i, vm, uuid, generation) ==
 (* what it applied before the restart: see LeaseIsOver.                    *)
 AdoptVm(i, vm, uuid, generation) ==
     /\ Process(i, uuid) \in running \/ StandingAt(i, uuid) # {} \/ MayBeFromBefore(i, uuid)
-    /\ ~LeaseIsOver(i)
+    /\ ~LeaseIsOver(i) \/ Has(free, Process(i, uuid))
     /\ doubtful' = doubtful \ {Process(i, uuid)}
     /\ UNCHANGED <<standing, applied, vms, running, ready, reports, finished, outcomes, digests, configurations, leaseVars>>
+
+(* The owner takes the deadline from a process, or starts it without one.  *)
+(* No entry may have ended the bond, or asked for that.  A daemon that has *)
+(* restarted may have old rows until it holds its lease again.             *)
+FreeVm(i, vm, uuid) ==
+    /\ Has(vms[i], vm) /\ vms[i][vm].uuid = uuid /\ vms[i][vm].owner = i
+    /\ BondIn(vms[i][vm]) = "never"
+    /\ MayRun(i)
+    /\ HasProcess(i, uuid)
+    /\ free' = Put(free, Process(i, uuid), "bound")
+    /\ UNCHANGED <<standing, applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, butFree>>
+
+(* A worker that was said to be off finds that it runs a VM which has left.*)
+EndSurvivor(i, vm, uuid) ==
+    /\ IsOff(leases[i], i)
+    /\ ~Has(vms[i], vm) \/ vms[i][vm].uuid # uuid \/ vms[i][vm].owner # i
+    /\ free' = Put(free, Process(i, uuid), "survived")
+    /\ UNCHANGED <<standing, applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, butFree>>
 
 (* The driver confirmed that the guest stands still.  It is told of the    *)
 (* generation that asked for that, so it is no guest that is up.           *)
@@ -790,7 +866,8 @@ VmEnded(i, uuid) ==
     /\ ready'    = {guest \in ready : guest.uuid # uuid \/ guest.server # i}
     /\ doubtful' = doubtful \ {Process(i, uuid)}
     /\ standing' = standing \ StandingAt(i, uuid)
-    /\ UNCHANGED <<applied, vms, reports, finished, outcomes, digests, configurations, leaseVars>>
+    /\ free'     = WithoutFree(Process(i, uuid))
+    /\ UNCHANGED <<applied, vms, reports, finished, outcomes, digests, configurations, butFree>>
 
 (* Moves with memory.  The target starts a process that waits for the      *)
 (* memory of the guest; the source sends it, and its guest stands still;   *)
@@ -806,14 +883,15 @@ AwaitVm(j, vm, uuid, generation, move) ==
     /\ Process(j, uuid) \notin running
     /\ NoneThere(StandingAt(j, uuid))
     /\ standing' = (standing \ StandingAt(j, uuid)) \cup {Still(j, uuid, move, "waits", generation)}
-    /\ UNCHANGED <<running, ready, doubtful, reports, ButStanding>>
+    /\ free'     = WithoutFree(Process(j, uuid))
+    /\ UNCHANGED <<running, ready, doubtful, reports, applied, vms, finished, outcomes, digests, configurations, butFree>>
 
 (* The guest stands still, and its memory was sent: the target has it,     *)
 (* whatever becomes of this process before the daemon there takes notice.  *)
 SuspendVm(i, vm, uuid, generation, move) ==
     /\ IsOwn(i, vm, uuid, generation)
     /\ vms[i][vm].move.live /\ vms[i][vm].move.index = move
-    /\ HoldsLease(i)
+    /\ HoldsLease(i) \/ Has(free, Process(i, uuid))
     /\ HasProcess(i, uuid)
     /\ running'  = running \ {Process(i, uuid)}
     /\ ready'    = {guest \in ready : guest.uuid # uuid \/ guest.server # i}
@@ -884,18 +962,26 @@ ReportVm(i, vm, uuid, generation, observed) ==
 LeaseCommand(op, w, epoch) ==
     [op |-> op, vm |-> "", uuid |-> "", node |-> w, start |-> FALSE, generation |-> epoch, observed |-> ""]
 
-(* i asks for a lease in place of the one with this epoch: nothing runs    *)
-(* there, so nothing is lost to it that somebody else may run by now.      *)
+(* What needs the lease of i: all that it has but its free processes.      *)
+IsLeased(i, p) == p.server = i /\ (~Has(free, Process(i, p.uuid)) \/ Process(i, p.uuid) \in doubtful)
+
+NothingIsLeased(i) ==
+    /\ \A p \in running : IsLeased(i, p) => p \in doubtful
+    /\ NoneThere({p \in standing : IsLeased(i, p)})
+
+(* i asks for a lease in place of the one with this epoch.  Nothing runs   *)
+(* there but VMs that are bound to it, so nothing is lost to it that       *)
+(* somebody else may run by now.                                           *)
 AskLease(i, epoch) ==
     /\ EpochOf(leases[i], i) = epoch
-    /\ \A p \in running : p.server = i => p \in doubtful
-    /\ NoneThere({p \in standing : p.server = i})
+    /\ NothingIsLeased(i)
+    /\ \A p \in running : p.server = i /\ ~IsLeased(i, p) => Has(BoundAt(i, vms[i]), p)
     /\ holding[i] = 0 \/ Resumed(i)
-    /\ standing' = ElsewhereStanding(i)
+    /\ standing' = {p \in standing : ~IsLeased(i, p)}
     /\ reports'  = reports \cup {LeaseCommand("lease-acquire", i, epoch)}
-    /\ running'  = {p \in running : p.server # i}
+    /\ running'  = {p \in running : ~IsLeased(i, p)}
     /\ doubtful' = {p \in doubtful : p.server # i}
-    /\ ready'    = {guest \in ready : guest.server # i}
+    /\ ready'    = {guest \in ready : ~IsLeased(i, guest)}
     /\ UNCHANGED <<applied, vms, finished, outcomes, digests, configurations, leaseVars>>
 
 (* The leader has acknowledged the first renewal since i lost its lease or *)
@@ -905,16 +991,15 @@ HoldLease(i, epoch) ==
     (* No leader renews a lease that i has seen expire.                    *)
     /\ ownLease[i] \in {NoLease, Lease(epoch, TRUE)}
     /\ holding' = [holding EXCEPT ![i] = epoch]
-    /\ UNCHANGED <<standing, applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, leases, grants, lapsed, ownLease, offers, rooms>>
+    /\ UNCHANGED <<standing, applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, leases, grants, lapsed, ownLease, offers, rooms, free>>
 
-(* i could not renew in time by its own clock: nothing runs there any more.*)
+(* i could not renew in time by its own clock: only free processes are left.*)
 LoseLease(i, epoch) ==
     /\ holding[i] = epoch \/ Resumed(i)
-    /\ \A p \in running : p.server = i => p \in doubtful
-    /\ NoneThere({p \in standing : p.server = i})
-    /\ standing' = ElsewhereStanding(i)
+    /\ NothingIsLeased(i)
+    /\ standing' = {p \in standing : ~IsLeased(i, p)}
     /\ holding' = [holding EXCEPT ![i] = 0]
-    /\ UNCHANGED <<applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, leases, grants, lapsed, ownLease, offers, rooms>>
+    /\ UNCHANGED <<applied, vms, running, ready, doubtful, reports, finished, outcomes, digests, configurations, leases, grants, lapsed, ownLease, offers, rooms, free>>
 
 (* The leader l has acknowledged no renewal of w for long enough.          *)
 ExpireLease(l, w, epoch) ==
@@ -955,7 +1040,7 @@ MayBeEarlierReport(c) ==
 ReportsAreMade(entries) ==
     \A k \in 1..Len(entries) :
         entries[k].kind = "vm" =>
-            (entries[k].command.op \in {"vm-report", "vm-hand-over", "vm-rollback"} \cup LeaseOps =>
+            (entries[k].command.op \in {"vm-report", "vm-hand-over", "vm-rollback", "lease-acquire", "lease-expire"} =>
                 \/ entries[k].command \in reports \/ entries[k].command.node \in Believed
                 \/ MayBeEarlierReport(entries[k].command)
                 \/ IsOfDroppedVm(entries[k].command))
@@ -967,12 +1052,18 @@ ReportsAreMade(entries) ==
 (* worker's watchdog has ended: an entry calls the lease of that worker    *)
 (* expired, and the worker has not reported the end yet. What the worker   *)
 (* may still say of the process depends on what it has applied: see        *)
-(* LeaseIsOver and IsForeign.                                              *)
-HasEndedWithLease(p) == p.server \in lapsed \/ IsBelieved(p.server) \/ (Resumed(p.server) /\ p \in doubtful)
+(* LeaseIsOver and IsForeign.  A free process has no watchdog: it is taken  *)
+(* as ended only if its VM has left by an assertion.                       *)
+HasEndedWithLease(p) ==
+    \/ IF Has(free, p) THEN free[p] # "bound" ELSE p.server \in lapsed
+    \/ IsBelieved(p.server) \/ (Resumed(p.server) /\ p \in doubtful)
 
 AtMostOneOwnerRunning ==
     \A a, b \in running :
         a.uuid = b.uuid /\ ~HasEndedWithLease(a) /\ ~HasEndedWithLease(b) => a.server = b.server
+
+(* No worker that an operator has called off still ran a VM that had left. *)
+AssertionsWereTrue == \A p \in DOMAIN free : free[p] # "survived"
 
 (* What stands still for a move does not run.                              *)
 StandingOnesDoNotRun == \A p \in standing : Process(p.server, p.uuid) \notin running

@@ -64,7 +64,7 @@ Begin ==
     /\ outcomes'     = [k \in 1..3 |-> <<>>]
     /\ grants'       = [k \in 1..3 |-> <<>>]
     /\ UNCHANGED <<messages, currentTerm, votedFor, configurationIndex, votes, matchIndex, durable, pending, leaders,
-                   running, ready, doubtful, standing, reports, finished, digests, configurations, lapsed, offers, rooms, timeVars>>
+                   running, ready, doubtful, standing, reports, finished, digests, configurations, lapsed, offers, rooms, free, timeVars>>
 
 Commit(command) ==
     /\ Len(committedLog) < MaxEntries
@@ -200,7 +200,7 @@ Crash(i) ==
     /\ holding[i] # 0
     /\ holding' = [holding EXCEPT ![i] = 0]
     /\ UNCHANGED <<raftVars, applied, vms, running, ready, doubtful, standing, reports, finished, outcomes, digests, configurations,
-                   leases, grants, lapsed, ownLease, offers, rooms, timeVars>>
+                   leases, grants, lapsed, ownLease, offers, rooms, free, timeVars>>
 
 Reassign(from, generation) ==
     [op |-> "vm-reassign", vm |-> Vm, uuid |-> Uuid, node |-> from, start |-> FALSE, generation |-> generation, observed |-> ""]

@@ -36,6 +36,7 @@ MCInit ==
     /\ ownLease       = [i \in Server |-> NoLease]
     /\ offers         = [i \in Server |-> <<>>]
     /\ rooms          = <<>>
+    /\ free           = <<>>
 
 Wish(op, node) ==
     [op |-> op, vm |-> Vm, uuid |-> "", node |-> node, start |-> FALSE, generation |-> 0, observed |-> ""]

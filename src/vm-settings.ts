@@ -29,6 +29,8 @@ export interface VmSetting {
   /** Its part of the field `cloudInit`. */
   readonly part?: keyof CloudInit;
   readonly needs: Need;
+  /** For a setting of the next start: whether the process of this specification can get a new value nevertheless. */
+  readonly isAtOnce?: (spec: VmSpec) => boolean;
   /** The value that is compared and shown. Default: that of its first field. */
   readonly value?: (spec: VmSpec) => unknown;
   /** `apply` keeps it if the file does not name it. Other settings go back to their defaults. */
@@ -91,6 +93,17 @@ const table = {
     value: ({ restart }) => (restart?.when === "never" ? undefined : restart),
     remark: "`--restart` resets the limit and the delay, unless they are given with it.",
   },
+  failover: {
+    ...{
+      fields: ["failover"],
+      needs: "next-start",
+      isKept: true,
+      type: { kind: "choice", options: ["never", "lease"] },
+    },
+    isAtOnce: ({ failover }) => failover !== "never",
+    help: "never: the VM is bound to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk, else lease]",
+    remark: "`never` applies at once.",
+  },
   health: {
     ...{ fields: ["health"], needs: "nothing" },
     remark: "A check of a port that is published from the next start on waits for this start.",
@@ -151,6 +164,12 @@ export const plainSettings = settingNames.flatMap((name) => {
   const { fields, type, help } = vmSettings[name];
   return type === undefined ? [] : [{ name, field: fields[0], type, help } as PlainSetting];
 });
+
+/** Returns whether a process that has this specification gets a new value of the setting. */
+export function changesAtOnce(name: SettingName, spec: VmSpec): boolean {
+  const { needs, isAtOnce } = vmSettings[name];
+  return needs === "nothing" || isAtOnce?.(spec) === true;
+}
 
 /** Returns the value of a setting; null if the VM does not have it. */
 export function settingValue(name: SettingName, spec: VmSpec): unknown {

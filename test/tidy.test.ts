@@ -39,6 +39,7 @@ const sharedFiles = [
   "start-thread.ts",
   "text-file.ts",
   "user-account.ts",
+  "no-deadline.ts",
   "vm-settings.ts",
   "volume-layout.ts",
   "workload-name.ts",
@@ -164,10 +165,15 @@ describe("folders", () => {
     expect(reaching.filter((path) => !path.startsWith("sim/") && !path.startsWith("checks/simulated-"))).toEqual([]);
   });
 
-  test("among the commands, only `node start` imports the daemon, and three others import its offline functions", () => {
-    const offline = ["commands/cluster/recover.ts", "commands/cluster/restore.ts", "commands/node/unfence.ts"];
+  test("among the commands, only `node start` imports the daemon, and four others import its offline functions", () => {
+    const offline = [
+      "commands/cluster/recover.ts",
+      "commands/cluster/restore.ts",
+      "commands/node/end-vms.ts",
+      "commands/node/unfence.ts",
+    ];
     const mayReach = (from: string, to: string): boolean =>
-      from === "commands/node/start.ts" || (offline.includes(from) && to === "node/host/offline.ts");
+      from === "commands/node/start.ts" || (offline.includes(from) && /^node\/host\/(offline|end-vms)\.ts$/.test(to));
     const wrong = imports.filter(
       ({ from, to }) => folderOf(from) === "commands" && folderOf(to) === "node" && !mayReach(from, to),
     );

@@ -21,6 +21,7 @@ import type { Passage } from "./tables/packed-bytes.ts";
 import type { Happening } from "./model/records.ts";
 import type { RowChange } from "./tables/row-change.ts";
 import { decideImage } from "./decisions/image.ts";
+import { decideOff, decideSurvivor } from "./decisions/bond.ts";
 import { decideAcquire, decideExpire } from "./decisions/lease.ts";
 import { levelOf, newestLevel } from "./model/level.ts";
 import { findReply, refusalOf, storeReply } from "./state/session.ts";
@@ -37,6 +38,7 @@ import { decideWorker } from "./decisions/worker.ts";
 import { reservationOf } from "./model/reservation.ts";
 import {
   carryOut,
+  leaseChange,
   offerChange,
   vmChange,
   writeLeaf,
@@ -167,8 +169,7 @@ function writeAll(
     const step =
       write.table === "vm" ? vmChange(store.vms.get(write.formerKey ?? write.key), write.record, command) : undefined;
     if (step !== undefined) changed.vmChanges.push(step);
-    if (write.table === "lease")
-      changed.leaseChanges.push({ node: write.key, epoch: write.record.epoch, held: write.record.held });
+    if (write.table === "lease") changed.leaseChanges.push(leaseChange(write.record));
     const offer =
       write.table === "worker" ? offerChange(store.workers.get(write.key), write.record, write.key) : undefined;
     if (offer !== undefined) changed.offerChanges.push(offer);
@@ -287,10 +288,17 @@ function decideOther(
     | TraceViolation
     | UserCommand
     | VolumeCommand
-    | Extract<Command, { kind: "vm-set" | "vm-rename" | "voters-set" | "worker-report" }>,
+    | Extract<
+        Command,
+        { kind: "vm-set" | "vm-rename" | "voters-set" | "worker-report" | "lease-off" | "survivor-report" }
+      >,
   moment: Moment,
 ): Decision {
   switch (command.kind) {
+    case "lease-off":
+      return decideOff(state, command);
+    case "survivor-report":
+      return decideSurvivor(state, command);
     case "address-report":
       return decideAddresses(state, command, moment.index);
     case "vm-set":

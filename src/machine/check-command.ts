@@ -147,6 +147,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     }),
   ],
   ["lease-expire", shape({ kind: isKind, node: isIdentifier, epoch: isCount(1) }, { asserted: isMessage })],
+  ["lease-off", shape({ kind: isKind, node: isIdentifier, epoch: isCount(1), asserted: isMessage })],
+  ["survivor-report", shape({ kind: isKind, name: isName, node: isIdentifier, asserted: isMessage })],
   [
     "vm-report",
     shape(

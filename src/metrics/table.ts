@@ -143,7 +143,7 @@ export const sections = {
     blixard_cluster_vms: {
       type: "gauge",
       from: "cluster",
-      labels: { kind: 3, state: 10 },
+      labels: { kind: 3, state: 11 },
       help: "VMs, services and tasks by state, as `vm list` shows it.",
     },
     blixard_cluster_vm_wait_seconds: {

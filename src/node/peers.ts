@@ -131,6 +131,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "health-report",
   "steady-report",
   "address-report",
+  "survivor-report",
   "volume-made",
   "volume-copied",
   "volume-found",

@@ -10,6 +10,7 @@ import type { FencedStorage } from "../storage/storage.ts";
 import type { EpochTrace } from "../trace/epoch-trace.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
 import type { DaemonConfig } from "./host/config.ts";
+import { endFreeVms } from "./host/end-vms.ts";
 import { every } from "./host/every.ts";
 import type { Log } from "./host/log.ts";
 import type { Loop } from "./host/loop.ts";
@@ -79,6 +80,7 @@ const openCallsMs = 300;
 
 export class RunningDaemon implements Daemon {
   readonly #parts: RunningParts;
+  #isLeaving = false;
   #endHousekeeping = (): void => {};
   #ending: Promise<void> | null = null;
   #resolveStopped: (ended: Ended) => void = () => undefined;
@@ -153,12 +155,23 @@ export class RunningDaemon implements Daemon {
   /** Stops this node because the cluster has removed it. */
   leave(configurationIndex: number): void {
     const { log, identity, keys } = this.#parts;
-    if (identity.stored.removedAt !== undefined) return;
+    if (identity.stored.removedAt !== undefined || this.#isLeaving) return;
+    this.#isLeaving = true;
     log.warn("this node was removed from the cluster", { configurationIndex });
-    Promise.all([keys.forgetSealKey(), identity.markRemoved(configurationIndex)]).then(
-      () => this.stopSoon("removed from the cluster", exitStatus.conflict),
-      (error: unknown) => void this.fail(error),
-    );
+    this.#endFreeVms()
+      .then(() => Promise.all([keys.forgetSealKey(), identity.markRemoved(configurationIndex)]))
+      .then(
+        () => this.stopSoon("removed from the cluster", exitStatus.conflict),
+        (error: unknown) => void this.fail(error),
+      );
+  }
+
+  /** Nothing else would end them: a node that knows of its removal does not start again. */
+  async #endFreeVms(): Promise<void> {
+    const { config, log, leases } = this.#parts;
+    leases.stop();
+    for (const { name: vm, uuid } of await endFreeVms(config.dataDir))
+      log.error("a VM ran here although this node was removed; it was ended, and its disk stays", { vm, uuid });
   }
 
   /** Stops the daemon after the latest responses have been sent. */

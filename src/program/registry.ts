@@ -48,6 +48,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   login: () => import("../commands/login.ts"),
   model: () => import("../commands/model.ts"),
   "node:config": () => import("../commands/node/config.ts"),
+  "node:end-vms": () => import("../commands/node/end-vms.ts"),
   "node:identity": () => import("../commands/node/identity.ts"),
   "node:list": () => import("../commands/node/list.ts"),
   "node:reload": () => import("../commands/node/reload.ts"),

@@ -6,6 +6,8 @@ import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
+import { type Bond, bondOf } from "../machine/model/bond.ts";
+import { leaseChange } from "../machine/state/write.ts";
 import { priorityOf } from "../machine/decisions/preemption.ts";
 import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
 import { neededSize } from "../machine/model/vm-size.ts";
@@ -133,6 +135,7 @@ function tracedCommand(command: Command): TracedVmCommand {
         start,
         size,
         ...(timeoutMs === undefined ? {} : { timeoutMs }),
+        ...(spec.failover === "never" ? { failover: spec.failover } : {}),
       };
     }
     case "vm-report": {
@@ -184,7 +187,9 @@ function tracedOtherCommand(command: Command): TracedVmCommand {
       const cpus = settings.cpus ?? command.cpus ?? 0;
       const memoryMib = settings.memoryMib ?? command.memoryMib ?? 0;
       const priority = settings.priority === undefined ? {} : { priority: settings.priority ?? 0 };
-      return { ...noCommand, op: command.kind, vm, size: { cpus, memoryMib, priority: 0, ttlMs: 0 }, ...priority };
+      const failover = settings.failover === undefined ? {} : { failover: settings.failover ?? "lease" };
+      const size = { cpus, memoryMib, priority: 0, ttlMs: 0 };
+      return { ...noCommand, op: command.kind, vm, size, ...priority, ...failover };
     }
     case "vm-rename":
       return { ...noCommand, op: command.kind, vm: command.name, newName: command.newName };
@@ -197,6 +202,14 @@ function tracedOtherCommand(command: Command): TracedVmCommand {
     case "lease-acquire":
     case "lease-expire":
       return { ...noCommand, op: command.kind, node: command.node, generation: command.epoch };
+    case "lease-off":
+      return {
+        ...noCommand,
+        op: command.kind,
+        node: command.node,
+        generation: command.epoch,
+        asserted: command.asserted,
+      };
     default:
       throw new TypeError(`${command.kind} is no command about a VM or a worker`);
   }
@@ -242,7 +255,12 @@ export function tracedChange(index: number, change: VmChange): TracedVmChange {
     toObserved: after.observed,
     ...tracedMove(change.move),
     ...(change.size === undefined ? {} : { size: change.size }),
+    ...tracedBond(change.bond),
   };
+}
+
+function tracedBond(bond: Bond | undefined): { readonly bond?: Bond } {
+  return bond === undefined ? {} : { bond };
 }
 
 /** Returns the migration in progress; without one, no field. */
@@ -256,29 +274,29 @@ function tracedMove(move: VmRecord["migration"]): { readonly move?: TracedMove }
 
 /** Returns all leases, for lines that contain the whole state; without leases, no field. */
 export function tracedLeases(machine: MachineState): { readonly leases?: readonly TracedLease[] } {
-  const leases = listLeases(machine).map(({ node, epoch, held }) => ({ node, epoch, held }));
+  const leases = listLeases(machine).map(leaseChange);
   return leases.length === 0 ? {} : { leases };
 }
 
 /** Returns all VM records with every field that the specification knows, for lines with which a check can begin. */
 export function recoveredVms(machine: MachineState) {
-  return listVms(machine).map(
-    ({ spec, uuid, owner, desired, observed, generation, observedGeneration: seen, migration, next }) => {
-      const room = machine.reservations.get(spec.name)?.state ?? "";
-      return {
-        vm: spec.name,
-        uuid,
-        owner,
-        desired,
-        observed,
-        generation,
-        seen,
-        size: { ...tracedSize(spec), ...neededSize({ spec, ...(next && { next }) }) },
-        room,
-        ...tracedMove(migration),
-      };
-    },
-  );
+  return listVms(machine).map((vm) => {
+    const { spec, uuid, owner, desired, observed, generation, observedGeneration: seen, migration, next } = vm;
+    const room = machine.reservations.get(spec.name)?.state ?? "";
+    return {
+      vm: spec.name,
+      uuid,
+      owner,
+      desired,
+      observed,
+      generation,
+      seen,
+      size: { ...tracedSize(spec), ...neededSize({ spec, ...(next && { next }) }) },
+      room,
+      ...tracedMove(migration),
+      ...tracedBond(bondOf(vm)),
+    };
+  });
 }
 
 /** Returns the offers of all workers, for the same lines; without workers, no field. */
@@ -289,7 +307,9 @@ export function tracedOffers(machine: MachineState): { readonly offers?: readonl
 
 /** Returns all VM records, for lines that contain the whole state. */
 export function tracedVms(machine: MachineState): readonly (TracedVm & { readonly vm: string })[] {
-  return listVms(machine).map(({ spec, uuid, owner, desired, observed, generation, migration }) => {
-    return { vm: spec.name, uuid, owner, desired, observed, generation, ...tracedMove(migration) };
+  return listVms(machine).map((vm) => {
+    const { spec, uuid, owner, desired, observed, generation, migration } = vm;
+    const more = { ...tracedMove(migration), ...tracedBond(bondOf(vm)) };
+    return { vm: spec.name, uuid, owner, desired, observed, generation, ...more };
   });
 }

@@ -44,7 +44,11 @@ export interface TracedVm {
   readonly observed: string;
   readonly generation: number;
   readonly move?: TracedMove;
+  readonly bond?: TracedBond;
 }
+
+/** The VM is bound to its worker; with `ending`, until its present process has ended. */
+export type TracedBond = "never" | "ending";
 
 /**
  * The effect of an applied entry on a VM. If there is no record, both the desired and the observed state are `absent`.
@@ -65,6 +69,8 @@ export interface TracedVmChange {
   readonly move?: TracedMove;
   /** The room that the VM needs, if the step changes it. */
   readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
+  /** The bond after the step. */
+  readonly bond?: TracedBond;
 }
 
 /**
@@ -85,6 +91,8 @@ export interface TracedLease {
   readonly node: string;
   readonly epoch: number;
   readonly held: boolean;
+  /** An operator has asserted that the machine is off. */
+  readonly off?: true;
 }
 
 export type TraceSchema = 1 | 2;
@@ -321,6 +329,10 @@ export type TracedClusterStep =
   | { readonly event: "VmReady"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** After its own restart, the daemon has found the running process of the VM. */
   | { readonly event: "AdoptVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
+  /** The executor is about to take the deadline from the process of a bound VM, or to start it without one. */
+  | { readonly event: "FreeVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
+  /** The executor is about to end a free process whose VM has left, because of this wrong assertion. */
+  | { readonly event: "EndSurvivor"; readonly vm: string; readonly uuid: string; readonly asserted: string }
   /** The driver has confirmed that the guest is paused. */
   | { readonly event: "PauseVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to stop the VM. */

@@ -28,6 +28,7 @@ export interface TracedVmCommand {
     | "vm-rename"
     | "lease-acquire"
     | "lease-expire"
+    | "lease-off"
     | "worker-register"
     | "worker-remove";
   /** `""` for commands about leases and workers. */
@@ -55,6 +56,10 @@ export interface TracedVmCommand {
   readonly size?: TracedSize;
   /** Only for a `vm-set` that names the priority. */
   readonly priority?: number;
+  /** Only for a `vm-create` that binds the VM, and a `vm-set` that names the setting. */
+  readonly failover?: "never" | "lease";
+  /** Only for `lease-off`: who has asserted that the machine is off, and why. */
+  readonly asserted?: string;
   /** Only for `vm-preempt`: the VM that preempts this one. */
   readonly by?: string;
   /** Only for `vm-rename`. */

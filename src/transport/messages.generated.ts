@@ -1868,26 +1868,32 @@ export function readStopNodeRequest(reader: Reader, end: number): StopNodeReques
 
 export interface StopNodeResponse {
   readonly leaseMs: number | null;
+  readonly bound: readonly string[];
 }
 
 export function writeStopNodeResponse(writer: Writer, message: Init<StopNodeResponse>): void {
   if (message.leaseMs !== undefined && message.leaseMs !== null) writer.uint(8, message.leaseMs);
+  for (const item of message.bound ?? []) writer.string(18, item);
 }
 
 export function readStopNodeResponse(reader: Reader, end: number): StopNodeResponse {
   let leaseMs: number | null = null;
+  let bound: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 8:
         leaseMs = reader.uint();
         break;
+      case 18:
+        (bound ??= []).push(reader.string("bound"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { leaseMs };
+  return { leaseMs, bound: bound ?? none };
 }
 
 export interface AnnounceStopRequest {
@@ -4193,6 +4199,8 @@ export interface VmCreateRequest {
   readonly devices: readonly string[];
   readonly cpu: string;
   readonly description: string;
+  readonly failover: string;
+  readonly bindsDisk: boolean;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -4227,6 +4235,8 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   for (const item of message.devices ?? []) writer.string(418, item);
   if (message.cpu) writer.string(426, message.cpu);
   if (message.description) writer.string(434, message.description);
+  if (message.failover) writer.string(442, message.failover);
+  if (message.bindsDisk) writer.bool(448, message.bindsDisk);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -4261,6 +4271,8 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let devices: string[] | undefined;
   let cpu: string = "";
   let description: string = "";
+  let failover: string = "";
+  let bindsDisk: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4357,12 +4369,18 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 434:
         description = reader.string("description");
         break;
+      case 442:
+        failover = reader.string("failover");
+        break;
+      case 448:
+        bindsDisk = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk };
 }
 
 export interface SharedFolder {
@@ -6120,6 +6138,7 @@ export interface VmRestoreRequest {
   readonly bytes: number;
   readonly chunks: number;
   readonly start: boolean;
+  readonly bindsDisk: boolean;
 }
 
 export function writeVmRestoreRequest(writer: Writer, message: Init<VmRestoreRequest>): void {
@@ -6130,6 +6149,7 @@ export function writeVmRestoreRequest(writer: Writer, message: Init<VmRestoreReq
   if (message.bytes) writer.uint(40, message.bytes);
   if (message.chunks) writer.uint(48, message.chunks);
   if (message.start) writer.bool(56, message.start);
+  if (message.bindsDisk) writer.bool(64, message.bindsDisk);
 }
 
 export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequest {
@@ -6140,6 +6160,7 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
   let bytes: number = 0;
   let chunks: number = 0;
   let start: boolean = false;
+  let bindsDisk: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -6164,12 +6185,15 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
       case 56:
         start = reader.bool();
         break;
+      case 64:
+        bindsDisk = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, spec, uuid, nodeId, bytes, chunks, start };
+  return { request, spec, uuid, nodeId, bytes, chunks, start, bindsDisk };
 }
 
 export interface VolumeListRequest {
@@ -7138,6 +7162,7 @@ export interface WorkerAdminRequest {
   readonly node: string;
   readonly admin: string;
   readonly asserted: string;
+  readonly releasesBound: boolean;
 }
 
 export function writeWorkerAdminRequest(writer: Writer, message: Init<WorkerAdminRequest>): void {
@@ -7145,6 +7170,7 @@ export function writeWorkerAdminRequest(writer: Writer, message: Init<WorkerAdmi
   if (message.node) writer.string(18, message.node);
   if (message.admin) writer.string(26, message.admin);
   if (message.asserted) writer.string(34, message.asserted);
+  if (message.releasesBound) writer.bool(40, message.releasesBound);
 }
 
 export function readWorkerAdminRequest(reader: Reader, end: number): WorkerAdminRequest {
@@ -7152,6 +7178,7 @@ export function readWorkerAdminRequest(reader: Reader, end: number): WorkerAdmin
   let node: string = "";
   let admin: string = "";
   let asserted: string = "";
+  let releasesBound: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -7167,12 +7194,15 @@ export function readWorkerAdminRequest(reader: Reader, end: number): WorkerAdmin
       case 34:
         asserted = reader.string("asserted");
         break;
+      case 40:
+        releasesBound = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, node, admin, asserted };
+  return { request, node, admin, asserted, releasesBound };
 }
 
 export interface WorkerRemoveRequest {

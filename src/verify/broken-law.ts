@@ -23,6 +23,11 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
       return owners(line, facts);
     case "ReportVm":
       return ["starting", "running", "paused"].includes(line.observed) ? owners(line, facts) : undefined;
+    case "EndSurvivor":
+      return law(
+        "AssertionsWereTrue",
+        `${line.node} still ran \`${line.vm}\`, although an operator had asserted that it was off: ${JSON.stringify(line.asserted)}`,
+      );
     case "Restart":
       return forgotten(line, facts);
     case "Apply":

@@ -79,15 +79,21 @@ export class Continuation {
     const { from } = this;
     if (from === undefined) return new Map();
     const [initial] = specification.initialStates();
-    if (initial === undefined || initial.variables.join() !== from.variables.join()) {
+    if (initial === undefined || from.variables.some((name) => !initial.variables.includes(name))) {
       const what = `checkpoint ${from.number} was written with another specification`;
       const next = "Use the version of blixard that wrote it, or --from-start.";
       throw new TraceFault("TRACE_INVALID", `checkpoint ${from.number}`, 0, what, next);
     }
     const valueOf = readValues(from.records);
     const former = new Set(this.#nodes.keys());
-    const stateOf = (references: readonly ValueReference[]): State =>
-      withMoreServers(new State(initial.table, references.map(valueOf)), initial, former);
+    // A variable that a later specification has added is about lines that the former one did not know.
+    const stateOf = (references: readonly ValueReference[]): State => {
+      const values = initial.variables.map((name) => {
+        const reference = references[from.variables.indexOf(name)];
+        return reference === undefined ? initial.get(name) : valueOf(reference);
+      });
+      return withMoreServers(new State(initial.table, values), initial, former);
+    };
     return new Map(Object.entries(from.groups).map(([group, states]) => [group, states.map(stateOf)]));
   }
 

@@ -5,12 +5,13 @@
 
 import { spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import { open, writeFile } from "node:fs/promises";
+import { open, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { assert } from "../assert.ts";
 import { UserError } from "../errors.ts";
+import { noDeadlineMs } from "../no-deadline.ts";
 import type { RunDir } from "./driver.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";
@@ -124,6 +125,15 @@ export class Watchdog {
       closeSync(log);
     }
   }
+}
+
+/** Returns whether the lease of the latest process has no end. It must never get one: its guard sleeps for good. */
+export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
+  const text = await readFile(join(dir.path, "lease"), "latin1").catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+    return "";
+  });
+  return text.startsWith(`${noDeadlineMs} `);
 }
 
 /** Returns the pid of the process that the watchdog killed; null if it killed none. */

@@ -158,6 +158,9 @@ test(
   async () => {
     const [owner] = (await cluster.followers()) as [TestNode];
     const uuid = await create("given-up", "process", owner);
+    // A bound VM needs an assertion first: see `bound-vms.test.ts`.
+    await owner.json(["vm", "set", "given-up", "--failover", "lease"]);
+    await owner.json(["vm", "restart", "given-up", "--wait"]);
     await write("given-up", "process", "precious");
     const start = ["vm", "start", "given-up", "--accept-data-loss"];
     expectRefusal(await cluster.any.cli(start), 6, "WRONG_STATE", /has not lost its lease/);

@@ -1,6 +1,6 @@
 /**
- * The data of a VM stays with it (rows D1 to D4); see also `disk-moves.test.ts`. If its worker fails, the VM waits for
- * it and starts there again with its data. A missing disk is never replaced by an empty one.
+ * The data of a VM stays with it (rows D1 to D4); see also `disk-moves.test.ts`. If its worker fails, a VM with a lease
+ * waits for it and starts there again with its data. A missing disk is never replaced by an empty one.
  */
 
 import { existsSync, renameSync, rmSync } from "node:fs";
@@ -49,6 +49,8 @@ async function withData(name: string, driver: Driver): Promise<{ owner: TestNode
     name,
     "--driver",
     driver,
+    "--failover",
+    "lease",
     "--disk",
     "8",
     "--node",

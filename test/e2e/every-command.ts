@@ -239,6 +239,7 @@ function refusals(cluster: Cluster, directory: string): readonly (readonly [stri
     ["vm console web", 2, "INVALID_ARGUMENT"],
     [`cluster recover --data-dir ${join(directory, "solo")} --yes`, 6, "WRONG_STATE"],
     // A new cluster is at a level that older versions do not support.
+    [`node end-vms --data-dir ${join(directory, "nowhere")}`, 3, "NOT_FOUND"],
     [`node unfence --data-dir ${join(directory, "solo")}`, 6, "WRONG_STATE"],
     ["kv get /nothing --consistent", 3, "NOT_FOUND"],
     ["kv cas /a 3 --if-version 9", 6, "CONFLICT"],

@@ -31,6 +31,7 @@ export const recordedFiles: readonly string[] = [
   "test/conformance/verify/read-lies.test.ts",
   "test/conformance/verify/resumption.test.ts",
   "test/conformance/verify/trace-budget.test.ts",
+  "test/simulation/bound-vms.test.ts",
   "test/simulation/command-table.test.ts",
   "test/simulation/crash-at-each-persist.test.ts",
   "test/simulation/dead-drain.test.ts",

@@ -37,7 +37,7 @@ export interface Played {
   readonly accepted: readonly string[];
 }
 
-export function variantsOf(cast: Cast): ReadonlyMap<string, Command | "assert-off"> {
+export function variantsOf(cast: Cast): Map<string, Command | "assert-off"> {
   return new Map(
     Object.entries(commands).flatMap(([kind, row]) =>
       Object.entries(typeof row === "string" ? {} : row(cast)).map(([how, one]) => [`${kind} ${how}`.trim(), one]),
@@ -106,6 +106,8 @@ function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play
   const variants = variantsOf(cast);
   const isAccepted = (one: Command | "assert-off"): boolean =>
     one === "assert-off" ? owner.host.alive().length === 0 : validateCommand(machine(), one, 0) === undefined;
+  // Operators assert only what is true.
+  if (owner.host.alive().length > 0) variants.delete("lease-off");
   const accepted = [...variants].filter(([, one]) => isAccepted(one)).map(([title]) => title);
   for (const [title, one] of variants) {
     if (variant === null ? accepted.includes(title) : title !== variant) continue;

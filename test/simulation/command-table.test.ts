@@ -38,6 +38,10 @@ test.each(columns)("a VM $kind that is $title", { timeout: 900_000 }, async (col
 
 test("every command of the table was accepted in some state", () => {
   const node = { id: "n1", member: { name: "n1" } };
-  const all = variantsOf({ owner: node, target: node } as Cast).keys();
+  const all = variantsOf({
+    owner: node,
+    target: node,
+    machine: () => ({ leases: { get: () => ({}) } }),
+  } as unknown as Cast).keys();
   expect([...all].filter((variant) => !given.has(variant))).toEqual(["vm-create of the same name"]);
 });

@@ -3,6 +3,7 @@
 import type { Command } from "../../src/machine/model/commands.ts";
 import type { Name, VmRecord, VmSpec } from "../../src/machine/model/records.ts";
 import { isExpired } from "../../src/machine/decisions/lease.ts";
+import { staysAtWorker } from "../../src/machine/decisions/local-disk.ts";
 import type { Cast, Play } from "./command-case.ts";
 
 export const name = "db" as Name;
@@ -25,8 +26,9 @@ const base = { name, driver: "qemu", cpus: 10, memoryMib: 256, diskMib: 0, image
 /** The state fills in what an image needs, so the record of such a VM differs from its command. */
 export const kinds: Readonly<Record<string, VmSpec>> = {
   "without a disk": base,
-  "of a disk image": { ...base, image, diskMib: 64 },
+  "of a disk image, bound": { ...base, image, diskMib: 64, failover: "never" },
   "of an ISO image": { ...base, image: iso, diskMib: 64 },
+  "without a disk, bound": { ...base, failover: "never" },
 };
 
 function other(vm: string, node: string, more: Partial<VmSpec> = {}): Command {
@@ -71,6 +73,8 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     "labels and disk": { kind: "vm-set", name, labels: ["app=db"], diskMib: 128 },
     "restart always": { kind: "vm-set", name, restart },
     "restart never": { kind: "vm-set", name, restart: { ...restart, when: "never" } },
+    "failover never": { kind: "vm-set", name, settings: { failover: "never" } },
+    "failover lease": { kind: "vm-set", name, settings: { failover: "lease" } },
     eject: { kind: "vm-set", name, eject: true },
     "priority and deadlines": {
       kind: "vm-set",
@@ -113,6 +117,9 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     "the target": { kind: "worker-remove", node: target.id },
   }),
   "lease-expire": () => ({ asserted: "assert-off" }),
+  "lease-off": ({ owner: { id: node }, machine }) => ({
+    "": { kind: "lease-off", node, epoch: machine().leases.get(node)!.epoch, asserted: "ada: powered off" },
+  }),
   "image-add": ({ owner }) => ({
     "new version": {
       ...{ kind: "image-add", name: image, digest: "c".repeat(64), manifest: { disk: blob, boot, memoryMib: 512 } },
@@ -123,6 +130,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "vm-switch", "vm-hand-over", "vm-keep", "vm-rollback", "vm-preempt", "vm-admit", "vm-retry"),
   ...row(byCluster, "vm-reassign", "vm-report", "health-report", "steady-report", "address-report", "lease-acquire"),
   ...row(byCluster, "volume-made", "volume-copied", "volume-found", "volume-dropped", "image-hold", "access"),
+  ...row(byCluster, "survivor-report"),
   ...row(byCluster, "worker-report"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
@@ -172,7 +180,7 @@ const hangingStop = (commandsOf: (cast: Cast) => readonly Command[]) => (cast: C
 const fullWorkers = ({ leader, target }: Cast): readonly Command[] =>
   [leader, target].map(({ id, member }) => other(`on-${member.name}`, id, { priority: 9 }));
 
-const [diskless, withDisk, withIso] = Object.keys(kinds) as [string, string, string];
+const [diskless, withDisk, withIso, bound] = Object.keys(kinds) as [string, string, string, string];
 
 export const states: Readonly<Record<string, VmState>> = {
   "never started": {
@@ -245,8 +253,9 @@ export const states: Readonly<Record<string, VmState>> = {
     holds: (vm) => vm.migration?.preemptedBy !== undefined && !isAnswered(vm),
   },
   preempted: {
+    kinds: [diskless, withDisk, bound],
     reach: running((cast) => [...fullWorkers(cast), preemptor(cast)]),
-    holds: (vm, { spec }) => (spec.diskMib === 0 ? vm.waiting !== undefined : is("stopped", "stopped")(vm)),
+    holds: (vm) => (!staysAtWorker(vm) ? vm.waiting !== undefined : is("stopped", "stopped")(vm)),
   },
   "stopping for a move": {
     reach: running(hangingStop(({ target }) => [{ kind: "vm-migrate", name, to: target.id }])),
@@ -280,11 +289,35 @@ export const states: Readonly<Record<string, VmState>> = {
     holds: (vm, { owner }) => isRunning(vm) && vm.owner === owner.id,
   },
   "ended with its lease, unknown to the leader": {
+    kinds: [diskless, withIso],
     reach: running(({ owner }) => owner.pause()),
     holds: (_, { owner }) => owner.host.running().length === 0,
     isFleeting: true,
   },
+  "running on a worker without a lease": {
+    kinds: [withDisk],
+    reach: running(({ owner }) => owner.crash("kept")),
+    holds: (vm, { machine }) => isExpired(machine(), vm.owner),
+    isFleeting: true,
+  },
+  "said to be off": {
+    kinds: [withDisk],
+    *reach(cast) {
+      const { owner, machine } = cast;
+      yield* running(() => owner.crash("torn"))(cast);
+      yield* cast.until(() => isExpired(machine(), owner.id));
+      yield* cast.give({
+        kind: "lease-off",
+        node: owner.id,
+        epoch: machine().leases.get(owner.id)!.epoch,
+        asserted: "ada",
+      });
+    },
+    holds: () => true,
+    isFleeting: true,
+  },
   expired: {
+    kinds: [diskless, withDisk, withIso, bound],
     reach: running((cast) => (cast.owner.crash("torn"), fullWorkers(cast))),
     holds: (vm, { machine }) => isExpired(machine(), vm.owner),
     isFleeting: true,

@@ -8,6 +8,8 @@ import type { RaftOptions } from "../../src/raft/state.ts";
 import { levelOf } from "../../src/machine/model/level.ts";
 import type { Name } from "../../src/machine/model/records.ts";
 import { plantedBug } from "../../src/sim/planted/planted-bugs.ts";
+import { plantedBonds } from "../../src/sim/planted/bonds.ts";
+import { boundSeconds, boundVms } from "./bound-vms.ts";
 import { configurationInForce } from "../../src/raft/state.ts";
 import { disconnectPeers } from "../../src/sim/node/peer-disconnection.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
@@ -195,6 +197,7 @@ function cutOffFromDisk({ world, operator, byName }: SimulationParts): void {
 }
 
 const scripts = {
+  boundVms,
   cutOffFromDisk,
   replaceTwoAtATime,
   handOnAndOn: transferRepeatedly,
@@ -258,7 +261,13 @@ const leases: Partial<Conditions> = {
 
 const upgrade: Partial<Conditions> = { upgrade: true, nodes: 3, faults: ["crash"], vmShare: 0.4 };
 
+const bonds: Partial<Conditions> = {
+  ...{ leases: true, nodes: 3, seconds: boundSeconds, faults: [], clients: 0 },
+  script: "boundVms",
+};
+
 const special: Readonly<Record<string, Partial<Conditions>>> = {
+  ...Object.fromEntries(plantedBonds.map((make) => [make().name, bonds])),
   // A leader that is cut off continues to append entries. Later it requests a vote from a node with a shorter log of a
   // later term.
   "vote-ignoring-last-term": {

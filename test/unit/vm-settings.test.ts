@@ -181,9 +181,9 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   expect(stage.differences(flags)).toEqual([setting]);
   stage.set(setting, flags);
   expect(withNextSettings(stage.vm).spec).toEqual(created.vm.spec);
-  expect(differingSettings(before, stage.vm.spec)).toEqual(needs === "nothing" ? [setting] : []);
-  if (needs !== "nothing" && isSecret !== true)
-    expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
+  const isAtOnce = needs === "nothing" || setting === "failover"; // its sample binds the VM
+  expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
+  if (!isAtOnce && isSecret !== true) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
   expect(stage.differences(flags)).toEqual([]);
   expect(JSON.stringify([stage.view, created.view])).not.toMatch(/secret|\$2y\$/);
 

@@ -128,10 +128,16 @@ export function evidenceText(one: Evidence, others: readonly OtherMember[], pain
 
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
-  const { name, clusterId, epoch, index, term, dataDir } = done;
+  const { name, clusterId, epoch, index, term, dataDir, bound } = done;
   return {
     json: { ...(evidence === null ? {} : { evidence }), [verb]: done },
     text: () => `cluster ${clusterId} ${verb} with ${name} alone: epoch ${epoch}, index ${index}, term ${term}`,
-    notes: [`start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`],
+    notes: [
+      `start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`,
+      ...bound.map(
+        ({ worker, vms }) =>
+          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT\``,
+      ),
+    ],
   };
 }

@@ -276,6 +276,7 @@ export function observedCell(observed: string): Cell {
     pausing: "warning",
     paused: "warning",
     waiting: "warning",
+    unreachable: "warning",
     unknown: "warning",
     deleting: "warning",
     pending: "warning",

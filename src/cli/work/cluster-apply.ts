@@ -147,7 +147,7 @@ async function makeChange(daemon: DaemonSession, change: Change): Promise<Change
   if (action === "create") {
     await daemon.write((asked, id, options) =>
       kind === "vm"
-        ? asked.vm.create({ ...request, request: id }, options)
+        ? asked.vm.create({ ...request, request: id, bindsDisk: true }, options)
         : asked.service.start({ ...request, request: id }, options),
     );
     return change;

@@ -46,7 +46,7 @@ export async function createVmWithDisk(
     if (!shared) await sendDisk(send);
     // The worker deletes the disk when the stream ends, so the VM must exist before that.
     return await daemon.write((worker, request, options) =>
-      worker.vm.createWithDisk({ ...asked, uuid, nodeId, chunks, start, request }, options),
+      worker.vm.createWithDisk({ ...asked, uuid, nodeId, chunks, start, request, bindsDisk: true }, options),
     );
   }
   throw new UserError("UNREACHABLE", `the daemon ended the stream before VM ${spec.name} was created`, {

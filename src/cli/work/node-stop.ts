@@ -25,10 +25,11 @@ export async function stopNode(daemon: DaemonSession, safely = false): Promise<A
   }, `node ${name} to end`);
   const leaseMs = stopping === false ? null : stopping.leaseMs;
   const leftMs = leaseMs === null ? null : Math.max(0, Math.round(leaseMs - (realClock.now() - answeredMs)));
+  const bound = stopping === false ? [] : stopping.bound;
   return {
     json: { nodeId, name, pid, stopped: true, leaseLeftMs: leftMs },
     text: () => `node ${name} stopped`,
-    notes: leftMs === null ? [] : [leaseNote(leftMs)],
+    notes: [...(leftMs === null ? [] : [leaseNote(leftMs)]), ...(bound.length === 0 ? [] : [bondNote(bound)])],
   };
 }
 
@@ -36,6 +37,10 @@ export async function stopNode(daemon: DaemonSession, safely = false): Promise<A
 function leaseNote(leftMs: number): string {
   const seconds = Math.floor(leftMs / 1000);
   return `its VMs run on for ${seconds} s: start the node within that time, or they are stopped and those without a disk start on other workers`;
+}
+
+function bondNote(vms: readonly string[]): string {
+  return `these VMs are bound to it and run on: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
 }
 
 /** Ignores the errors of a daemon that is stopping. */

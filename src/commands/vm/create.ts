@@ -32,7 +32,9 @@ export default class VmCreate extends DaemonCommand {
     const { args, flags } = await this.parse(VmCreate);
     const daemon = this.daemon(flags);
     const spec = specOf(args.name, flags);
-    const created = await daemon.write((asked, request, options) => asked.vm.create({ ...spec, request }, options));
+    const created = await daemon.write((asked, request, options) =>
+      asked.vm.create({ ...spec, request, bindsDisk: true }, options),
+    );
     const waits = flags.wait && flags.start;
     await this.print(
       flags,

@@ -1,14 +1,13 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { confirmByTyping, inCluster } from "../../cli/terminal/confirm.ts";
-import { assertedBy, awaitDrained, offMeaning, parseAssertion } from "../../cli/work/worker-drain.ts";
+import { assertedBy, awaitDrained, confirmOff, parseAssertion } from "../../cli/work/worker-drain.ts";
 import { workerChanged } from "../../cli/views/worker-view.ts";
 
 export default class WorkerDrain extends DaemonCommand {
   static override summary = "Move all VMs of a worker to other workers, and allow no new ones.";
   static override description =
-    "Moves each VM and service as `vm migrate` does; the worker is drained when none is left. A VM that has no place elsewhere, or is paused, stays. Running tasks are not moved: the drain waits until they end. A VM with a disk does not run while its disk is copied. With --dead, VMs without a disk start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
+    "Moves each VM and service as `vm migrate` does; the worker is drained when none is left. A VM that has no place elsewhere, or is paused, stays. Running tasks are not moved: the drain waits until they end. A VM with a disk does not run while its disk is copied. With --dead, VMs without a disk or a bond start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
   static override examples = [
     "<%= config.bin %> worker drain n2 --monitor",
     '<%= config.bin %> worker drain n2 --dead --assert "powered off, checked by hand" --yes',
@@ -26,18 +25,28 @@ export default class WorkerDrain extends DaemonCommand {
       helpValue: "TEXT",
       dependsOn: ["dead"],
     }),
-    yes: Flags.boolean({ char: "y", description: "Do not ask for confirmation, which only --dead does." }),
+    yes: Flags.boolean({
+      char: "y",
+      description: "Do not ask for confirmation, which only --dead does. VMs that are bound to the worker then stay.",
+    }),
+    confirm: Flags.string({
+      description:
+        "The name of the worker, instead of typing it. VMs that are bound to the worker may then leave, too.",
+      helpValue: "NODE",
+      dependsOn: ["dead"],
+    }),
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(WorkerDrain);
-    if (flags.dead && !flags.yes) await confirmByTyping(args.node, inCluster(flags, offMeaning(args.node)));
-    const asserted = flags.assert === undefined ? "" : assertedBy(flags.assert);
     const daemon = this.daemon(flags);
+    const { releasesBound, notes } = flags.dead ? await confirmOff(daemon, args.node, flags) : { notes: [] };
+    const asserted = flags.assert === undefined ? "" : assertedBy(flags.assert);
     const changed = await daemon.write((asked, request, options) =>
-      asked.worker.setAdmin({ request, node: args.node, admin: "draining", asserted }, options),
+      asked.worker.setAdmin({ request, node: args.node, admin: "draining", asserted, releasesBound }, options),
     );
     const seen = flags.monitor ? await awaitDrained(daemon, args.node) : changed;
-    await this.print(flags, workerChanged(args.node, flags.monitor ? "is drained" : "is being drained", seen));
+    const answer = workerChanged(args.node, flags.monitor ? "is drained" : "is being drained", seen);
+    await this.print(flags, { ...answer, notes: [...notes, ...(answer.notes ?? [])] });
   }
 }

@@ -7,6 +7,7 @@ import { isOver, isTask } from "../model/task-state.ts";
 import { listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
+import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
 import { diskWait, mayHaveData } from "./local-disk.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
@@ -34,6 +35,8 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const { name } = vm.spec;
   const title = titleOf(name);
   const level = levelOf(state);
+  const bond = bondProblem(state, vm);
+  if (bond !== null) return textOf(bond.message, level);
   const wait = diskWait(state, vm);
   if (wait !== null) return `${title} waits for ${wait}`;
   if (isExpired(state, vm.owner) && (vm.desired === "deleted" || mayHaveData(vm)))

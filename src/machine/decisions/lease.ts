@@ -9,6 +9,8 @@ import type { LeaseCommand, LeaseGranted, VmCommand } from "../model/commands.ts
 import { accept, refuse, type Decision } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../model/records.ts";
+import { isBound } from "../model/bond.ts";
+import { bondProblem } from "./bond.ts";
 import { placeAgain, placeAtCopy } from "./schedule.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
@@ -26,10 +28,10 @@ export function isExpired(state: MachineState, node: NodeId): boolean {
 
 /**
  * Returns whether the owner got a new lease after it reported the VM as running. Then the VM has ended, because a
- * worker requests a lease only when nothing runs on it.
+ * worker requests a lease only when nothing runs on it, except for bound VMs.
  */
 export function ranUnderFormerLease(state: MachineState, vm: VmRecord): boolean {
-  return vm.observed === "running" && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;
+  return vm.observed === "running" && !isBound(vm) && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;
 }
 
 /**
@@ -116,6 +118,8 @@ export function decideReassign(
     return refuse("CONFLICT", "vm-owner-differs", name, vm.uuid, vm.generation, vm.owner);
   }
   if (!isExpired(state, from)) return refuse("WRONG_STATE", "lease-not-expired", from, name);
+  const bond = bondProblem(state, vm);
+  if (bond !== null) return bond;
   if (vm.desired === "deleted") return accept(answerFor(vm, true), { table: "vm", key: name, record: null });
   if (isTask(vm)) return reassignTask(state, vm, index);
   const placed = placeAtCopy(state, vm) ?? placeAgain(state, vm);

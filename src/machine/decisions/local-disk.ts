@@ -4,6 +4,7 @@
  */
 
 import { isExpired } from "./lease.ts";
+import { isBound } from "../model/bond.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { kindOf } from "../../workload-name.ts";
@@ -19,6 +20,11 @@ export function mayHaveData(vm: VmRecord): boolean {
   return vm.spec.diskMib > 0 && !neverStarted && !waitsForFirstStart;
 }
 
+/** Returns whether the VM gets another worker only if an operator asks for that. Otherwise it waits for its own. */
+export function staysAtWorker(vm: VmRecord): boolean {
+  return mayHaveData(vm) || isBound(vm);
+}
+
 /** Returns whether the VM ran before, so that its disk was created. If the disk is missing, it is lost. */
 export function hasRun({ observed, exit }: VmRecord): boolean {
   return exit !== null || observed === "starting" || observed === "running" || observed === "paused";
@@ -26,8 +32,8 @@ export function hasRun({ observed, exit }: VmRecord): boolean {
 
 /** Returns what a VM waits for because of its disk, or null. The text follows "waits for". */
 export function diskWait(state: MachineState, vm: VmRecord): string | null {
-  if (!mayHaveData(vm)) return null;
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
+  if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `room on ${worker}, to which it is bound` : null;
   if (isGivingWay(vm)) return `room on ${worker}, which holds its disk`;
   const isToRun = vm.desired === "running" || (vm.migration?.disk?.state === "copying" && vm.migration.restart);
   if (!isToRun || !isExpired(state, vm.owner)) return null;
@@ -47,6 +53,6 @@ export function waitingForDisksOf(state: MachineState, node: string): readonly s
     .keys()
     .map((name) => state.vms.get(name))
     .filter((vm) => vm !== undefined)
-    .filter((vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && diskWait(state, vm) !== null)
+    .filter((vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isBound(vm) && diskWait(state, vm) !== null)
     .map(({ spec }) => spec.name);
 }

@@ -8,7 +8,7 @@
 import type { VmCommand, WorkerCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { isExpired } from "./lease.ts";
-import { isGivingWay, mayHaveData } from "./local-disk.ts";
+import { isGivingWay, mayHaveData, staysAtWorker } from "./local-disk.ts";
 import { levelOf, volumeLevel } from "../model/level.ts";
 import { copyKey, hasVolume, type DiskMove } from "../model/volume-record.ts";
 import { listVms } from "../state/query.ts";
@@ -235,7 +235,7 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MoveCommand[
   } = vm;
   const disk = vm.migration?.disk;
   if (disk?.state === "copying" && !isLost(state, disk.to)) return [];
-  if (!isGivingWay(vm) || !mayHaveData(vm)) return [{ kind: "vm-switch", name, uuid, generation }];
+  if (!isGivingWay(vm) || !staysAtWorker(vm)) return [{ kind: "vm-switch", name, uuid, generation }];
   return startProblem(state, vm) === null ? [{ kind: "vm-start", name }] : [];
 }
 

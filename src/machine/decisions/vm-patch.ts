@@ -3,7 +3,7 @@
  * of them wait in `next` until another process starts.
  */
 
-import { differingSettings, patched, patchOf, type SpecPatch, vmSettings } from "../../vm-settings.ts";
+import { changesAtOnce, differingSettings, patched, patchOf, type SpecPatch, vmSettings } from "../../vm-settings.ts";
 import { unreachedPort } from "../model/check-health.ts";
 import { refuse, type Refused } from "../model/decision.ts";
 import type { ImageManifest } from "../model/image-record.ts";
@@ -87,7 +87,7 @@ export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   if (changed.length === 0) return vm;
   if (hasNoProcess(vm)) return { ...kept, spec: wanted };
   const { generation, observedGeneration, observed, desired } = vm;
-  const needStart = changed.filter((name) => vmSettings[name].needs !== "nothing");
+  const needStart = changed.filter((name) => !changesAtOnce(name, vm.spec));
   const ofStart = [...needStart, ...changed.filter((name) => name === "boot-deadline" || name === "start-within")];
   if (ofStart.length > 0 && (observedGeneration !== generation || observed !== desired)) {
     return ofStart.every((name) => name === "cpus" || name === "memory")
@@ -105,7 +105,7 @@ export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
 
 /** Returns `spec` with those settings of `wanted` that a running process can get. */
 function presentSpec(spec: VmSpec, wanted: VmSpec): VmSpec {
-  const atOnce = differingSettings(spec, wanted).filter((name) => vmSettings[name].needs === "nothing");
+  const atOnce = differingSettings(spec, wanted).filter((name) => changesAtOnce(name, spec));
   const fields = atOnce.flatMap((name) => vmSettings[name].fields);
   const present = patched(spec, patchOf(wanted, fields));
   // The new check may need a port that only the next process publishes.

@@ -6,6 +6,7 @@
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { VmDesired, VmExit, VmRecord } from "../model/records.ts";
+import { bondLevel, levelOf } from "../model/level.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { withNextSettings } from "../model/vm-size.ts";
@@ -85,8 +86,9 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
     changedIndex: index,
   };
   // The process that had the former settings is gone.
-  const isNewProcess =
-    isOver || (report.observed !== "starting" && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
+  // A pause that overtakes a restart concerns the former process. Below this level it counts, too.
+  const isUp = report.observed === "running" || (report.observed === "paused" && levelOf(state) < bondLevel);
+  const isNewProcess = isOver || (isUp && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
   const settledRecord = isNewProcess ? withNextSettings(record) : record;
   return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record: settledRecord });
 }

@@ -4,6 +4,7 @@ import { unreachable } from "../../assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
+import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
 import { hasRun, mayHaveData } from "./local-disk.ts";
 import { isCarried } from "./live-move.ts";
@@ -102,6 +103,8 @@ function decideGiveUp(state: MachineState, { name }: Of<"volume-give-up">, index
   if (vm === undefined) return noSuchVm(name);
   if (!mayHaveData(vm) || !hasVolume(vm.spec)) return accept(answerFor(vm, false));
   if (!isExpired(state, vm.owner)) return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
+  const bond = bondProblem(state, vm);
+  if (bond !== null) return bond;
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
   const worker = state.workers.get(vm.owner)?.name ?? vm.owner;
   const decision = write({ ...vm, disk: "given-up" }, index);

@@ -6,7 +6,8 @@
 
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision } from "../model/decision.ts";
-import { mayHaveData } from "./local-disk.ts";
+import { isBound } from "../model/bond.ts";
+import { hasRun, mayHaveData } from "./local-disk.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
 import type { VmRecord } from "../model/records.ts";
 import { placeNew, type Placed } from "./schedule.ts";
@@ -17,11 +18,13 @@ type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /**
  * Places a waiting VM on the worker where it waits, or on any other if that is impossible. If the user named the worker
- * and VMs are preempted there, only this worker is considered.
+ * and VMs are preempted there, or if the VM is bound to it, only this worker is considered.
  */
-function placeWaiting(state: MachineState, { spec, owner, placement }: VmRecord): Placed {
+function placeWaiting(state: MachineState, vm: VmRecord): Placed {
+  const { spec, owner, placement } = vm;
   const there = placeNew(state, spec, owner);
   if (placement.strategy === "manual" && placement.preempts !== undefined) return there;
+  if (isBound(vm) && hasRun(vm)) return there;
   if (!("accepted" in there)) return { ...there, placement: { ...there.placement, strategy: placement.strategy } };
   return placeNew(state, spec);
 }

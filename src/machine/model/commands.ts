@@ -270,7 +270,17 @@ export type LeaseCommand =
       readonly killBudgetMs: number;
     }
   /** `asserted` names the operator who confirmed that the machine is off. */
-  | { readonly kind: "lease-expire"; readonly node: NodeId; readonly epoch: number; readonly asserted?: string };
+  | { readonly kind: "lease-expire"; readonly node: NodeId; readonly epoch: number; readonly asserted?: string }
+  /** Asserts that the machine of an expired lease is off, so that the VMs that are bound to it may leave. */
+  | { readonly kind: "lease-off"; readonly node: NodeId; readonly epoch: number; readonly asserted: string };
+
+/** Reports that a worker still ran a VM which had left it, because of this assertion. */
+export interface SurvivorReport {
+  readonly kind: "survivor-report";
+  readonly name: Name;
+  readonly node: NodeId;
+  readonly asserted: string;
+}
 
 export type ClusterCommand =
   /** `level` is the initial level of the cluster. Default: 1. */
@@ -328,6 +338,7 @@ export type Command =
   | AccessCommand
   | WorkerCommand
   | LeaseCommand
+  | SurvivorReport
   | ClusterCommand
   | VoterCommand
   | ImageCommand

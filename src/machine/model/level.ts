@@ -98,11 +98,12 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "the log records every start of a VM, all settings of VMs can change, and guests get a processor that all workers have",
-    commands: ["worker-report"],
+      "VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+    commands: ["worker-report", "lease-off", "survivor-report"],
     fields: [
       "vm-report.interrupted",
       "vm-create.spec.cpu",
+      "vm-create.spec.failover",
       "vm-set.settings",
       "vm-set.volumes",
       "vm-carry.guest",
@@ -145,6 +146,9 @@ export const patchLevel = 5;
 
 /** From this level on, a generation of a VM has one process: every further start needs an entry of the log. */
 export const startLevel = 5;
+
+/** From this level on, VMs can be bound to their worker (`bond.ts`). */
+export const bondLevel = 5;
 
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;

@@ -66,6 +66,8 @@ export interface VmSpec {
   readonly preempt?: boolean;
   /** Time after which an unconfirmed start is rolled back. Default: see `startWithinMs` in `reservation.ts`. */
   readonly startWithinMs?: number;
+  /** `never` binds the VM to its worker (`bond.ts`). Default: `lease`. */
+  readonly failover?: "never" | "lease";
   /** What the guest sets up at its first boot, if its image has cloud-init. */
   readonly cloudInit?: CloudInit;
   /** The VM has no image: it boots from its own disk. `image` is `default`, and means nothing. */
@@ -296,6 +298,8 @@ export interface LeaseRecord {
   readonly leaseMs: number;
   /** Maximum time that the worker needs after that until no VM runs. */
   readonly killBudgetMs: number;
+  /** Only of an expired lease: who has asserted that the machine is off, and why. */
+  readonly off?: string;
 }
 
 /** A former member of the cluster. Its id is never used again (row M7). */

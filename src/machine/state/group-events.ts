@@ -1,6 +1,6 @@
 /** Effects of entries that are not commands on the replicated state: events, and the record of former members. */
 
-import { assert } from "../../assert.ts";
+import { assert, present } from "../../assert.ts";
 import { advance, momentOf } from "./clock.ts";
 import { keepEvents } from "./events.ts";
 import { nodeSubject } from "../model/credential-record.ts";
@@ -88,7 +88,16 @@ export function applyRecovery(
     node: after.id,
     text: phrase("recovered-with", after.name),
   };
-  return changeState(state, entry, [recovered, ...memberEvents(before, [after])], leaving(before, [after]));
+  const changes = changeState(state, entry, [recovered, ...memberEvents(before, [after])], leaving(before, [after]));
+  return [...changes, ...dropAssertions(state as Store)];
+}
+
+/** A machine that was off in the recovered state may have come back since, and run its bound VMs. */
+function dropAssertions({ leases }: Store): readonly RowChange[] {
+  return leases.keys().flatMap((node) => {
+    const { off, ...lease } = present(leases.get(node), "a key of a table has a record");
+    return off === undefined ? [] : [leases.set(node, lease)];
+  });
 }
 
 function changeState(

@@ -1,6 +1,7 @@
 /** Carries out the writes of decisions. Only this file writes to the tables (row P1). */
 
 import { unreachable } from "../../assert.ts";
+import { type Bond, bondOf } from "../model/bond.ts";
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
@@ -28,12 +29,18 @@ export interface VmChange {
   readonly move?: VmRecord["migration"];
   /** The room that the VM needs, if the step changes it. Its priority and its time for a start, if these change. */
   readonly size?: VmSize & { readonly priority?: number; readonly ttlMs?: number };
+  /** The bond after the step. */
+  readonly bond?: Bond;
   /** Kind of the command that caused the step. */
   readonly command: string;
 }
 
 /** A change of a worker's lease, for the trace. */
-export type LeaseChange = Pick<LeaseRecord, "node" | "epoch" | "held">;
+export type LeaseChange = Pick<LeaseRecord, "node" | "epoch" | "held"> & { readonly off?: true };
+
+export function leaseChange({ node, epoch, held, off }: LeaseRecord): LeaseChange {
+  return off === undefined ? { node, epoch, held } : { node, epoch, held, off: true };
+}
 
 /** A change of a VM's reservation, for the trace. `released` means that it was deleted. */
 export interface ReservationChange extends Pick<ReservationRecord, "vm" | "node" | "generation"> {
@@ -118,7 +125,12 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
   if (vm === undefined) return undefined;
   const { desired, observed, generation, migration } = vm;
   const size = before === undefined || after === null ? undefined : changedSize(before, after);
-  const isStill = before?.desired === desired && before.observed === observed && before.generation === generation;
+  const bond = after === null ? undefined : bondOf(after);
+  const isStill =
+    before?.desired === desired &&
+    before.observed === observed &&
+    before.generation === generation &&
+    bondOf(before) === bond;
   const isNamed = before?.spec.name === vm.spec.name;
   if (after !== null && isStill && isNamed && before.migration?.sinceIndex === migration?.sinceIndex && !size)
     return undefined;
@@ -131,6 +143,7 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
     generation,
     ...(after?.migration === undefined ? {} : { move: after.migration }),
     ...(size === undefined ? {} : { size }),
+    ...(bond === undefined ? {} : { bond }),
     command,
   };
 }

@@ -26,6 +26,8 @@ export const eventWordings = {
     `${cpus} CPUs, ${memoryMib} MiB memory, ${diskMib} MiB disk, drivers ${drivers}${labels === null ? "" : `, labels ${labels}`}${bridges === null ? "" : `, bridges ${bridges}`}`,
   "lease-not-renewed": () => "no renewal came in time",
   "machine-off": (operator: string) => `the machine is off, says ${operator}`,
+  "vm-survived": (worker: string, vm: string, asserted: string) =>
+    `${worker} still ran ${vm} and has ended it; its machine was not off, as said by ${asserted}`,
   token: (tokenId: string) => `token ${tokenId}`,
   "image-content": (digest: string) => `sha256:${digest}`,
   "member-at": (role: string, address: string) => `${role} at ${address}`,

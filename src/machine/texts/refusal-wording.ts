@@ -39,6 +39,10 @@ export const refusalWordings = {
 
   "lease-epoch-differs": (node: string, epoch: number, given: number) =>
     `the lease of node ${node} has epoch ${epoch}, not ${given}`,
+  "vm-may-run": (vm: string, worker: string) =>
+    `${worker} may still run ${titleOf(vm)}, which is bound to it. Turn ${worker} off, then say so: blixard worker drain ${worker} --dead --assert "powered off" --confirm ${worker}`,
+  "off-with-lease": (worker: string) =>
+    `worker ${worker} still holds its lease, so its bound VMs stay. Try again when \`blixard worker list\` shows it as failed`,
   "lease-not-expired": (node: string, vm: string) =>
     `node ${node} may still run ${titleOf(vm)}: its lease has not expired`,
   "lease-expired": (node: string) => `node ${node} has lost its lease`,

@@ -73,6 +73,7 @@ import {
   runDirectory,
   uuidOf,
 } from "../../vm/run-directory.ts";
+import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
@@ -165,7 +166,7 @@ export function openTrace(
 
 /** Creates the VM drivers. `images` returns the files of an image for a VM that does not use the built-in one. */
 export async function openDrivers(
-  config: DaemonConfig,
+  config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
   images: (spec: VmSpec) => GuestImage | null,
   models: (spec: VmSpec, waits: boolean) => Promise<string>,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
@@ -177,9 +178,11 @@ export async function openDrivers(
   ]);
 }
 
+export { knock } from "../../transport/knock.ts";
+export { lockDirectory } from "../../storage/disk/directory.ts";
 export { qemuDescriber } from "../../vm/qemu/qemu-driver.ts";
 
-function imagesOf({ dataDir }: DaemonConfig): string {
+function imagesOf({ dataDir }: Pick<DaemonConfig, "dataDir">): string {
   return join(dataDir, "images");
 }
 
@@ -228,6 +231,8 @@ export interface RunDirectories {
   };
   /** Returns true if the guest of the latest process has reported that it is up. */
   readonly isUp: (dir: RunDir) => boolean;
+  /** Returns true if the latest process has no deadline. */
+  readonly isFree: (dir: RunDir) => Promise<boolean>;
   /** Returns why the guest reaches no other machine, or null. */
   readonly isolation: (dir: RunDir) => string | null;
   /** Deletes the disks that clients sent to an earlier daemon for VMs that were not created. */
@@ -236,7 +241,7 @@ export interface RunDirectories {
   readonly requireDisk: (dir: RunDir, spec: VmSpec, hasRun: boolean) => Promise<void>;
 }
 
-export function openRunDirectories(config: DaemonConfig): RunDirectories {
+export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDirectories {
   const parent = join(config.dataDir, "vms");
   return {
     of: (uuid) => runDirectory(parent, uuid),
@@ -251,6 +256,7 @@ export function openRunDirectories(config: DaemonConfig): RunDirectories {
     },
     arriving: { sync: syncArrivingDisk, place: placeArrivedDisk, remove: removeArrivingDisk },
     isUp,
+    isFree: hasNoDeadline,
     isolation: readIsolation,
     removeIncoming: () => removeIncomingDisks(parent),
     requireDisk,

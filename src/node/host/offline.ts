@@ -3,6 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import type { Member } from "../../raft/configuration.ts";
+import { boundTo } from "../../machine/decisions/bond.ts";
+import { listWorkers } from "../../machine/state/query.ts";
 import { lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
@@ -43,6 +45,8 @@ export interface Founded {
   readonly epoch: number;
   readonly index: number;
   readonly term: number;
+  /** The VMs that may still run on former members, which never learn of the recovery. */
+  readonly bound: readonly { readonly worker: string; readonly vms: readonly string[] }[];
 }
 
 const pageRows = 2_000;
@@ -165,7 +169,11 @@ async function found(
   await storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]);
   await storage.setIdentity(identity);
   const { nodeId, name, clusterId } = identity;
-  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index: applied.index, term: applied.term };
+  const { machine } = recoverable;
+  const bound = listWorkers(machine)
+    .map(({ worker }) => ({ worker: worker.name, vms: worker.node === nodeId ? [] : boundTo(machine, worker.node) }))
+    .filter(({ vms }) => vms.length > 0);
+  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index: applied.index, term: applied.term, bound };
 }
 
 async function stage(storage: Storage, group: string, token: string, rows: Iterable<Row>): Promise<void> {

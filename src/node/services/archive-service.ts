@@ -24,6 +24,7 @@ import type { Connection } from "../../transport/client.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, titleOf } from "../../workload-name.ts";
+import { withBoundDisk } from "./bound-vms.ts";
 import { recordAccess } from "./access-record.ts";
 import { growthHandlers } from "./disk-growth.ts";
 import { requireResources } from "./host-access.ts";
@@ -177,7 +178,8 @@ async function createWithDisk(
   requireResources(context.caller, spec);
   if (node !== parts.self)
     return atWorker(parts, node, context, (worker, timeoutMs) => worker.vm.createWithDisk(request, { timeoutMs }));
-  const command = { kind: "vm-create", spec, uuid, start, node } as const;
+  const asked = { kind: "vm-create", spec, uuid, start, node } as const;
+  const command = request.bindsDisk ? withBoundDisk(parts.replica.machine, asked) : asked;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {

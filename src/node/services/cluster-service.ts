@@ -1,5 +1,8 @@
 /** Handlers of the gRPC service `Cluster`. */
 
+import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
+import { isBound } from "../../machine/model/bond.ts";
+import { listVms } from "../../machine/state/query.ts";
 import { UserError } from "../../errors.ts";
 import type {
   ClusterStatusResponse,
@@ -188,7 +191,8 @@ function daemonItself(
       notice.announce();
       await recordAccess(parts, context, "node-stop", parts.self.name, true);
       parts.stopSoon("asked to stop");
-      return { leaseMs: parts.leaseLeftMs() };
+      const bound = listVms(parts.replica.machine, parts.self.id).filter((vm) => isBound(vm) && !hasNoProcess(vm));
+      return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
     },
   };
 }

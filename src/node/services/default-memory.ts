@@ -20,7 +20,9 @@ export function takesMemoryOfImage({ driver, memoryMib, image }: Asked): boolean
 export function defaultMemoryMib(state: MachineState, asked: Asked): number {
   if (!takesMemoryOfImage(asked)) return leastMib;
   const manifest = findImage(state, asked.image, asked.imageDigest || keptDigest(state, asked))?.manifest;
-  return Math.max(leastMib, manifest?.memoryMib ?? (manifest?.boot === undefined ? 0 : systemMib));
+  // Earlier releases gave every VM the least memory. A file of `apply` that has made such a VM does not change it.
+  const isKept = getVm(state, asked.name)?.spec.memoryMib === leastMib;
+  return Math.max(leastMib, manifest?.memoryMib ?? (manifest?.boot === undefined || isKept ? 0 : systemMib));
 }
 
 /** `apply` also asks about VMs that exist. Returns the version of the image that such a VM keeps. */

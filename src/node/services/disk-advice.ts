@@ -1,5 +1,6 @@
 /** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
 
+import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { diskWait } from "../../machine/decisions/local-disk.ts";
 import { placeAtCopy } from "../../machine/decisions/schedule.ts";
@@ -11,9 +12,16 @@ import type { MachineState } from "../../machine/state/state.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function diskAdvice(machine: MachineState, vm: VmRecord): string {
+  if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
   const isLost = diskWait(machine, vm) !== null && isExpired(machine, vm.owner);
   return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherDisks(machine, vm);
+}
+
+function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
+  const worker = nameOf(machine, owner);
+  const back = machine.former.has(owner) ? "" : `start the daemon on ${worker}, which adopts it or starts it again. `;
+  return `${back}If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
 }
 
 function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {

@@ -4,6 +4,8 @@ import { usedMib } from "../../volume-layout.ts";
 import { healthOf } from "../../machine/model/health.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/lease.ts";
+import { mayRunUnseen } from "../../machine/decisions/bond.ts";
+import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
 import { diskWait } from "../../machine/decisions/local-disk.ts";
 import { serviceState } from "../../machine/model/service-state.ts";
 import { taskState } from "../../machine/model/task-state.ts";
@@ -110,7 +112,8 @@ export function vmView(
   const { name, driver, cpus, memoryMib } = spec;
   const image = spec.boot === undefined ? spec.image : "";
   const wait = diskWait(machine, vm) ?? workerWait(machine, vm);
-  const reported = observedState(vm, wait, blocked);
+  const unseen = unseenText(machine, vm);
+  const reported = unseen === null ? observedState(vm, wait, blocked) : "unreachable";
   const doubt =
     silentMs !== undefined && liveStates.has(reported)
       ? `worker ${ownerName} has not answered for ${Math.round(silentMs / 1000)} s; its last report was: ${reported}`
@@ -130,7 +133,7 @@ export function vmView(
     changedIndex,
     movingTo: vm.migration?.live === true ? (vm.migration.to ?? "") : "",
     details: JSON.stringify({
-      ...detailsOf(vm, wait === null ? (doubt ?? blocked) : `waits for ${wait}`),
+      ...detailsOf(vm, unseen ?? (wait === null ? (doubt ?? blocked) : `waits for ${wait}`)),
       isolated,
       guest: here.guest,
     }),
@@ -139,7 +142,15 @@ export function vmView(
 
 /** Returns the state of a VM as users see it, without what only its worker knows. */
 export function stateInWords(machine: MachineState, vm: VmRecord): string {
+  if (unseenText(machine, vm) !== null) return "unreachable";
   return observedState(vm, diskWait(machine, vm) ?? workerWait(machine, vm), undefined);
+}
+
+/** Says why nobody knows the state of a bound VM, or returns null. One that was reported to have ended stays so. */
+function unseenText(machine: MachineState, vm: VmRecord): string | null {
+  if (!mayRunUnseen(machine, vm) || hasNoProcess(vm)) return null;
+  const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;
+  return `worker ${worker} does not answer and may still run it; its last report was: ${vm.observed}`;
 }
 
 function observedState(vm: VmRecord, wait: string | null, blocked: string | undefined): string {

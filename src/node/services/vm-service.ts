@@ -28,6 +28,8 @@ import { archiveHandlers } from "./archive-service.ts";
 import { consoleOf } from "./console-stream.ts";
 import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
+import { builtInImage } from "../../machine/model/image-record.ts";
+import { withBoundDisk } from "./bound-vms.ts";
 import { diskAdvice } from "./disk-advice.ts";
 import { refuseMoveFromDisk } from "./disk-moves.ts";
 import { ExecInputs } from "./exec-input.ts";
@@ -172,11 +174,7 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
   const inputs = new ExecInputs();
   const consoleRecords = new ConsoleRecords(monotonicClock);
   return {
-    async create(request, context) {
-      // Another node may have imported the image a moment ago.
-      if (takesMemoryOfImage(request)) await readAs(parts, { consistent: true }, context);
-      return changeVm(parts, request, createCommand(parts, request), context);
-    },
+    create: (request, context) => createVm(parts, request, context),
     async start(request, context) {
       if (request.acceptDataLoss) await giveUpDisk(parts, request, context);
       return changeVm(parts, request, { kind: "vm-start", name: nameOf(request.name) }, context);
@@ -230,6 +228,19 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
 
 export function stopOf(kind: WorkloadKind, { name, force, graceMs }: VmStopRequest) {
   return { name: parseWorkload(kind, name), force, ...(graceMs === 0 ? {} : { graceMs }) };
+}
+
+async function createVm(
+  parts: VmServiceParts,
+  request: VmCreateRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  const { bindsDisk, image } = request;
+  // Another node may have imported the image a moment ago.
+  if (takesMemoryOfImage(request) || (bindsDisk && image !== "" && image !== builtInImage))
+    await readAs(parts, { consistent: true }, context);
+  const command = createCommand(parts, request);
+  return changeVm(parts, request, bindsDisk ? withBoundDisk(parts.replica.machine, command) : command, context);
 }
 
 /**

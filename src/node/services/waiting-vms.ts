@@ -14,7 +14,7 @@ interface SeenVm {
 }
 
 /** A VM that has stopped by itself is not among them: its guest has shut down. */
-const waitingStates: ReadonlySet<string> = new Set(["waiting", "pending", "starting", "failed"]);
+const waitingStates: ReadonlySet<string> = new Set(["waiting", "unreachable", "pending", "starting", "failed"]);
 
 export class WaitingVms {
   readonly #clock: Clock;

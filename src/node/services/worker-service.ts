@@ -21,6 +21,7 @@ import type { Init } from "../../transport/wire.ts";
 import { isDeviceName } from "../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
+import { releaseBoundVms } from "./bound-vms.ts";
 import { refuseDrainFromDisks } from "./disk-moves.ts";
 import { refuseOccupied } from "../membership/occupied-worker.ts";
 import type { VmHere } from "../peers.ts";
@@ -162,6 +163,7 @@ async function drainDead(
     throw new UserError("WRONG_STATE", "this machine answers, so it is not off", {
       next: "Without --dead its VMs are moved one by one.",
     });
+  if (asked.releasesBound) await releaseBoundVms(parts, node, asked.asserted, context);
   const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
   const worker = getWorker(parts.replica.machine, node);

@@ -5,6 +5,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { withAdvice } from "../../errors.ts";
+import { countOutliving } from "../../worker/vms/free-process.ts";
 import { step } from "../../worker/vms/step.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../../worker/vms/event.ts";
 import { newWorker, type StepContext, type Worker } from "../../worker/vms/worker.ts";
@@ -101,7 +102,10 @@ export class Executor {
   /** The functions that the lease of this worker uses (row W6). */
   readonly leased: LeasedVms = {
     known: () => this.#worker.isReady,
-    running: () => this.#worker.processes.size + this.#worker.launching,
+    running: () => {
+      const { processes, launching } = this.#worker;
+      return processes.size + launching - countOutliving(this.#worker, this.#options.machine());
+    },
     renew: async (untilMs) => {
       this.#handle({ kind: "lease-renewed", untilMs });
       await Promise.all(this.#renewals);

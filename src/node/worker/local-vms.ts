@@ -211,7 +211,8 @@ export class LocalVms {
       if (found.kind === "ended") return { ...found, wasUp: runs.isUp(dir) };
       if (found.kind !== "running") continue;
       const { name, generation, pid } = found.handle.identity;
-      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle) };
+      const isFree = await runs.isFree(dir);
+      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree };
     }
     return reasons.length === 0 ? { kind: "absent" } : { kind: "foreign", reasons: reasons.join("; ") };
   }

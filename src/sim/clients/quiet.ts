@@ -5,7 +5,7 @@
 
 import { digest, type MachineState } from "../../machine/state/state.ts";
 import { getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
-import { isGivingWay, mayHaveData } from "../../machine/decisions/local-disk.ts";
+import { isGivingWay, staysAtWorker } from "../../machine/decisions/local-disk.ts";
 import { isFree, pendingMoves } from "../../machine/decisions/migration.ts";
 import { startProblem } from "../../machine/decisions/schedule.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
@@ -160,7 +160,7 @@ function cannotMove(world: World, machine: MachineState, name: string): boolean 
   const vm = getVm(machine, name);
   if (vm === undefined) return false;
   if (machine.former.has(vm.owner) && !machine.leases.has(vm.owner)) return true;
-  if (isFree(vm) && isGivingWay(vm) && mayHaveData(vm)) return startProblem(machine, vm) !== null;
+  if (isFree(vm) && isGivingWay(vm) && staysAtWorker(vm)) return startProblem(machine, vm) !== null;
   const disk = vm.migration?.disk;
   const holders = disk === undefined ? [] : disk.state === "complete" ? [vm.owner, disk.to] : [vm.owner];
   return holders.length > 0 && !memberNodes(world).some(({ id }) => holders.includes(id));

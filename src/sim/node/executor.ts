@@ -6,6 +6,7 @@
 import type { DriverName } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../../worker/vms/event.ts";
+import { countOutliving } from "../../worker/vms/free-process.ts";
 import { step } from "../../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../../worker/vms/worker.ts";
 import { fetchDisk } from "./disk-transfers.ts";
@@ -59,6 +60,11 @@ export class Executor {
   /** Whether the running VMs and everything committed before are known. */
   get started(): boolean {
     return this.#worker.isReady;
+  }
+
+  /** The number of processes that need the lease. */
+  get leased(): number {
+    return this.#node.host.processes.size - countOutliving(this.#worker, this.#replica.machine);
   }
 
   /** Must be called when the lease has expired. */

@@ -3,6 +3,7 @@
  * of their own.
  */
 
+import { noDeadlineMs } from "../../no-deadline.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmExit, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
@@ -105,7 +106,8 @@ export class Host {
     if (planted?.forgetsProcesses) this.processes.delete(uuid);
     else if (process?.exit === null) {
       const { name, generation } = process;
-      return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process) };
+      const isFree = process.untilMs === noDeadlineMs;
+      return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process), isFree };
     }
     this.processes.delete(uuid);
     const ended = process ?? this.#ended.get(uuid);
@@ -320,7 +322,7 @@ export class Host {
 
   #watch(process: Process): void {
     const leftMs = (process.untilMs ?? 0) - this.#node.clock.localMs();
-    if (process.exit !== null || this.#world.planted?.outlivesLease) return;
+    if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
     if (leftMs <= 0) return this.end(process.uuid, "lease-expired");
     // The clock of the machine may differ from the simulated time by up to a tenth.
     this.#world.scheduler.after(Math.max(1, leftMs * 0.9), () => this.#watch(process));
@@ -363,6 +365,11 @@ export class Host {
       // No daemon will look for it.
       if (process.afterPowerCut === "nothing") this.processes.delete(process.uuid);
     }
+  }
+
+  /** Ends the processes without a deadline, as a daemon does that was removed from the cluster. */
+  endFree(): void {
+    for (const { uuid, untilMs } of this.alive()) if (untilMs === noDeadlineMs) this.end(uuid, "host-kill");
   }
 
   /** Ends a process. */

@@ -101,10 +101,10 @@ export class Leases {
   }
 
   #stepLease(event: LeaseEvent): void {
-    const { parts, clock, host } = this.#node;
+    const { parts, clock } = this.#node;
     if (parts === null) return;
     const { replica, executor } = parts;
-    const view = { nowMs: clock.localMs(), state: replica.machine, running: host.processes.size };
+    const view = { nowMs: clock.localMs(), state: replica.machine, running: executor.leased };
     for (const effect of this.#lease.step(event, { ...view, isAdopted: executor.started })) this.#carryOutLease(effect);
   }
 

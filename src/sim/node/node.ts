@@ -248,7 +248,9 @@ export class SimulatedNode extends SimulatedProcess {
       if (leaving > 1) this.reachPoint("sent");
       leaving = 0;
     }
-    if (removed) this.#stop("removed", "kept");
+    if (!removed) return;
+    this.#stop("removed", "kept");
+    this.host.endFree();
   }
 
   #carryOutExternal(output: ExternalOutput): void {

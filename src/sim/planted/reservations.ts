@@ -15,7 +15,7 @@ import { afterStart } from "./leases.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
-function commandOf(entry: AppliedEntry): Command | undefined {
+export function commandOf(entry: AppliedEntry): Command | undefined {
   const envelope = decodeEnvelope(entry.payload);
   return "refused" in envelope ? undefined : envelope.command;
 }
@@ -54,7 +54,7 @@ function withMoreProcessors(state: MachineState, work: () => Applied): Applied {
 const everyMs = 400;
 
 /** Calls `then` periodically on the leader. */
-function periodicallyOnLeader(
+export function periodicallyOnLeader(
   then: (node: SimulatedNode, state: MachineState, submit: (command: Command) => void) => void,
 ): Required<Pick<PlantedBug, "changeNode">> {
   return afterStart((node) => {

@@ -5,6 +5,7 @@
  */
 
 import { present } from "../../assert.ts";
+import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { Pace } from "./pace.ts";
 import { mayHaveData } from "../../machine/decisions/local-disk.ts";
@@ -163,13 +164,13 @@ export class LeaseBook {
 
   /**
    * Returns the VMs that must leave workers without a lease, up to the number that may move now. Each counts as moved.
-   * A VM with a disk on such a worker stays and waits for it.
+   * A VM with a disk on such a worker stays and waits for it, and so does a bound one.
    */
   moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
     if (lost.size === 0) return [];
     const mustLeave = (vm: VmRecord): boolean =>
-      lost.has(vm.owner) && !isOver(vm) && (vm.desired === "deleted" || !mayHaveData(vm));
+      lost.has(vm.owner) && !isOver(vm) && !mayRunUnseen(state, vm) && (vm.desired === "deleted" || !mayHaveData(vm));
     return this.#pace.allow(
       listVms(state).filter((vm) => mustLeave(vm) && !isBusy(vm.spec.name)),
       nowMs,

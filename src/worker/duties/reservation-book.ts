@@ -3,7 +3,7 @@
  * one that was paused, does not know the earlier time and gives every start its full time again.
  */
 
-import { mayHaveData } from "../../machine/decisions/local-disk.ts";
+import { staysAtWorker } from "../../machine/decisions/local-disk.ts";
 import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -34,7 +34,7 @@ export class ReservationBook {
   /**
    * Returns the starts that must be rolled back now. `isRenewing` tells whether a worker renews its lease. A silent
    * worker loses its lease first, because a rollback would not free its room any sooner. A VM that may have a disk on
-   * its worker is not rolled back, because no other worker could start it.
+   * its worker, or is bound to it, is not rolled back, because no other worker could start it.
    */
   lapsed(
     state: MachineState,
@@ -51,7 +51,7 @@ export class ReservationBook {
     for (const name of [...state.unconfirmed].sort()) {
       const { vm, uuid, generation, node, ttlMs } = state.reservations.get(name) ?? { ttlMs: null };
       const record = state.vms.get(name);
-      if (ttlMs === null || vm === undefined || (record !== undefined && mayHaveData(record))) continue;
+      if (ttlMs === null || vm === undefined || (record !== undefined && staysAtWorker(record))) continue;
       let seen = this.#seen.get(name);
       if (seen?.uuid !== uuid || seen.generation !== generation)
         this.#seen.set(name, (seen = { uuid, generation, sinceMs: nowMs }));

@@ -51,7 +51,7 @@ export interface WorkerView {
   /** From the clock that the watchdogs of the VMs use as well. */
   readonly nowMs: number;
   readonly state: MachineState;
-  /** The number of VMs that run here. */
+  /** The number of VMs that run here, without those that outlive the lease. */
   readonly running: number;
   /** Whether the VMs of an earlier daemon have been adopted. */
   readonly isAdopted: boolean;

@@ -27,9 +27,9 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
     const vm = getVmByUuid(worker.machine, uuid);
     if (vm === undefined) yield* reportOrphan(worker, uuid);
     else yield* adopt(worker, vm);
-    // Keep VMs that wait for their owner here. Stop those that belong to another worker.
+    // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
     const isExpected = vm?.owner === self || (isCarried(vm) && vm.migration.to === self);
-    if (vm !== undefined && !isExpected) yield* endVm(worker, vm, true);
+    if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true) yield* endVm(worker, vm, true);
   }
   noteMissing(worker, directories);
   worker.isReady = true;
@@ -72,9 +72,9 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       return trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: exit.how });
     }
     case "running": {
-      const { generation, launchedMs, pid } = found;
+      const { generation, launchedMs, pid, isFree = false } = found;
       trace(worker, { event: "AdoptVm", vm: spec.name, uuid, generation });
-      const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs });
+      const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
       running.isSuspended = yield* isStill(worker, vm, running);
       yield* renewProcess(worker, running);
       log(worker, "info", "VM adopted", { vm: spec.name, uuid, pid });
@@ -92,11 +92,15 @@ function* isStill(worker: Worker, vm: VmRecord, { uuid }: Process): Steps<boolea
   return mustContinue(vm) && (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }));
 }
 
-/** Reports a VM without a record. It keeps running, because its value is unknown. */
+/**
+ * Reports a VM without a record. It keeps running until its deadline, because its value is unknown. A free one has no
+ * deadline, so it is adopted in order to be ended.
+ */
 function* reportOrphan(worker: Worker, uuid: string): Steps {
   const found = yield* request(worker, { kind: "adopt", uuid });
   if (found.kind === "running") {
-    const { name, generation, pid } = found;
+    const { name, generation, pid, launchedMs, isFree } = found;
+    if (isFree === true) return void addProcess(worker, { uuid, name, generation, launchedMs, isFree });
     worker.effects.push({ kind: "release", uuid });
     return log(worker, "warn", "orphan: a VM without a record runs here; it is not changed", {
       ...{ name, uuid, pid, generation },

@@ -22,6 +22,8 @@ export type FoundVm =
       readonly generation: number;
       readonly pid: number;
       readonly launchedMs: number;
+      /** Whether the process has no deadline. */
+      readonly isFree?: boolean;
     };
 
 export interface ProcessEnd {

@@ -65,6 +65,6 @@ function submit(worker: Worker, planned: PlannedCommand, command: Command): void
   workBeside(worker, submitted(worker, command));
 }
 
-function* submitted(worker: Worker, command: Command): Steps {
+export function* submitted(worker: Worker, command: Command): Steps {
   yield* request(worker, { kind: "submit", command });
 }

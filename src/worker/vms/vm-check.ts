@@ -9,6 +9,7 @@ import type { WorkerAction, VmRecord } from "../../machine/model/records.ts";
 import { watchAddresses } from "./addresses.ts";
 import { checkHealth } from "./health.ts";
 import { checkDisks } from "./disk.ts";
+import { checkBonds } from "./free-process.ts";
 import { watchDisks } from "./guest-disks.ts";
 import { continueVm } from "./live-move.ts";
 import { checkLiveMoves } from "./live-moves.ts";
@@ -22,6 +23,7 @@ import type { Steps, Worker } from "./worker.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
+  checkBonds(worker);
   for (const action of requiredActions(machine, options.self)) {
     if (action.kind === "start" && !mayRun) continue;
     forceStop(worker, action);

@@ -78,10 +78,10 @@ export function forceStop(worker: Worker, { kind, vm }: WorkerAction): void {
   workBeside(worker, stopAtOnce(worker, running, failed));
 }
 
-/** Stops every process here because the lease has expired. */
+/** Stops every process with a deadline because the lease has expired. */
 export function endAll(worker: Worker): void {
   for (const running of worker.processes.values()) {
-    if (running.isFenced) continue;
+    if (running.isFenced || running.isFree) continue;
     running.isFenced = true;
     const failed = (error: string): void => {
       running.isFenced = false;
@@ -91,7 +91,7 @@ export function endAll(worker: Worker): void {
   }
 }
 
-function* stopAtOnce(worker: Worker, { uuid }: Process, failed: (error: string) => void): Steps {
+export function* stopAtOnce(worker: Worker, { uuid }: Process, failed: (error: string) => void): Steps {
   try {
     yield* request(worker, { kind: "stop", uuid, graceMs: 0, force: true });
   } catch (error) {

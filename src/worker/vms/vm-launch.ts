@@ -1,7 +1,9 @@
 /** Starts processes and keeps track of them. */
 
 import type { Carried } from "../../machine/decisions/live-move.ts";
-import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
+import { bondOf } from "../../machine/model/bond.ts";
+import { noDeadlineMs } from "../../no-deadline.ts";
+import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
@@ -38,25 +40,24 @@ export function awaitMemory(worker: Worker, vm: Carried): Steps<Process> {
   return startProcess(worker, vm, line, generation + 1);
 }
 
-function* startProcess(
-  worker: Worker,
-  { uuid, spec }: VmRecord,
-  line: TracedClusterStep,
-  generation: number,
-): Steps<Process> {
-  const { options, mayRun, leaseUntilMs } = worker;
+function* startProcess(worker: Worker, vm: VmRecord, line: TracedClusterStep, generation: number): Steps<Process> {
+  const { options, mayRun, machine } = worker;
+  const { uuid, spec } = vm;
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   const waits = line.event === "AwaitVm";
   if (!waits) worker.launched.set(uuid, generation);
   worker.launching += 1;
   trace(worker, line);
+  const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
+  if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
+  const leaseUntilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
   try {
     const { launchedMs } = yield* request(worker, {
       ...{ kind: "launch", uuid, spec, generation },
       ...{ leaseUntilMs, waits },
     });
-    return addProcess(worker, { uuid, name: spec.name, generation, launchedMs }, waits);
+    return addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree }, waits);
   } catch (error) {
     trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: "unknown" });
     throw error;
@@ -68,7 +69,7 @@ function* startProcess(
 /** Adds a running process to the state of the worker. */
 export function addProcess(
   worker: Worker,
-  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs">,
+  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "isFree">,
   isSuspended = false,
 ): Process {
   const added = { ...running, isSuspended, stillSinceMs: null, isFenced: false, isForced: false };
@@ -88,8 +89,8 @@ export function renewLease(worker: Worker, untilMs: number): void {
 /**
  * Extends the deadline of one process. If this fails, its watchdog ends the VM, because no VM may outlive the lease.
  */
-export function* renewProcess(worker: Worker, { uuid, name }: Process): Steps {
-  const { leaseUntilMs: untilMs } = worker;
+export function* renewProcess(worker: Worker, { uuid, name, isFree }: Process): Steps {
+  const untilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
   if (untilMs === undefined) return;
   try {
     yield* request(worker, { kind: "renew", uuid, untilMs });

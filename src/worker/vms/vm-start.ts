@@ -35,6 +35,9 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
     return yield* reportFailedStart(worker, vm, before, error.message);
   }
+  // A free process outlives the lease, which these reports need. The start goes on when the lease is back.
+  const mustWait = (): boolean => running.isFree && !worker.mayRun;
+  if (mustWait()) return;
   yield* reportVm(worker, vm, "starting");
   const boot = yield* awaitGuest(worker, vm, running);
   if (boot.kind === "failed") return yield* reportFailedStart(worker, vm, before, boot.reason, "boot-timeout");
@@ -42,6 +45,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   // its memory reports it.
   if (isSuperseded(worker.machine, vm) || running.isSuspended) return;
   if (worker.processes.get(uuid) !== running) return yield* handleOwnEnd(worker, vm);
+  if (mustWait()) return;
   trace(worker, { event: "VmReady", vm: spec.name, uuid, generation });
   yield* reportVm(worker, vm, "running");
 }

@@ -45,7 +45,9 @@ export interface Process {
   isSuspended: boolean;
   /** Since when the guest is suspended, if it arrived with its memory. */
   stillSinceMs: number | null;
-  /** Whether the process is being stopped because the lease has expired. */
+  /** Whether the process has no deadline, or is about to lose it (`free-process.ts`). It never gets one again. */
+  isFree: boolean;
+  /** Whether the process is being stopped because the lease has expired, or its VM has left. */
   isFenced: boolean;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;

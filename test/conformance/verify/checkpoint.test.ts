@@ -57,6 +57,21 @@ async function inTwoParts(sample: Sample, count: number): Promise<readonly [Verd
   return [await judge(sample, sample.lines, second), second];
 }
 
+test("a checkpoint of a specification with fewer variables is continued, one with others is refused", async () => {
+  const sample = load(join(traces, "accepted/lease-lost-in-a-move"));
+  const first = new Continuation();
+  await judge(sample, sample.lines.slice(0, Math.floor(sample.lines.length / 2)), first);
+  const { variables, groups } = first.next!;
+  const without = <T>(list: readonly T[]) => list.filter((_, at) => variables[at] !== "free");
+  const former = Object.fromEntries(Object.entries(groups).map(([group, states]) => [group, states.map(without)]));
+  const from = (names: readonly string[]) =>
+    new Continuation(writeCheckpoint(directory, { ...first.next!, variables: names, groups: former }));
+  expect(without(variables)).toHaveLength(variables.length - 1);
+  expect(await judge(sample, sample.lines, from(without(variables)))).toMatchObject({ kind: "accepted" });
+  const unknown = judge(sample, sample.lines, from([...without(variables), "later"])).catch((error: unknown) => error);
+  expect(JSON.stringify(await unknown)).toContain("was written with another specification");
+});
+
 const summaryOf = (verdict: Verdict): unknown =>
   verdict.kind === "accepted" ? "accepted" : [verdict.kind, verdict.file, verdict.line, verdict.what];
 

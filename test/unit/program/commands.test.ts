@@ -33,7 +33,7 @@ const promised = {
   context: ["list", "remove"],
   image: ["import", "inspect", "list", "pull", "remove"],
   kv: ["batch", "cas", "delete", "get", "ls", "put", "put-if-absent", "watch"],
-  node: ["config", "identity", "list", "reload", "start", "status", "stop", "unfence"],
+  node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
   raft: ["status"],
   reservation: ["list"],
   service: ["list", "logs", "migrate", "remove", "restart", "start", "status", "stop"],

@@ -146,6 +146,8 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   VmReady: { event: "VmReady", ...vmProcess },
   AdoptVm: { event: "AdoptVm", ...vmProcess },
   PauseVm: { event: "PauseVm", ...vmProcess },
+  FreeVm: { event: "FreeVm", ...vmProcess },
+  EndSurvivor: { event: "EndSurvivor", vm: vmProcess.vm, uuid: vmProcess.uuid, asserted: "ada: powered off" },
   StopVm: { event: "StopVm", ...vmProcess },
   AwaitVm: { event: "AwaitVm", ...vmProcess, move: 9 },
   SuspendVm: { event: "SuspendVm", ...vmProcess, move: 9 },

@@ -1,0 +1,28 @@
+import { resolve } from "node:path";
+import { Flags } from "@oclif/core";
+import { durationFlag } from "../../cli/flags/arguments.ts";
+import { LocalCommand } from "../../cli/session/command.ts";
+import { titleOf } from "../../workload-name.ts";
+
+export default class NodeEndVms extends LocalCommand {
+  static override summary = "Shut down the VMs of a stopped node, without the cluster.";
+  static override description =
+    "VMs that are bound to their worker run on without its daemon. End them before you give up the data directory, or when the cluster has no quorum to stop them. Their disks stay. Offline: no daemon may run on the directory.";
+  static override examples = ["<%= config.bin %> node end-vms --data-dir ./n1"];
+  static override flags = {
+    "data-dir": Flags.string({ description: "Data directory of the node.", required: true, helpValue: "DIR" }),
+    grace: durationFlag({ description: "Time that a guest has to shut down. [default: 30s]" }),
+    force: Flags.boolean({ description: "Do not ask the guests to shut down.", exclusive: ["grace"] }),
+  };
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parse(NodeEndVms);
+    const dataDir = resolve(flags["data-dir"]);
+    const { endVmsIn } = await import("../../node/host/end-vms.ts");
+    const ended = await endVmsIn(dataDir, { graceMs: flags.grace ?? 30_000, force: flags.force === true });
+    await this.print(flags, {
+      json: { dataDir, ended },
+      text: () => ended.map(({ name, how }) => `${titleOf(name)} ended: ${how}`).join("\n") || "no VM runs here",
+    });
+  }
+}

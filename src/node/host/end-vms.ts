@@ -1,0 +1,63 @@
+/** Ends the VMs of a data directory without the cluster. Bound VMs have no deadline, so nothing else would end them. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { UserError } from "../../errors.ts";
+import type { VmExit } from "../../machine/model/records.ts";
+import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
+import { lockDirectory, openDrivers, openRunDirectories } from "./concrete.ts";
+
+export interface EndedVm {
+  readonly name: string;
+  readonly uuid: string;
+  readonly pid: number;
+  readonly how: VmExit["how"];
+}
+
+/** Stops all VMs, services and tasks of a directory on which no daemon runs. It needs no database. */
+export async function endVmsIn(dataDir: string, options: StopOptions): Promise<readonly EndedVm[]> {
+  if (!["vms", "lock"].some((name) => existsSync(join(dataDir, name))))
+    throw new UserError("NOT_FOUND", `there is no data of a node in ${dataDir}`, {
+      next: "Name the --data-dir that the daemon was started with.",
+    });
+  const lock = await lockDirectory(dataDir);
+  try {
+    return await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Ends the processes without a deadline at once. The caller has the directory, and has detached from its VMs. */
+export async function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
+  const runs = openRunDirectories({ dataDir });
+  const free: RunDir[] = [];
+  for (const dir of await runs.list()) if (await runs.isFree(dir)) free.push(dir);
+  return free.length === 0 ? [] : endVms(dataDir, free, { graceMs: 0, force: true });
+}
+
+async function endVms(dataDir: string, dirs: readonly RunDir[], options: StopOptions): Promise<readonly EndedVm[]> {
+  // These drivers start nothing, so they need neither images nor a model of a processor.
+  const drivers = await openDrivers(
+    { dataDir, programUser: null, isolateGuests: true },
+    () => null,
+    async () => "",
+  );
+  // The drivers wait with timers that do not keep a process alive.
+  const alive = setInterval(() => undefined, 60_000);
+  try {
+    return (await Promise.all(dirs.map((dir) => endVm([...drivers.values()], dir, options)))).flat();
+  } finally {
+    clearInterval(alive);
+  }
+}
+
+async function endVm(drivers: readonly VmDriver[], dir: RunDir, options: StopOptions): Promise<readonly EndedVm[]> {
+  for (const driver of drivers) {
+    const found = await driver.adopt(dir);
+    if (found.kind !== "running") continue;
+    const { name, uuid, pid } = found.handle.identity;
+    return [{ name, uuid, pid, how: (await found.handle.stop(options)).how }];
+  }
+  return [];
+}

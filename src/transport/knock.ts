@@ -1,0 +1,17 @@
+/** Finds out whether a machine is on, by a connection on which nothing is sent. */
+
+import { connect } from "node:net";
+
+/** `none`: no answer came in time, or the network knows no way to the machine. */
+export function knock(host: string, port: number, withinMs: number): Promise<"accepted" | "refused" | "none"> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: withinMs });
+    const end = (answer: "accepted" | "refused" | "none"): void => {
+      socket.destroy();
+      resolve(answer);
+    };
+    socket.once("connect", () => end("accepted"));
+    socket.once("timeout", () => end("none"));
+    socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "none"));
+  });
+}

@@ -1,0 +1,59 @@
+/** Takes the deadline from processes of bound VMs, and ends those whose VMs have left (`machine/model/bond.ts`). */
+
+import { bondOf, isBound } from "../../machine/model/bond.ts";
+import { parseWorkload } from "../../machine/model/names.ts";
+import { getVm } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { submitted } from "./restart.ts";
+import { stopAtOnce } from "./vm-end.ts";
+import { renewProcess } from "./vm-launch.ts";
+import { log, trace, workBeside } from "./work.ts";
+import type { Process, Steps, Worker } from "./worker.ts";
+
+/** Whether the process may run here without a lease. The lease neither ends it nor waits for its end. */
+function outlivesLease(worker: Worker, machine: MachineState, { isFree, name, uuid }: Process): boolean {
+  const vm = isFree ? getVm(machine, name) : undefined;
+  return vm?.uuid === uuid && vm.owner === worker.options.self && isBound(vm);
+}
+
+/** Returns the number of such processes. `machine` may be newer than the state of the last step. */
+export function countOutliving(worker: Worker, machine: MachineState): number {
+  return [...worker.processes.values()].filter((running) => outlivesLease(worker, machine, running)).length;
+}
+
+/** Call it only when this node has caught up: old rows must neither take a deadline nor end a process. */
+export function checkBonds(worker: Worker): void {
+  const { machine, mayRun, options } = worker;
+  for (const running of worker.processes.values()) {
+    // The move decides about a guest that is suspended for it.
+    if (running.isSuspended || running.isFenced || outlivesLease(worker, machine, running)) continue;
+    const { name, uuid, generation } = running;
+    const vm = getVm(machine, name);
+    if (running.isFree) {
+      running.isFenced = true;
+      workBeside(worker, endSurvivor(worker, running));
+    } else if (mayRun && vm?.uuid === uuid && vm.owner === options.self && bondOf(vm) === "never") {
+      trace(worker, { event: "FreeVm", vm: name, uuid, generation });
+      running.isFree = true;
+      workBeside(worker, renewProcess(worker, running));
+    }
+  }
+}
+
+/** Ends a free process that does not belong here. Its disk stays. An assertion that let its VM leave was wrong. */
+function* endSurvivor(worker: Worker, running: Process): Steps {
+  const { name: vm, uuid } = running;
+  const { self: node } = worker.options;
+  const asserted = worker.machine.leases.get(node)?.off;
+  log(worker, "error", "a VM ran here although it is not bound to this worker; it is ended", { vm, uuid });
+  if (asserted !== undefined) {
+    trace(worker, { event: "EndSurvivor", vm, uuid, asserted });
+    const command = { kind: "survivor-report", name: parseWorkload("vm", vm), node, asserted } as const;
+    workBeside(worker, submitted(worker, command));
+  }
+  const failed = (error: string): void => {
+    running.isFenced = false;
+    log(worker, "error", "a VM could not be ended", { vm, error });
+  };
+  yield* stopAtOnce(worker, running, failed);
+}

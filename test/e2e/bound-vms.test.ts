@@ -1,0 +1,175 @@
+/**
+ * VMs that are bound to their worker (row D9), with real daemons: they outlive lease, daemon, watchdog and quorum, and
+ * run twice only after a wrong assertion.
+ */
+
+import { randomUUID } from "node:crypto";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { type Cluster, shortLeases } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { guestsIn, traceLines } from "./evidence.ts";
+import { isAlive } from "./own-processes.ts";
+import { expectRefusal, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
+
+const run = useRun();
+const waitMs = 90_000;
+const driver = missingForQemu() === null ? "qemu" : "process";
+
+async function threeWorkers(): Promise<{ cluster: Cluster; owner: TestNode; others: readonly TestNode[] }> {
+  const cluster = await run.cluster(3, shortLeases());
+  await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+  const [owner] = (await cluster.followers()) as [TestNode];
+  return { cluster, owner, others: cluster.nodes.filter((node) => node !== owner) };
+}
+
+async function create(cluster: Cluster, name: string, on: TestNode, ...flags: readonly string[]) {
+  await on.json(["vm", "create", name, "--node", on.name, "--wait", "--timeout", "180s", ...flags]);
+  const { uuid, pid } = await cluster.vm(name, on);
+  return { uuid: uuid as string, pid: pid as number };
+}
+
+const becomes = (cluster: Cluster, name: string, observed: string) =>
+  eventually(async () => (await cluster.vm(name)).observed === observed, waitMs, `${name} is ${observed}`);
+const count = (node: TestNode, event: string) => traceLines(node.traces).filter((line) => line.event === event).length;
+const said = ["--dead", "--assert", "powered off"];
+
+test(`a VM with a disk (${driver}) outlives its daemon, its watchdog and the quorum, and is adopted`, async () => {
+  const { cluster, owner, others } = await threeWorkers();
+  const { uuid, pid } = await create(cluster, "db", owner, "--driver", driver, "--disk", "8");
+  const later = await create(cluster, "later", owner, "--driver", "process");
+  await owner.json(["vm", "set", "later", "--failover", "never"]);
+  await eventually(() => count(owner, "FreeVm") === 2, waitMs, "the running VM has lost its deadline");
+  const leased = await create(cluster, "leased", owner, "--driver", "process");
+  const inGuest = async (command: string) =>
+    succeeded(await cluster.any.cli(["vm", "exec", "db", "--timeout", "90s", "--", "sh", "-c", command])).stdout;
+  const memory = await inGuest("cat /proc/sys/kernel/random/boot_id");
+  const { stdout: booted } = succeeded(await owner.cli(["vm", "logs", "db"]));
+
+  await owner.kill9();
+  process.kill(JSON.parse(readFileSync(join(owner.dataDir, "vms", uuid, "watchdog.json"), "utf8")).pid, "SIGKILL");
+  await becomes(cluster, "db", "unreachable");
+  expect([pid, later.pid, leased.pid].map(isAlive)).toEqual([true, true, false]);
+  expect(succeeded(await cluster.any.cli(["vm", "list"])).stdout).toMatch(
+    new RegExp(`db +unreachable.*worker ${owner.name} does not answer and may still run it`),
+  );
+  expect(succeeded(await cluster.any.cli(["events"])).stdout).toContain(`db, later stay on ${owner.name}`);
+  expectRefusal(await cluster.any.cli(["vm", "start", "db", "--accept-data-loss"]), 6, "WRONG_STATE", /may still run/);
+  await owner.start();
+  await becomes(cluster, "db", "running");
+  await eventually(() => count(owner, "HoldLease") >= 2, waitMs, "the worker has a lease again");
+
+  const lost = count(owner, "LoseLease");
+  for (const node of others) await node.kill9();
+  await eventually(() => count(owner, "LoseLease") > lost, waitMs, "the lease ends without a quorum");
+  for (const node of others) await node.start();
+  await eventually(async () => (await cluster.vm("db")).pid === pid, waitMs, "the cluster knows the same process");
+  expect(await cluster.vm("db")).toMatchObject({ observed: "running", generation: 1, failover: "never" });
+  expect(await inGuest("cat /proc/sys/kernel/random/boot_id")).toBe(memory);
+  expect(succeeded(await owner.cli(["vm", "logs", "db"])).stdout.startsWith(booted)).toBe(true);
+  expect(succeeded(await cluster.any.cli(["events"])).stdout).not.toMatch(/(db|later) +interrupted/);
+
+  // The bond lasts as long as the process.
+  expect(await owner.json(["vm", "set", "later", "--failover", "lease"])).toMatchObject({ nextStart: ["failover"] });
+  await owner.json(["vm", "restart", "later", "--wait"]);
+  const restarted = (await cluster.vm("later")).pid;
+  expect(succeeded(await owner.process(["node", "stop"])).stderr).toContain("bound to it and run on: db");
+  await eventually(() => !isAlive(restarted), waitMs, "the next process ends with the lease");
+  expect(isAlive(pid)).toBe(true);
+  const ended = JSON.parse(succeeded(await run.cli(["node", "end-vms", "--data-dir", owner.dataDir, "--json"])).stdout);
+  expect([ended.ended.map(({ name }: { name: string }) => name), isAlive(pid)]).toEqual([["db"], false]);
+  expect(existsSync(join(owner.dataDir, "vms", uuid, "disk.raw"))).toBe(true);
+  expectRefusal(await run.cli(["node", "end-vms", "--data-dir", others[0]!.dataDir]), 6, "DATA_DIR_LOCKED");
+  await Promise.all(cluster.live.map((node) => node.stop()));
+});
+
+test("after a wrong assertion the returning worker ends its copy and keeps its disk; events and verify name it", async () => {
+  const { cluster, owner } = await threeWorkers();
+  const { uuid, pid } = await create(cluster, "db", owner, "--driver", "process", "--disk", "8");
+  const drain = ["worker", "drain", owner.name, ...said];
+  const start = ["vm", "start", "db", "--accept-data-loss"];
+  owner.pause();
+  const other = cluster.live.find((node) => node !== owner)!;
+  await eventually(async () => (await cluster.vm("db", other)).observed === "unreachable", waitMs, "db is unreachable");
+  expectRefusal(await other.cli([...drain, "--confirm", owner.name]), 6, "WRONG_STATE", /is not off: .* accepts/);
+  await owner.kill9();
+  expect(succeeded(await other.cli([...drain, "--yes"])).stderr).toMatch(/bound to n\d and stay: db/);
+  expectRefusal(await other.cli(start), 6, "WRONG_STATE", /may still run/);
+  expectRefusal(await other.cli([...drain, "--confirm", other.name]), 2, "INVALID_ARGUMENT");
+
+  await other.json([...drain, "--confirm", owner.name]);
+  await other.json(start);
+  await eventually(() => guestsIn(run.directory, uuid).length === 2, waitMs, "two copies run");
+  await owner.start();
+  await eventually(() => !isAlive(pid) && count(owner, "AskLease") >= 2, waitMs, "the worker has ended its copy");
+  const steps = traceLines(owner.traces).map(({ event }) => event);
+  expect(steps.lastIndexOf("VmEnded")).toBeLessThan(steps.lastIndexOf("AskLease"));
+  expect(existsSync(join(owner.dataDir, "vms", uuid, "disk.raw"))).toBe(true);
+  const named = /ended-twice.*still ran db .* not off, as said by .*: powered off/;
+  await eventually(async () => named.test((await other.cli(["events"])).stdout), waitMs, "an event names it");
+
+  await Promise.all(cluster.live.map((node) => node.stop()));
+  const { status, stdout } = await run.cli(["verify", ...cluster.nodes.map(({ traces }) => traces)]);
+  expect([status, stdout]).toEqual([8, expect.stringMatching(/AssertionsWereTrue: n\d still ran `db`.*powered off/)]);
+  // All other traces of this test run must be accepted.
+  for (const { traces } of cluster.nodes) rmSync(traces, { recursive: true });
+});
+
+test("a removed node ends its copy; after a recovery, each former machine needs an assertion", async () => {
+  const { cluster, owner, others } = await threeWorkers();
+  const [kept, lost] = others as [TestNode, TestNode];
+  const { pid } = await create(cluster, "web", owner, "--driver", "process", "--failover", "never");
+  await owner.kill9();
+  await becomes(cluster, "web", "unreachable");
+  await kept.json(["worker", "drain", kept.name]);
+  await kept.json(["worker", "drain", owner.name, ...said, "--confirm", owner.name]);
+  await eventually(async () => (await cluster.vm("web")).ownerId === lost.id, waitMs, "web has left");
+  await becomes(cluster, "web", "running");
+  await kept.json(["worker", "undrain", kept.name]);
+  await kept.json(["cluster", "remove", owner.name, "--yes"]);
+  owner.launch();
+  await owner.ended;
+  expect(isAlive(pid)).toBe(false);
+
+  await lost.kill9();
+  await kept.stop();
+  const recovered = succeeded(await run.cli(["cluster", "recover", "--data-dir", kept.dataDir, "--yes"]));
+  expect(recovered.stderr).toContain(`the former ${lost.name} may still run web`);
+  await kept.start();
+  await becomes(cluster, "web", "unreachable");
+  succeeded(await run.cli(["node", "end-vms", "--data-dir", lost.dataDir, "--force"]));
+  await kept.json(["worker", "drain", lost.name, ...said, "--confirm", lost.name]);
+  await eventually(async () => (await cluster.vm("web")).ownerId === kept.id, waitMs, "web runs on the survivor");
+  await becomes(cluster, "web", "running");
+});
+
+test("programs that do not know the setting, and VMs without a disk, keep their lease", async () => {
+  const cluster = await run.cluster(1, shortLeases());
+  await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+  const node = cluster.any;
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1 };
+  await node.ask((client) => client.vm.create({ request, name: "old", driver: "process", diskMib: 8 }));
+  await node.json(["vm", "create", "plain", "--driver", "process", "--no-start"]);
+  await node.json([
+    "vm",
+    "create",
+    "leased",
+    "--driver",
+    "process",
+    "--disk",
+    "8",
+    "--failover",
+    "lease",
+    "--no-start",
+  ]);
+  await node.json(["vm", "create", "db", "--driver", "process", "--disk", "8", "--no-start"]);
+  await node.json(["vm", "clone", "db", "copy", "--no-start"]);
+  const failoverOf = async (name: string) => (await cluster.vm(name)).failover;
+  expect(await Promise.all(["old", "plain", "leased", "db", "copy"].map(failoverOf))).toEqual([
+    ...[undefined, undefined, "lease", "never", "never"],
+  ]);
+});
