@@ -170,8 +170,10 @@ test.skipIf(reason !== null)(
       bootMs,
       "the guest is up again",
     );
+    await eventually(async () => (await cluster.vm("micro")).observed === "running", bootMs, "it is reported");
     const rebooted = await cluster.vm("micro");
-    expect(rebooted).toMatchObject({ observed: "running", generation: 1, uuid });
+    expect(rebooted).toMatchObject({ observed: "running", generation: 2, uuid });
+    expect(succeeded(await n1!.cli(["events"])).stdout).toMatch(/interrupted.*its guest rebooted/);
 
     await n1!.json(["vm", "stop", "micro", "--wait", "--timeout", `${bootMs}ms`]);
     expect(await cluster.vm("micro")).toMatchObject({ observed: "stopped", pid: null, exit: { how: "host-stop" } });

@@ -5,6 +5,7 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../src/machine/model/commands.ts";
+import { startLevel } from "../../src/machine/model/level.ts";
 import { expectValidResult } from "./judged.ts";
 import { playMove, type MoveOutcome } from "./migration-case.ts";
 import { livePhases, vmName, vmUuid, type Stage } from "./migration-cases.ts";
@@ -74,7 +75,8 @@ test(
     const played = playMove({
       live: true,
       // The VM ended with a lease that the worker has got back. It is being started again, and its record says that it
-      // runs.
+      // runs. From `startLevel` on, the record says that it starts, and it does not move live.
+      level: startLevel - 1,
       before({ source: { host } }) {
         host.trouble.start = "hangs";
         host.end(vmUuid, "lease-expired");

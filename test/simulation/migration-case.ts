@@ -19,6 +19,8 @@ export interface MoveCase {
   readonly live?: boolean;
   /** The leader: the source, the target, or another node. */
   readonly coordinator?: "apart" | "source" | "target";
+  /** The level of the cluster; by default the newest. */
+  readonly level?: number;
   readonly before?: (stage: Stage) => void;
   readonly begun?: (stage: Stage) => void;
   /** Called every millisecond until it injects the fault and returns true. */
@@ -49,6 +51,7 @@ export function playMove(options: MoveCase): MoveOutcome {
     thinkMs: 2_000,
     vmShare: 0,
     leases: true,
+    ...(options.level === undefined ? {} : { level: options.level }),
     script: (parts) => {
       parts.world.hangChance = 0; // only the faults of the case may make a VM hang
       const stage = chooseNodes(parts, options.coordinator ?? "apart");
