@@ -20,6 +20,11 @@ export const pages: readonly string[] = [
     .map((name) => `docs/${name}`),
 ];
 
+/** The pages of the manual that people write. */
+export const handwrittenPages: readonly string[] = pages.filter(
+  (page) => /^(README\.md|CONTRIBUTING\.md|docs\/)/.test(page) && page !== "docs/commands.md",
+);
+
 export function textOf(page: string): string {
   return readFileSync(join(root, page), "utf8");
 }

@@ -34,7 +34,7 @@ test("every chart matches the current figures", () => {
 });
 
 test("every chart is shown in the text", () => {
-  const text = readFileSync(join(bench, "../docs/performance.md"), "utf8");
+  const text = readFileSync(join(bench, "../docs/growth.md"), "utf8");
   for (const { name } of chartsIn(growth)) expect(text).toContain(`(../bench/growth/${name}.svg)`);
 });
 

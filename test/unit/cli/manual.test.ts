@@ -1,18 +1,19 @@
-/** Checks the manual: every command with its flags, every file, and every linked heading must exist. */
+/** Checks the manual: its commands, flags, files and links exist, its pages are short, and its tables are complete. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { Parser } from "@oclif/core";
 import { describe, expect, test } from "vitest";
 import NodeStart from "../../../src/commands/node/start.ts";
+import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
 import { registry } from "../../../src/program/registry.ts";
 import { UserError, isErrorCode } from "../../../src/errors.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { formatOf } from "../../../src/node/host/concrete.ts";
 import { toStatus } from "../../../src/transport/status.ts";
-import { blocksIn, commandsIn, pages, programsIn, root, textOf } from "../../manual.ts";
+import { blocksIn, commandsIn, handwrittenPages, pages, programsIn, root, textOf } from "../../manual.ts";
 
 /** Programs that a reader has or is told to install. */
 const otherPrograms = ["apt-get", "curl", "git", "gunzip", "npm", "python3", "ssh", "systemctl"];
@@ -65,6 +66,59 @@ describe.each(pages)("%s", (page) => {
   });
 });
 
+describe.each(handwrittenPages)("%s", (page) => {
+  test("has at most 250 lines", () => {
+    expect(textOf(page).trimEnd().split("\n").length).toBeLessThanOrEqual(250);
+  });
+
+  test("has lines of at most 120 characters outside tables and examples", () => {
+    const lines = textOf(page)
+      .replaceAll(/^```.*?^```$/gms, "")
+      .split("\n");
+    expect(lines.filter((line) => line.length > 120 && !line.startsWith("|"))).toEqual([]);
+  });
+});
+
+test("the README links to every page in docs/", () => {
+  const readme = textOf("README.md");
+  expect(pages.filter((page) => page.startsWith("docs/") && !readme.includes(`](${page})`))).toEqual([]);
+});
+
+test("pages and sections that other files cite exist", () => {
+  const files = ["src", "share", "bin", "bench", "test"].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+      .filter((path) => /\.(ts|js|proto|service|ya?ml)$/.test(path))
+      .map((path) => join(folder, path)),
+  );
+  const cited = files.flatMap((file) => {
+    const text = textOf(file).replaceAll(/\n\s*(?:\*|\/\/|#) /g, " ");
+    return [...text.matchAll(/(?:"([^"\n]+)" in )?(docs\/[a-z-]+\.md)/g)].map(([, section, page = ""]) => ({
+      file,
+      section,
+      page,
+    }));
+  });
+  expect(cited.filter(({ section }) => section !== undefined)).not.toEqual([]);
+  const missing = cited.filter(
+    ({ section, page }) => !pages.includes(page) || (section !== undefined && !textOf(page).includes(`# ${section}\n`)),
+  );
+  expect(missing).toEqual([]);
+});
+
+test("docs/commands.md is what `npm run commands` writes", async () => {
+  expect(textOf("docs/commands.md")).toBe(await commandReference());
+});
+
+test("docs/commands.md has every command with its flags", async () => {
+  const sections = textOf("docs/commands.md").split(/^### /m);
+  for (const [id, load] of Object.entries(registry)) {
+    const section = sections.find((text) => text.startsWith(`blixard ${id.replace(":", " ")}\n`));
+    expect(section, id).toBeDefined();
+    for (const [name, { hidden }] of Object.entries((await load()).default.flags ?? {}))
+      if (hidden !== true) expect(section, id).toMatch(new RegExp(`^\\| .*--(\\[no-\\])?${name}[ \`]`, "m"));
+  }
+});
+
 /** Returns the names by which GitHub links to headings. */
 function anchorsOf(page: string): readonly string[] {
   return [...textOf(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = ""]) =>
@@ -75,15 +129,15 @@ function anchorsOf(page: string): readonly string[] {
   );
 }
 
-test("docs/operations.md lists every flag of `node start`", () => {
-  const listed = [...textOf("docs/operations.md").matchAll(/^\| `--([a-z-]+)` \|/gm)].map(([, flag]) => flag);
+test("docs/daemon.md lists every flag of `node start`", () => {
+  const listed = [...textOf("docs/daemon.md").matchAll(/^\| `--([a-z-]+)` \|/gm)].map(([, flag]) => flag);
   expect(listed.sort()).toEqual(Object.keys(NodeStart.flags).sort());
 });
 
-test("docs/api.md lists every error code with its status", () => {
+test("docs/errors.md lists every error code with its status", () => {
   const source = readFileSync(join(root, "src/errors.ts"), "utf8");
   const codes = [...source.matchAll(/^ {2}([A-Z_]+): \{ exit/gm)].map(([, code = ""]) => code);
-  const listed = [...textOf("docs/api.md").matchAll(/^\| `([A-Z_]+)` \| `([A-Z_]+)` \| (\d) \| (yes|no) \|$/gm)].map(
+  const listed = [...textOf("docs/errors.md").matchAll(/^\| `([A-Z_]+)` \| `([A-Z_]+)` \| (\d) \| (yes|no) \|$/gm)].map(
     ([line]) => line,
   );
   const expected = codes.filter(isErrorCode).map((code) => {
@@ -94,7 +148,7 @@ test("docs/api.md lists every error code with its status", () => {
 });
 
 test("the manual names a commit for each format of the database", () => {
-  const named = [...textOf("docs/operations.md").matchAll(/^\| (\d) \| `[0-9a-f]{7}` \|/gm)].map(([, format]) =>
+  const named = [...textOf("docs/upgrade.md").matchAll(/^\| (\d) \| `[0-9a-f]{7}`[ ,]/gm)].map(([, format]) =>
     Number(format),
   );
   expect(named).toEqual(Array.from({ length: formatOf(newestLevel) }, (_, at) => at + 1));

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { readFileSync } from "node:fs";
 import { parseDrift } from "../../../../src/cli/views/drift.ts";
 import NodeStart from "../../../../src/commands/node/start.ts";
 import { parseConfig } from "../../../../src/node/host/config.ts";
 import type { DaemonOptions } from "../../../../src/node/host/config.ts";
+import { handwrittenPages, textOf } from "../../../manual.ts";
 
 const given: DaemonOptions = { name: "n1", listen: "127.0.0.1:7100", dataDir: "/tmp/n1" };
 
@@ -47,7 +47,7 @@ test("a daemon may listen on every address if it has one for other nodes", () =>
 test("every `node start` in the help and the manual has a valid configuration", () => {
   const shown = [
     ...NodeStart.examples,
-    readFileSync(new URL("../../../../docs/operations.md", import.meta.url), "utf8"),
+    ...handwrittenPages.filter((page) => page.startsWith("docs/")).map(textOf),
   ].join("\n");
   const commands = shown.match(/node start .*/g) ?? [];
   expect(commands.length).toBeGreaterThanOrEqual(3);
