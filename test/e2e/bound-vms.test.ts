@@ -71,7 +71,11 @@ test(`a VM with a disk (${driver}) outlives its daemon, its watchdog and the quo
   expect(await cluster.vm("db")).toMatchObject({ observed: "running", generation: 1, failover: "never" });
   expect(await inGuest("cat /proc/sys/kernel/random/boot_id")).toBe(memory);
   expect(succeeded(await owner.cli(["vm", "logs", "db"])).stdout.startsWith(booted)).toBe(true);
-  expect(succeeded(await cluster.any.cli(["events"])).stdout).not.toMatch(/(db|later) +interrupted/);
+  const { stdout: events } = succeeded(await cluster.any.cli(["events"]));
+  expect(events).toMatch(/failed .*db, later stay on n\d[^]*returned .*has kept db, later/);
+  expect(events).not.toMatch(/(db|later) +interrupted/);
+  // What a worker reports is not the deed of an administrator.
+  expect(events).not.toMatch(/vm db running .* by /);
 
   // The bond lasts as long as the process.
   expect(await owner.json(["vm", "set", "later", "--failover", "lease"])).toMatchObject({ nextStart: ["failover"] });

@@ -2,7 +2,7 @@
 
 import { isBound } from "../model/bond.ts";
 import type { LeaseCommand, LeaseGranted, SurvivorReport } from "../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
+import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { recordEvent } from "../state/events.ts";
 import { listVms } from "../state/query.ts";
@@ -25,6 +25,14 @@ export function boundTo(state: MachineState, node: NodeId): readonly string[] {
   return listVms(state, node)
     .filter(isBound)
     .map(({ spec }) => spec.name);
+}
+
+/** Returns the event for a worker that gets a lease again and has kept bound VMs meanwhile. */
+export function returnEvents(state: MachineState, node: NodeId): readonly Write[] {
+  const bound = boundTo(state, node);
+  if (bound.length === 0) return [];
+  const text = phrase("bound-vms-kept", bound.join(", "));
+  return [recordEvent({ kind: "worker", what: "returned", subject: nameOf(state, node), node, text })];
 }
 
 /** Decides the assertion that the machine of a worker is off. It holds until the worker gets another lease. */

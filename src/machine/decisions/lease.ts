@@ -10,7 +10,7 @@ import { accept, refuse, type Decision } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../model/records.ts";
 import { isBound } from "../model/bond.ts";
-import { bondProblem } from "./bond.ts";
+import { bondProblem, boundTo, returnEvents } from "./bond.ts";
 import { placeAgain, placeAtCopy } from "./schedule.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
@@ -82,7 +82,8 @@ export function decideAcquire(state: MachineState, command: Command<"lease-acqui
   const now = state.leases.get(node)?.epoch ?? 0;
   if (now !== epoch) return refuse("CONFLICT", "lease-epoch-differs", node, now, epoch);
   const record: LeaseRecord = { node, epoch: index, held: true, leaseMs, killBudgetMs };
-  return accept({ epoch: index } satisfies LeaseGranted, { table: "lease", key: node, record });
+  const events = isExpired(state, node) ? returnEvents(state, node) : [];
+  return accept({ epoch: index } satisfies LeaseGranted, { table: "lease", key: node, record }, ...events);
 }
 
 /**
@@ -96,7 +97,9 @@ export function decideExpire(state: MachineState, command: Command<"lease-expire
   const value: LeaseGranted = { epoch };
   if (!lease.held) return accept(value);
   const subject = state.workers.get(node)?.name ?? node;
-  const text = asserted === "" ? phrase("lease-not-renewed") : phrase("machine-off", asserted);
+  const why = asserted === "" ? phrase("lease-not-renewed") : phrase("machine-off", asserted);
+  const bound = boundTo(state, node);
+  const text = bound.length === 0 ? why : phrase("bound-vms-stay", why, bound.join(", "), bound.length, subject);
   const event = recordEvent({ kind: "worker", what: "failed", subject, node, text });
   return accept(value, { table: "lease", key: node, record: { ...lease, held: false } }, event);
 }

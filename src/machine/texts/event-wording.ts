@@ -26,6 +26,9 @@ export const eventWordings = {
     `${cpus} CPUs, ${memoryMib} MiB memory, ${diskMib} MiB disk, drivers ${drivers}${labels === null ? "" : `, labels ${labels}`}${bridges === null ? "" : `, bridges ${bridges}`}`,
   "lease-not-renewed": () => "no renewal came in time",
   "machine-off": (operator: string) => `the machine is off, says ${operator}`,
+  "bound-vms-stay": (why: string, vms: string, count: number, worker: string) =>
+    `${why}; ${vms} ${count === 1 ? "stays" : "stay"} on ${worker}`,
+  "bound-vms-kept": (vms: string) => `it has a lease again, and has kept ${vms}`,
   "vm-survived": (worker: string, vm: string, asserted: string) =>
     `${worker} still ran ${vm} and has ended it; its machine was not off, as said by ${asserted}`,
   token: (tokenId: string) => `token ${tokenId}`,

@@ -14,7 +14,7 @@ import { configurationInForce } from "../../raft/state.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { knock } from "../host/concrete.ts";
-import { readAs, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
@@ -42,7 +42,9 @@ export async function releaseBoundVms(
   if (lease === undefined || boundTo(machine, node).length === 0) return;
   await refuseAnswering(parts, node);
   const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
-  await parts.requests.execute({ client: randomUUID(), sequence: 1, acknowledged: 1, command }, timeoutOf(context));
+  // The id of the request belongs to the drain that follows.
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
+  await parts.requests.execute(hashedEnvelope(parts, { request }, command, context), timeoutOf(context));
 }
 
 /** A machine that refuses a connection is on. If it is this machine, only a daemon at the address says something. */

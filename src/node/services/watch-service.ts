@@ -4,7 +4,6 @@ import { UserError } from "../../errors.ts";
 import { eventFloor, eventsAfter, type ShownEvent } from "../../machine/state/events.ts";
 import { keyEventsOf } from "../../machine/key-requests.ts";
 import type { KeyChange } from "../../machine/state/history.ts";
-import { boundTo } from "../../machine/decisions/bond.ts";
 import { waitingForDisksOf } from "../../machine/decisions/local-disk.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -125,15 +124,12 @@ function withWaiting(machine: MachineState, event: ShownEvent): ShownEvent {
   // The epoch of a lease is the index of its log entry, so an earlier event concerns an earlier lease.
   if (event.index < (machine.leases.get(event.node)?.epoch ?? 0)) return event;
   const names = waitingForDisksOf(machine, event.node);
-  const bound = boundTo(machine, event.node);
-  const stay = `${bound.join(", ")} ${bound.length === 1 ? "stays" : "stay"} on ${event.subject}`;
-  const text = bound.length === 0 ? event.text : `${event.text}; ${stay}`;
-  if (names.length === 0) return { ...event, text };
+  if (names.length === 0) return event;
   const wait =
     names.length === 1
       ? `${names[0]} waits for it, since it holds its disk`
       : `${names.join(", ")} wait for it, since it holds their disks`;
-  return { ...event, text: `${text}; ${wait}` };
+  return { ...event, text: `${event.text}; ${wait}` };
 }
 
 /** Groups events by log entry: one message for each entry, in order. */

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import type { Command, Reply } from "../../machine/model/commands.ts";
+import { clientOfNode } from "../../machine/model/requester.ts";
 import type { Log } from "../host/log.ts";
 import type { Requests } from "../requests/requests.ts";
 
@@ -13,7 +14,7 @@ const retryPauseMs = 500;
 export class VmCommands {
   readonly #requests: Requests;
   readonly #log: Log;
-  readonly #client = randomUUID();
+  readonly #client = clientOfNode(randomUUID());
   #sequence = 0;
   /** Sequence numbers of the commands without an answer. */
   readonly #open = new Set<number>();
