@@ -171,7 +171,7 @@ test("programs that do not know the setting, and VMs without a disk, keep their 
     "--no-start",
   ]);
   await node.json(["vm", "create", "db", "--driver", "process", "--disk", "8", "--no-start"]);
-  await node.json(["vm", "clone", "db", "copy", "--no-start"]);
+  await node.json(["vm", "clone", "db", "copy"]);
   const failoverOf = async (name: string) => (await cluster.vm(name)).failover;
   expect(await Promise.all(["old", "plain", "leased", "db", "copy"].map(failoverOf))).toEqual([
     ...[undefined, undefined, "lease", "never", "never"],
