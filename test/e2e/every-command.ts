@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { level1Commit } from "../upgrade/former-build.ts";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import { registry } from "../../src/program/registry.ts";
 import { readCompressed } from "../upgrade/golden-log.ts";
@@ -21,7 +22,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
   const [n3, n4] = [await cluster.make("n3"), await cluster.make("n4")];
   for (const node of [n3, n4]) node.launchOptions = n1!.launchOptions;
   await Promise.all([n3.start(), n4.start()]);
-  const isNew = n1!.launchOptions.program === undefined;
+  const isNew = !isOfFirstRelease(cluster);
   const userToken = isNew ? (await n1!.json(["user", "add", "ci", "--role", "viewer"])).token : "";
   const backup = join(directory, "backup");
   const batch = join(directory, "batch.jsonl");
@@ -223,7 +224,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
 
 /** Returns commands that must fail afterwards, with exit status and code. */
 function refusals(cluster: Cluster, directory: string): readonly (readonly [string, number, string])[] {
-  const isFormer = cluster.node("n1").launchOptions.program !== undefined;
+  const isFormer = isOfFirstRelease(cluster);
   return [
     ...(isFormer
       ? unknownToFormer(directory)
@@ -327,6 +328,10 @@ export async function runEveryCommand(cluster: Cluster, options: EveryCommandOpt
   for (const [command, exit, code] of refusals(cluster, directory).filter(isGiven))
     expectRefusal(await give(command), exit, code);
   return Object.fromEntries([...answers].map(([id, values]) => [id, fieldsOf(values)]));
+}
+
+function isOfFirstRelease(cluster: Cluster): boolean {
+  return cluster.node("n1").launchOptions.program?.endsWith(level1Commit) === true;
 }
 
 /** `vm list` has two words, `verify` has one. */

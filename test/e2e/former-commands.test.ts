@@ -11,7 +11,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { registry } from "../../src/program/registry.ts";
-import { formerBuild } from "../upgrade/former-build.ts";
+import { formerBuild, level4Commit } from "../upgrade/former-build.ts";
 import { readCompressed, writeCompressed } from "../upgrade/golden-log.ts";
 import { steadyLeader } from "./cluster.ts";
 import { type Answers, differences, formerAnswersFile, missingAnswers, runEveryCommand } from "./every-command.ts";
@@ -54,7 +54,7 @@ async function answersOf(name: string, { commands, daemons, without = withoutDae
     directory,
     program: commands,
     here: commands === undefined,
-    without: commands === undefined ? without : [...without, ...newCommands],
+    without: commands === undefined ? without : [...without, ...(commands === former ? newCommands : [])],
   });
 }
 
@@ -90,5 +90,21 @@ if (isComplete) {
     }
     expect(missingAnswers(answers)).toEqual([]);
     expect(differences(answers, JSON.parse(readCompressed(formerAnswersFile)) as Answers)).toEqual([]);
+  });
+
+  crossed(`answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`, async () => {
+    const { directory: last = "" } = await formerBuild(level4Commit);
+    const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;
+    const without = [...withoutDaemon, ...Object.keys(registry).filter((id) => !Object.hasOwn(known, id))];
+    // Its commands refuse backups and traces of a cluster at a later level, and its daemons report their own level.
+    const refusing = ["cluster:restore", "cluster:upgrade", "trace:show"];
+    const before = await answersOf("last-both", {
+      commands: last,
+      daemons: last,
+      without: [...without, "cluster:upgrade"],
+    });
+    const mixed = await answersOf("last-commands", { commands: last, without: [...without, ...refusing] });
+    const present = await answersOf("present-both", { without });
+    expect([...differences(before, mixed), ...differences(before, present)]).toEqual([]);
   });
 }

@@ -15,6 +15,9 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 /** The first release. */
 export const level1Commit = "dafe35a";
 
+/** The last program of level 4. */
+export const level4Commit = "d64cba69";
+
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
 export type FormerBuild =
   | { readonly directory: string; readonly missing?: undefined }
@@ -110,8 +113,9 @@ function run(program: string, args: readonly string[], cwd: string): void {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  const { missing } = await formerBuild();
-  if (missing !== undefined) {
+  for (const commit of [level1Commit, level4Commit]) {
+    const { missing } = await formerBuild(commit);
+    if (missing === undefined) continue;
     console.error(missing);
     process.exitCode = 1;
   }
