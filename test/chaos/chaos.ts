@@ -138,8 +138,6 @@ async function inside(directory: string): Promise<number> {
   const began = performance.now();
   const log = (line: string): void =>
     void process.stderr.write(`${((performance.now() - began) / 1_000).toFixed(1).padStart(6)} s  ${line}\n`);
-  // The owner of a daemon on another host cannot be determined.
-  process.env["BLIXARD_DAEMON_UID"] = "any";
   const run = new ChaosRun(
     {
       directory,

@@ -65,7 +65,8 @@ export class Fleet {
     if (through === undefined) throw new Error("there are no nodes");
     return blixard(args, {
       directory: this.#directory,
-      environment: { BLIXARD_ADDR: through.address },
+      // The owner of a daemon on another host cannot be determined.
+      environment: { BLIXARD_ADDR: through.address, BLIXARD_DAEMON_UID: "any" },
       deadlineMs: 60_000,
     });
   }
