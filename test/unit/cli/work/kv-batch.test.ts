@@ -61,6 +61,18 @@ test("a batch with more text than fits into an entry is refused", async () => {
   await expect(refusal).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE", message: expect.stringContaining("2 MiB") });
 });
 
+test("keys and values may have exactly 2 MiB", async () => {
+  const file = (more: number): string => saved(putLine(1, "v".repeat(2 * 1024 * 1024 - "/1".length + more)));
+  expect(await readOperations(file(0))).toHaveLength(1);
+  await expect(readOperations(file(1))).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
+});
+
+test("version 0, which stands for a missing key, is the lowest one", async () => {
+  const file = (ifVersion: number): string => saved(JSON.stringify({ op: "cas", key: "/a", value: "1", ifVersion }));
+  expect(await readOperations(file(0))).toMatchObject([{ operation: { value: { ifVersion: 0 } } }]);
+  await expect(readOperations(file(-1))).rejects.toThrow('"ifVersion" must be a whole number');
+});
+
 test("of an endless file only as much is read as fits into a batch", async () => {
   await expect(readOperations("/dev/zero")).rejects.toMatchObject({
     code: "MESSAGE_TOO_LARGE",

@@ -5,8 +5,10 @@ import { makeEntry } from "../../../../src/entry.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import { LevelRaise } from "../../../../src/node/membership/level-raise.ts";
+import { Levels, type LevelsOptions } from "../../../../src/node/membership/levels.ts";
 import { makeLog } from "../../../../src/node/host/log.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";
+import type { RaftMessage } from "../../../../src/raft/message.ts";
 import { levelIn } from "../../../../src/replica/entry-level.ts";
 import { obstacleTo } from "../../../../src/replica/raise-rules.ts";
 import type { ProgramLevels } from "../../../../src/transport/messages.generated.ts";
@@ -21,6 +23,28 @@ test("only the command that raises the level, or starts a cluster at one, has a 
   expect(levelIn(entry({ kind: "cluster-init", clusterId: "c", level: 2 }))).toBe(2);
   expect(levelIn(entry({ kind: "kv-put", key: "/a", value: '{"kind":"cluster-level","level":2}' }))).toBeNull();
   expect(levelIn(makeEntry(1, 1, 0, "noop", new Uint8Array(0)))).toBeNull();
+});
+
+test.each([
+  // The level of the receiver's program, the level that the entry sets, and whether it is sent.
+  [1, null, true],
+  [null, null, true],
+  [1, 2, false],
+  [null, 2, false],
+  [2, 2, true],
+  [2, 3, false],
+  [3, 3, true],
+])("to a program of level %s, an entry that raises the level to %s is sent: %s", (most, level, isSent) => {
+  const levels = new Levels({
+    config: { newestLevel: 3 },
+    replica: new LoneNode().replica,
+    trace: { useSchema: () => undefined },
+    transport: () => ({ contact: () => ({ program: most === null ? null : { most } }) }),
+  } as unknown as LevelsOptions);
+  const command: Command =
+    level === null ? { kind: "kv-put", key: "/a", value: "1" } : { kind: "cluster-level", level };
+  const message = { kind: "AppendEntriesRequest", to: "b", entries: [entry(command)] };
+  expect(levels.maySend(message as unknown as RaftMessage)).toBe(isSent);
 });
 
 test("learners and standbys must support the level, removed nodes need not, and the refusal names the member", () => {

@@ -92,4 +92,12 @@ describe("the sealed key of the authority", () => {
     expect(unseal(sealed, hashOfKey(createKeyPair().publicKey), sealKey)).toBeNull();
     expect(unseal("", pin, sealKey)).toBeNull();
   });
+
+  test("opens if d64cba69 has sealed it", () => {
+    const sealed =
+      "09WpNAbkaVoS9tGk+/oh1aMnIyXu3L1cAVtpFNJTPz4GnX4n7+0KugxP5F1H58RMIFMPyHMlczNNnVHIkCkFHuXmm6sypzlgMzHdhE6EQsIhuiWu" +
+      "ulp4oq2KucGUb6CdemOZAdySitT7GnU1hT7fD0G8k3HlE9oAaEAdccWkUSYYbCn2WUhvJJDoFNsrhYAzoSHf01OxHtDz+JGzGgUNGg8/HiqdnQ==";
+    const opened = unseal(sealed, "pin", Buffer.alloc(32, 7));
+    expect(opened?.export({ format: "jwk" }).x).toBe("-q7Yye13ts-62Cew5H3UUiEH2PbybXH2uuCjVXV7bdk");
+  });
 });

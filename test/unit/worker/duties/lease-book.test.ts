@@ -168,6 +168,26 @@ test("a worker requests a lease when no VM runs, renews it, and loses it at its 
   expect(keeper.granted(epoch, 12_800, 12_900)).toBe(true);
 });
 
+test("VMs of an earlier daemon run for exactly one lease without a renewal", () => {
+  const keeper = new LeaseKeeper("a", { leaseMs: 10_000, killBudgetMs: 5_000 }, 500);
+  const renew = { kind: "renew", epoch: epochOf("a") };
+  expect(keeper.next(log.state, 10_499, 1)).toEqual(renew);
+  expect(keeper.next(log.state, 10_500, 1)).toEqual({ kind: "end" });
+  expect(keeper.next(log.state, 10_500, 0)).toEqual(renew);
+});
+
+test("a renewal extends the lease until its last millisecond, and never shortens it", () => {
+  const keeper = new LeaseKeeper("a", { leaseMs: 10_000, killBudgetMs: 5_000 }, 0);
+  const untilAfter = (sentMs: number, nowMs: number): number => {
+    keeper.granted(epochOf("a"), sentMs, nowMs);
+    return keeper.untilMs;
+  };
+  expect(untilAfter(1_000, 1_100)).toBe(11_000);
+  expect(untilAfter(3_000, 10_999)).toBe(13_000);
+  expect(untilAfter(2_000, 10_999)).toBe(13_000);
+  expect(untilAfter(9_000, 13_000)).toBe(13_000);
+});
+
 test("an answer after the end of the lease is ignored, and a lease that expired in the log is lost", () => {
   const keeper = new LeaseKeeper("a", { leaseMs: 10_000, killBudgetMs: 5_000 }, 0);
   const epoch = epochOf("a");
