@@ -26,15 +26,14 @@ const lists = [
   "cluster members",
 ];
 
-/** Returns all records without values that change continuously. */
+/** Values that change continuously, and `start`, which the first release does not show. */
+const omitted = ["freshness", "health", "silentMs", "heardMs", "matchIndex", "start"];
+
+/** Returns all records without the omitted values. */
 async function records({ any }: Cluster): Promise<readonly Json[]> {
   const answers = await Promise.all(lists.map((list) => any.json([...list.split(" "), "--consistent"])));
   return answers.map((answer) =>
-    JSON.parse(
-      JSON.stringify(answer, (key, value: Json) =>
-        ["freshness", "health", "silentMs", "heardMs", "matchIndex"].includes(key) ? undefined : value,
-      ),
-    ),
+    JSON.parse(JSON.stringify(answer, (key, value: Json) => (omitted.includes(key) ? undefined : value))),
   );
 }
 

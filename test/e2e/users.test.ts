@@ -142,7 +142,12 @@ test.skipIf(reason !== null)(
     succeeded(await withVariables({ BLIXARD_TOKEN: token }, "login", n1.address, "--context", "prod"));
     succeeded(await onSecondMachine("kv", "put", "/a", "1", "--context", "prod"));
     expect(succeeded(await onSecondMachine("cluster", "health", "--context", "prod")).stdout).toMatch(/n1[^]*n2/);
-    expectRefusal(await onSecondMachine("user", "list", "--context", "prod"), 1, "FORBIDDEN", /anna is operator/);
+    expectRefusal(
+      await onSecondMachine("user", "add", "bob", "--role", "admin", "--context", "prod"),
+      1,
+      "FORBIDDEN",
+      /anna is operator/,
+    );
 
     const [ip = "", ...prefix] = on(spaces[1]);
     const watching = spawn(ip, [...prefix, process.execPath, programFile, "events", "--follow"], {
