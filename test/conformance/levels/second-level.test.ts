@@ -72,7 +72,12 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "cluster-uninitialized",
     "level-not-next",
     "level-unknown",
+    "vm-may-run",
+    "off-with-lease",
     "passed-over",
+    "bound-vms-stay",
+    "bound-vms-kept",
+    "vm-survived",
     "trace-violation",
   ]);
   expect(differing, "refusals with another text").toBeGreaterThan(500);

@@ -58,7 +58,7 @@ test("two output formats at once are refused, and so is an unknown one", async (
 
 test("at the time limit the verdicts so far are printed", async () => {
   const stopped = await blixard("verify", join(traces, "accepted"), "--timeout", "200ms", "--jobs", "1");
-  expect(stopped).toMatchObject({ exit: 5, stderr: expect.stringMatching(/no verdict on \d of \d+ runs/) });
+  expect(stopped).toMatchObject({ exit: 5, stderr: expect.stringMatching(/no verdict on \d+ of \d+ runs/) });
 });
 
 test("a page is written only for a finding", async () => {
