@@ -12,13 +12,14 @@ import { find } from "./sample-files.ts";
 
 function play({ world, operator, byName }: SimulationParts): void {
   const [name, image] = ["db", "default"] as [Name, Name];
-  const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image } as const;
+  // The disk keeps the VM on its worker.
+  const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 8, image } as const;
   operator.enqueueCommand({ kind: "vm-create", spec, uuid: "uuid-of-db", start: true });
   world.scheduler.after(2_000, () => byName("n1").pause());
   world.scheduler.after(6_000, () => byName("n1").resume());
 }
 
-const result = simulate({ seed: 1, nodes: 1, seconds: 9, faults: [], clients: 0, leases: true, script: play });
+const result = simulate({ seed: 1, nodes: 3, seconds: 9, faults: [], clients: 0, leases: true, script: play });
 await damage(keep("vm-interrupted", result, "a VM ends with the lease of its worker, and an entry starts it again"), [
   {
     name: "vm-started-again-without-an-entry",

@@ -119,6 +119,9 @@ const reasons: Readonly<Record<string, string>> = {
   "field Persist.count": `${lastLine}; a next Restart, or an answer that rests on more than was made durable, is refused`,
   "hidden drop Resume": repeated,
   "field Resume.promisedMs": `${repeated}; it may name a longer promise, to which the node is held only after removed lines`,
+  "field Resume.heardMs": heardThen,
+  "field Resume.vms[].size.ttlMs":
+    "a leader is held to the longer time before it takes a start back; a shorter one than the create has told is refused",
   "field Resume.round": `${repeated}; only a leader has a round`,
   "field Trim.index":
     "it says which entries the node no longer needs: when all nodes say so, the check forgets them, and refuses lines that refer to them",
@@ -128,6 +131,8 @@ const reasons: Readonly<Record<string, string>> = {
   "hidden drop StepDown": `${lastLine}; who leads no more does nothing that only a leader may`,
   "hidden drop HoldLease":
     "no line follows for which the worker must hold its lease, or which says that it does: to launch or resume a VM, to report of one, or to lose the lease is refused without the line",
+  "hidden drop LoseLease":
+    "no process was left under the lease, and none is launched before the worker holds it again: one that still runs when the lease expires is refused",
   "field ExpireLease.silentMs": waitedEnough,
   "field ExpireLease.failoverAfterMs": waitedEnough,
   "field ExpireLease.leaseMs": waitedEnough,
@@ -142,6 +147,9 @@ const reasons: Readonly<Record<string, string>> = {
     "it asks the VM to end; what counts is VmEnded, without which no end is reported and nobody else starts it",
   "hidden drop AdoptVm": "the process was certain to run: no report may follow of one that is in doubt",
   "field AdoptVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
+  "hidden drop FreeVm":
+    "the process then counts as one under the lease, which asks more of it: to lose the lease while it runs is refused",
+  "field FreeVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
   "field VmEnded.how": forPeople,
 
   "field Header.schema":
