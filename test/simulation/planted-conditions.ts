@@ -179,18 +179,18 @@ function reportLeaderOff({ world }: SimulationParts): void {
   }
 }
 
-/** Cuts off a worker that has a VM with a disk until its lease has expired, then reconnects it. */
-function cutOffFromDisk({ world, operator, byName }: SimulationParts): void {
+/** Cuts off a worker that has a VM until its lease has expired, then reconnects it. */
+function cutOffWithVm({ world, operator, byName }: SimulationParts, diskMib: number): void {
   const { id } = byName("n4");
   const spec = {
-    name: "with-a-disk" as Name,
+    name: "db" as Name,
     driver: "qemu",
     cpus: 1,
     memoryMib: 64,
-    diskMib: 64,
+    diskMib,
     image: "default" as Name,
   } as const;
-  operator.enqueueCommand({ kind: "vm-create", spec, uuid: "uuid-with-a-disk", start: true, node: id });
+  operator.enqueueCommand({ kind: "vm-create", spec, uuid: "uuid-of-db", start: true, node: id });
   const others = [...world.nodes.keys()].filter((other) => other !== id);
   world.scheduler.after(3_000, () => world.network.separate([id], others));
   world.scheduler.after(13_000, () => world.network.heal());
@@ -198,7 +198,8 @@ function cutOffFromDisk({ world, operator, byName }: SimulationParts): void {
 
 const scripts = {
   boundVms,
-  cutOffFromDisk,
+  cutOffFromDisk: (parts: SimulationParts) => cutOffWithVm(parts, 64),
+  cutOffWithoutDisk: (parts: SimulationParts) => cutOffWithVm(parts, 0),
   replaceTwoAtATime,
   handOnAndOn: transferRepeatedly,
   oldIdTriesAgain: rejoinWithOldId,
@@ -351,7 +352,7 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
     script: "cutOffFromDisk",
     vmShare: 0,
   },
-  "vm-outlives-its-lease": failover,
+  "vm-outlives-its-lease": { ...failover, faults: [], script: "cutOffWithoutDisk" },
   "vm-adopted-after-its-lease": failover,
   "lease-called-expired-too-early": failover,
   "vm-launched-without-a-lease": failover,
