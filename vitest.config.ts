@@ -75,7 +75,10 @@ delete process.env["NODE_EXTRA_CA_CERTS"];
 // Guests of tests send nothing outside. Only tests with a network of their own give them access.
 process.env["BLIXARD_ISOLATE_GUESTS"] = "1";
 
-const words = process.argv.slice(2).join(" ");
+const words = process.argv
+  .slice(2)
+  .filter((word) => !word.startsWith("--shard="))
+  .join(" ");
 /** Only `npm test` and `npm run test:all` read and change the record of passes, not a run of a few files. */
 const isWhole = words === "run" || words === "run test/";
 // Vitest evaluates this file once for each project.

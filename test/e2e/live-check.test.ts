@@ -12,6 +12,8 @@ import { programFile, programUnderTest, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
+/** The daemon's check has a low priority: beside ten busy processes it gets a fiftieth of a processor. */
+const lowPriorityMs = 300_000;
 
 interface Line {
   readonly event: string;
@@ -63,11 +65,11 @@ test("a daemon shows the state of its trace check, and a violation becomes an ev
       const { state, lines, behindMs } = await check();
       return state === "following" && lines > 50 && behindMs < 1_000 && lines;
     },
-    60_000,
+    lowPriorityMs,
     "the daemon checks the traces of all nodes",
   );
   await first.json(["kv", "put", "/a", "1"]);
-  await eventually(async () => (await check()).lines > checked, 10_000, "new lines are checked, too");
+  await eventually(async () => (await check()).lines > checked, lowPriorityMs, "new lines are checked, too");
 
   const copies = cluster.nodes.map(({ name }) => join(run.directory, "copies", name));
   for (const [at, { traces }] of cluster.nodes.entries())
