@@ -50,7 +50,14 @@ export function describeWatchdog(fixture: Fixture): void {
       const keepers = [daemon.pid, ...keepersOf(vm)];
       expect(keepers.length).toBeGreaterThan(2);
       if (stopped) for (const pid of keepers) process.kill(pid, "SIGSTOP");
-      for (const pid of keepers) process.kill(pid, "SIGKILL");
+      for (const pid of keepers) {
+        try {
+          process.kill(pid, "SIGKILL");
+        } catch (error) {
+          // The last one may have ended by itself, with the VM.
+          expect(error).toMatchObject({ code: "ESRCH" });
+        }
+      }
       await until(() => fixture.running(vm) === null, leaseMs, "the VM has ended");
       expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });
     }
