@@ -63,16 +63,26 @@ async function pidsOf(vm: TestVm): Promise<readonly number[]> {
     .map((line) => Number(line.split(" ")[1]));
 }
 
-/** Starts a service that has half of its lease left. On a slow machine, the lease is made longer. */
-async function served(ms: number): Promise<{ readonly vm: TestVm; readonly untilMs: number }> {
+/**
+ * Starts a service, and kills some of its keepers while half of its lease is left. On a slow machine, the lease is
+ * made longer.
+ */
+async function served(
+  ms: number,
+  dead: readonly (typeof keepers)[number][],
+): Promise<{ readonly vm: TestVm; readonly untilMs: number }> {
   const vm = fixture.vm({ run: { argv: service } });
   const untilMs = sinceBootMs() + ms;
   const isLate = (): boolean => sinceBootMs() > untilMs - ms / 2;
   await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs);
   await until(() => linesOf(vm).length === 3 || isLate(), patienceMs, "the service runs");
-  if (!isLate()) return { vm, untilMs };
-  expect(ms).toBeLessThan(30_000);
-  return served(ms * 3);
+  const victims = await Promise.all(dead.map((keeper) => processOf(keeper, vm)));
+  if (isLate()) {
+    expect(ms).toBeLessThan(30_000);
+    return served(ms * 3, dead);
+  }
+  for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of victims) process.kill(pid, signal);
+  return { vm, untilMs };
 }
 
 async function processOf(keeper: (typeof keepers)[number], vm: TestVm): Promise<number> {
@@ -90,10 +100,8 @@ describe("a service whose daemon does not renew its lease", { timeout: 120_000 }
   test.concurrent.each(combinations.map((dead) => [dead.join(", ") || "nothing else", dead] as const))(
     "ends in time if this process is killed: %s",
     async (_title, dead) => {
-      const { vm, untilMs } = await served(3_000);
+      const { vm, untilMs } = await served(3_000, dead);
       const pids = await pidsOf(vm);
-      const victims = await Promise.all(dead.map((keeper) => processOf(keeper, vm)));
-      for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of victims) process.kill(pid, signal);
       // No process is left that could end the children of the service. The kernel ends only the service itself, by the
       // parent death signal.
       const lost = dead.includes("watchdog") && dead.includes("sweeper") && dead.length > 2;
