@@ -175,3 +175,14 @@ export async function adopt(driver: VmDriver, vm: TestVm): Promise<VmHandle> {
   if (adoption.kind !== "running") throw new Error(`expected a running VM, found ${JSON.stringify(adoption)}`);
   return adoption.handle;
 }
+
+/** Kills processes, of which some may end by themselves because one before them was killed. */
+export function killAll(pids: readonly number[]): void {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, "SIGKILL");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    }
+  }
+}

@@ -25,7 +25,7 @@ import { findGuardSupport } from "../../../src/vm/guard.ts";
 import { runnerDriver } from "../../../src/vm/runner-driver.ts";
 import { commandLine, processState } from "../../../src/vm/vm-process.ts";
 import { readWatchdog } from "../../../src/vm/watchdog.ts";
-import { Fixture, type TestVm, until } from "./fixture.ts";
+import { Fixture, type TestVm, killAll, until } from "./fixture.ts";
 
 const fixture = new Fixture("process");
 const leaseMs = 6_000;
@@ -81,7 +81,8 @@ async function served(
     expect(ms).toBeLessThan(30_000);
     return served(ms * 3, dead);
   }
-  for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of victims) process.kill(pid, signal);
+  for (const pid of victims) process.kill(pid, "SIGSTOP");
+  killAll(victims);
   return { vm, untilMs };
 }
 
@@ -108,7 +109,7 @@ describe("a service whose daemon does not renew its lease", { timeout: 120_000 }
       const mustEnd = lost ? pids.slice(0, 1) : pids;
       await until(() => fixture.running(vm) === null && mustEnd.every(isGone), 2 * patienceMs, "all of it has ended");
       expect(sinceBootMs()).toBeLessThan(untilMs + patienceMs);
-      for (const pid of pids) if (!isGone(pid)) process.kill(pid, "SIGKILL");
+      killAll(pids.filter((pid) => !isGone(pid)));
     },
   );
 });
@@ -184,7 +185,7 @@ describe("a machine without setpriv --pdeathsig", { timeout: 90_000 }, () => {
       process.env["PATH"] = PATH;
       const daemon = await fixture.leasingDaemon(vm, leaseMs);
       const watchdog = await processOf("watchdog", vm);
-      for (const pid of [watchdog, daemon.pid]) process.kill(pid, "SIGKILL");
+      killAll([watchdog, daemon.pid]);
       expect(fixture.running(vm)).toBe(daemon.identity.pid);
       await until(() => fixture.running(vm) === null, leaseMs + patienceMs, "the VM has ended");
       expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });

@@ -13,7 +13,7 @@ import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { Adoption, VmHandle } from "../../../src/vm/driver.ts";
 import { commandLine, findVmProcess, processState } from "../../../src/vm/vm-process.ts";
 import { fenceMs, readWatchdog } from "../../../src/vm/watchdog.ts";
-import { endLease, type Fixture, type TestVm, until } from "./fixture.ts";
+import { endLease, type Fixture, type TestVm, killAll, until } from "./fixture.ts";
 
 /** Longer than a busy machine needs to adopt a VM. */
 const leaseMs = 3_000;
@@ -50,14 +50,7 @@ export function describeWatchdog(fixture: Fixture): void {
       const keepers = [daemon.pid, ...keepersOf(vm)];
       expect(keepers.length).toBeGreaterThan(2);
       if (stopped) for (const pid of keepers) process.kill(pid, "SIGSTOP");
-      for (const pid of keepers) {
-        try {
-          process.kill(pid, "SIGKILL");
-        } catch (error) {
-          // The last one may have ended by itself, with the VM.
-          expect(error).toMatchObject({ code: "ESRCH" });
-        }
-      }
+      killAll(keepers);
       await until(() => fixture.running(vm) === null, leaseMs, "the VM has ended");
       expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });
     }

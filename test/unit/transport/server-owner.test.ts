@@ -21,13 +21,13 @@ afterEach(() => void vi.unstubAllEnvs());
 /** Starts a process of another user that listens on a free port. `received` ends it, and returns what it has read. */
 async function listenAsOther(): Promise<{ address: string; port: number; received: () => Promise<string> }> {
   const program = `
-    process.setuid(${other});
     const server = require("node:net").createServer((socket) => {
       socket.on("error", () => 0).once("data", (data) => (process.stderr.write(data), socket.destroy()));
     });
     server.listen(0, "127.0.0.1", () => console.log(server.address().port));
     process.stdin.resume().on("end", () => server.close());`;
-  const child = spawn(process.execPath, ["-e", program], { cwd: "/" });
+  // Some builds of Node.js refuse `process.setuid`. This name of the program also works if it is below /root.
+  const child = spawn("/proc/self/exe", ["-e", program], { cwd: "/", uid: other });
   onTestFinished(() => void child.kill("SIGKILL"));
   const port = Number(String(await once(child.stdout, "data")));
   return { address: `127.0.0.1:${port}`, port, received: () => (child.stdin.end(), text(child.stderr)) };
