@@ -46,7 +46,7 @@ describe.skipIf(!isRoot)("another user listens at the port (only root can start 
     expect(stderr).toContain(`BLIXARD_DAEMON_UID=${other}`);
   });
 
-  test("a command that is told to trust this user connects", async () => {
+  test("a command connects if BLIXARD_DAEMON_UID names this user", async () => {
     const { address, received } = await listenAsOther();
     vi.stubEnv("BLIXARD_DAEMON_UID", String(other));
     await blixard("node", "status", "--addr", address);
