@@ -50,6 +50,9 @@ export interface ChaosReport {
 }
 
 const clients = 6;
+/** So few answers prove little. On a busy machine, further rounds of faults follow until there are more. */
+const tooFewAnswers = 500;
+const mostRounds = 6;
 const vms = ["chaos-a", "chaos-b", "chaos-c"];
 
 export class ChaosRun {
@@ -61,6 +64,7 @@ export class ChaosRun {
   readonly #problems: string[] = [];
   readonly #counts = new Map<string, number>();
   readonly #running = new Set<Promise<void>>();
+  #rounds = 0;
   #closing = false;
 
   constructor(options: ChaosOptions, hosts: Hosts, members: readonly ChaosNode[], spare: readonly ChaosNode[]) {
@@ -88,7 +92,8 @@ export class ChaosRun {
       () => void this.#checkNodes().catch((error: unknown) => this.#addProblem(String(error))),
       200,
     );
-    await this.#injectFaults(drawFaults(seed, durationMs, everyMs, kinds));
+    do await this.#injectFaults(drawFaults(seed + this.#rounds++, durationMs, everyMs, kinds));
+    while (this.#workload.acknowledged <= tooFewAnswers && this.#rounds < mostRounds);
     this.#links.repairAll();
     for (const node of this.#fleet.members) await node.recover();
     log("every fault is over; the cluster becomes whole");
@@ -238,7 +243,7 @@ export class ChaosRun {
     if (judged.status !== 0) this.#problems.push(`${judged.stdout}${judged.stderr}`);
     return {
       seed,
-      seconds: Math.round(durationMs / 1_000),
+      seconds: Math.round((this.#rounds * durationMs) / 1_000),
       faults: Object.fromEntries([...this.#counts].sort()),
       totalFaults: [...this.#counts.values()].reduce((sum, count) => sum + count, 0),
       acknowledged: this.#workload.acknowledged,

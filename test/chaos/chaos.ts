@@ -5,7 +5,7 @@
  * requirement.
  */
 
-import { spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -95,8 +95,8 @@ async function outside(): Promise<number> {
   return status;
 }
 
-function runInside(hosts: Hosts, directory: string): Promise<number> {
-  const proxy = delayProxy(hosts, directory);
+async function runInside(hosts: Hosts, directory: string): Promise<number> {
+  const proxy = await startDelayProxy(hosts);
   const [command = "", ...rest] = [
     ...hosts.under(clientHost),
     process.execPath,
@@ -108,7 +108,8 @@ function runInside(hosts: Hosts, directory: string): Promise<number> {
     "--prefix",
     values.prefix,
   ];
-  const child = spawn(command, rest, { stdio: "inherit" });
+  // The owner of a daemon on another host cannot be determined.
+  const child = spawn(command, rest, { stdio: "inherit", env: { ...process.env, BLIXARD_DAEMON_UID: "any" } });
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => child.kill(signal));
   return new Promise((resolve) => {
     child.once("exit", (code) => {
@@ -118,7 +119,8 @@ function runInside(hosts: Hosts, directory: string): Promise<number> {
   });
 }
 
-function delayProxy(hosts: Hosts, directory: string): ReturnType<typeof spawn> {
+/** Waits until the proxy listens. Without it, a delayed link would be a broken one. */
+function startDelayProxy(hosts: Hosts): Promise<ChildProcess> {
   const [command = "", ...rest] = [
     ...hosts.underBridge,
     process.execPath,
@@ -126,7 +128,11 @@ function delayProxy(hosts: Hosts, directory: string): ReturnType<typeof spawn> {
     join(here, "../delay-proxy.ts"),
     String(hostCount),
   ];
-  return spawn(command, rest, { stdio: ["pipe", "inherit", "inherit"], cwd: directory });
+  const proxy = spawn(command, rest, { stdio: ["pipe", "pipe", "inherit"] });
+  return new Promise((resolve, reject) => {
+    proxy.stdout.once("data", () => resolve(proxy));
+    proxy.once("exit", (status) => reject(new Error(`the proxy for delays ended with ${status}`)));
+  });
 }
 
 async function inside(directory: string): Promise<number> {

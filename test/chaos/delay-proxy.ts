@@ -1,8 +1,10 @@
 /**
  * Forwards connections between hosts with a delay, because the kernel may lack `tc netem`. There is one port for each
- * ordered pair of hosts. The argument is the number of hosts. The process ends when its standard input is closed.
+ * ordered pair of hosts. The argument is the number of hosts. The process prints a line when it listens, and ends when
+ * its standard input is closed.
  */
 
+import { once } from "node:events";
 import { type Socket, connect, createServer } from "node:net";
 
 import { daemonPort, proxyListen, proxyPort, proxyTarget } from "./hosts.ts";
@@ -31,7 +33,8 @@ for (let from = 0; from < hosts; from += 1) {
       carry(near, far);
       carry(far, near);
     });
-    server.listen(proxyPort(from, to), proxyListen);
+    await once(server.listen(proxyPort(from, to), proxyListen), "listening");
   }
 }
+process.stdout.write("listening\n");
 process.stdin.resume().on("end", () => process.exit(0));

@@ -65,8 +65,7 @@ export class Fleet {
     if (through === undefined) throw new Error("there are no nodes");
     return blixard(args, {
       directory: this.#directory,
-      // The owner of a daemon on another host cannot be determined.
-      environment: { BLIXARD_ADDR: through.address, BLIXARD_DAEMON_UID: "any" },
+      environment: { BLIXARD_ADDR: through.address },
       deadlineMs: 60_000,
     });
   }

@@ -49,12 +49,13 @@ export const deadlineMs = 240_000;
 /** Runs `blixard ARGS…` until it exits. */
 export function blixard(args: readonly string[], options: ProgramOptions = {}): Promise<Outcome> {
   const { environment = {}, directory = process.cwd(), under = [], program } = options;
+  const { PATH, HOME, BLIXARD_DAEMON_UID } = process.env;
   const command = `blixard ${args.join(" ")}`.slice(0, 300);
   const start = performance.now();
   const [file = "", ...rest] = [...under, process.execPath, programFileIn(program), ...args];
   const child = spawn(file, rest, {
     cwd: directory,
-    env: { PATH: process.env["PATH"], HOME: process.env["HOME"], NO_COLOR: "1", ...environment },
+    env: { PATH, HOME, BLIXARD_DAEMON_UID, NO_COLOR: "1", ...environment },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let stdout = "";
