@@ -159,7 +159,9 @@ export default defineConfig({
           include: ["test/e2e/**/*.test.ts"],
           exclude: process.env["BLIXARD_UPGRADES"] === "all" ? [] : onlyForUpgrades,
           globalSetup: ["test/e2e/build-once.ts"],
-          testTimeout: 420_000,
+          // Each command and each wait has its own deadline. The longest test runs every command in turn, which
+          // takes over seven minutes beside the other tests on two slow processors.
+          testTimeout: 1_200_000,
           hookTimeout: 420_000,
           // As above: loading a file in a process of its own takes most of a second.
           isolate: false,
