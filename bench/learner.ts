@@ -43,7 +43,7 @@ function securityOf(keys: NodeKeys): TlsSecurity {
     isOpen: () => false,
     isRevoked: () => false,
     isMemberAddress: () => true,
-    judge(certificate) {
+    identifyCertificate(certificate) {
       const subject = certificate === undefined ? undefined : subjectOf(certificate);
       return subject?.kind === "node" ? { kind: "node", id: subject.id } : local;
     },

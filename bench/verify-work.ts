@@ -61,7 +61,7 @@ function cpuSeconds(): number {
  * Verifies a trace. Reports lines per second of elapsed time, and lines per CPU second for the first, second and last
  * tenth.
  */
-async function judge(directory: string, specDirectory: string): Promise<void> {
+async function verify(directory: string, specDirectory: string): Promise<void> {
   const marks: { lines: number; seconds: number }[] = [{ lines: 0, seconds: cpuSeconds() }];
   // `blixard verify` treats a long trace in the same way: one thread checks it, with a suitable size of V8's young
   // generation.
@@ -110,6 +110,6 @@ async function model(file: string, configurationFile: string, workers: string): 
 
 if (work === "make-trace") makeTrace(args[0]!, Number(args[1]));
 else if (work === "make-long-trace") makeLongTrace(args[0]!, Number(args[1]));
-else if (work === "judge") await judge(args[0]!, args[1]!);
+else if (work === "verify") await verify(args[0]!, args[1]!);
 else if (work === "model") await model(args[0]!, args[1]!, args[2]!);
 else throw new Error(`there is no work called ${work}`);

@@ -27,7 +27,7 @@ const scratch = mkdtempSync(join(tmpdir(), "blixard-bench-"));
 const program = await bundleForNode(
   "bench/verify-work.ts",
   "src/verify/model/model-thread.ts",
-  "src/verify/judging-thread.ts",
+  "src/verify/check-thread.ts",
 );
 const chosen = values.only.split(",");
 
@@ -49,7 +49,7 @@ function trace(maker: string, wanted: string): void {
   const directory = join(scratch, maker);
   const made = work([maker, directory, wanted]);
   const { linesPerSecond, cpuLinesPerSecond, first, second, last, peakMib } = work([
-    "judge",
+    "verify",
     directory,
     join(root, "spec"),
   ]);

@@ -41,7 +41,7 @@ const inputs = [
 /** The bundles. Each contains the commands and these modules; `bin/blixard.js` loads one of them. */
 const includedModules = {
   commands: [],
-  verify: ["checks/judgement.js"],
+  verify: ["checks/trace-verification.js"],
   daemon: ["node/daemon.js", "node/host/v8-flags.js"],
 };
 

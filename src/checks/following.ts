@@ -14,10 +14,10 @@ import { verdictJson } from "../verify/report/report.ts";
 import type { Verdict } from "../verify/verdict.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
 import { Interruption } from "./interruption.ts";
-import { formatOf, type JudgeOptions, statesOnPage, textOf, writePage } from "./judgement.ts";
+import { formatOf, type VerificationOptions, statesOnPage, textOf, writePage } from "./trace-verification.ts";
 
 export type FollowOptions = Pick<
-  JudgeOptions,
+  VerificationOptions,
   | "paths"
   | "specDirectory"
   | "group"

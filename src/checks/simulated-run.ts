@@ -10,7 +10,7 @@ import { checkLinearizability } from "../verify/history/linearizability.ts";
 import { linearizabilityText } from "../verify/history/linear-report.ts";
 import type { LinearizabilityVerdict } from "../verify/history/linear-verdict.ts";
 import { verdictText } from "../verify/report/report.ts";
-import { judgeRun } from "../verify/run-judge.ts";
+import { checkRun } from "../verify/run-check.ts";
 import type { Verdict } from "../verify/verdict.ts";
 import { historyOf } from "./simulated-history.ts";
 
@@ -51,12 +51,17 @@ export async function checkedRun(options: SimulationOptions, check: CheckOptions
         : simulate(options);
   const simulated = performance.now();
   const result = check.expect?.(run) ?? run;
-  const checked = long ? await judgeAgain(options, result, check) : { result, verdict: await judged(result, check) };
+  const checked = long
+    ? await verifyAgain(options, result, check)
+    : { result, verdict: await verifyResult(result, check) };
   const history = checkLinearizability(historyOf(result.requests));
   return { ...checked, history, simulatedInMs: simulated - began, verifiedInMs: performance.now() - simulated };
 }
 
-async function judged(result: SimulationResult, { specDirectory, verifies }: CheckOptions): Promise<Verdict | null> {
+async function verifyResult(
+  result: SimulationResult,
+  { specDirectory, verifies }: CheckOptions,
+): Promise<Verdict | null> {
   if (verifies === false) return null;
   return verifyLines(
     result.lines.map(({ lines }) => lines),
@@ -64,13 +69,13 @@ async function judged(result: SimulationResult, { specDirectory, verifies }: Che
   );
 }
 
-async function judgeAgain(
+async function verifyAgain(
   options: SimulationOptions,
   result: SimulationResult,
   { specDirectory }: CheckOptions,
 ): Promise<Pick<CheckedRun, "result" | "verdict">> {
   const stream = streamLines({ ...options, windowMs });
-  const verdict = await judgeRun(() => ({ nodes: result.lines, lines: stream.lines }), { specDirectory });
+  const verdict = await checkRun(() => ({ nodes: result.lines, lines: stream.lines }), { specDirectory });
   const again = stream.result();
   if (again === undefined || again.traceHash === result.traceHash) return { result, verdict };
   const problem = `the same seed gave two traces: ${result.traceHash} and ${again.traceHash}`;

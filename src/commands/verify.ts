@@ -139,8 +139,8 @@ export default class Verify extends LocalCommand {
         next: "Name directories of traces, a running cluster with --follow --addr, or one file with --history.",
       });
     if (flags.history !== undefined) {
-      const { judgeHistory } = await import("../checks/object-judgement.ts");
-      return judgeHistory({ ...flags, history: flags.history });
+      const { runHistoryVerification } = await import("../checks/history-verification.ts");
+      return runHistoryVerification({ ...flags, history: flags.history });
     }
     const specDirectory = flags.spec ?? join(this.config.root, "spec");
     if (flags.follow) {
@@ -155,8 +155,8 @@ export default class Verify extends LocalCommand {
         checkpointEvery: flags["checkpoint-every"],
       });
     }
-    const { judge } = await import("../checks/judgement.ts");
-    return judge({
+    const { runTraceVerification } = await import("../checks/trace-verification.ts");
+    return runTraceVerification({
       ...flags,
       paths: argv as string[],
       specDirectory,

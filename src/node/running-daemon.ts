@@ -42,7 +42,7 @@ export interface Daemon {
   readonly address: string;
   readonly nodeId: NodeId;
   readonly stopped: Promise<Ended>;
-  /** Hands over leadership and closes everything. VMs continue to run. */
+  /** Transfers leadership and closes everything. VMs continue to run. */
   stop(): Promise<void>;
   /** Reads the configuration file and the certificates again. Logs an error, after which nothing has changed. */
   reload(): Promise<void>;
@@ -207,7 +207,8 @@ export class RunningDaemon implements Daemon {
     traceCheck?.stop();
     network.server.setServing(false);
     const { raft } = replica;
-    if (raft.role === "Leader" && raft.progress.size > 0) await requests.handOver(raft.options.electionTimeoutMs * 2);
+    if (raft.role === "Leader" && raft.progress.size > 0)
+      await requests.transferLeadership(raft.options.electionTimeoutMs * 2);
     leases.stop();
     this.#endHousekeeping();
     monitoring.close();

@@ -17,7 +17,7 @@ const million = 1_000_000;
  */
 export function hasLease(state: RaftState, confirmed: { readonly round: number; readonly sentMs: number }): boolean {
   const { clockDriftPpm } = state.options;
-  if (clockDriftPpm === null || state.role !== "Leader" || state.transfer !== null || state.reads.handedOver)
+  if (clockDriftPpm === null || state.role !== "Leader" || state.transfer !== null || state.reads.hasTransferred)
     return false;
   const elapsedMs = Math.ceil(state.nowMs) - confirmed.sentMs;
   const holds = (promiseMs: number): boolean =>

@@ -40,7 +40,7 @@ export interface Reads {
    * Leader: it asked another node to campaign in this term. Voters then need not wait, so there is no lease for the
    * rest of the term.
    */
-  handedOver: boolean;
+  hasTransferred: boolean;
   /** Follower: the request to the leader in progress; at most one. */
   asked: ReadQuestion | null;
   /** Follower: reads that arrived after that request was sent. */
@@ -58,7 +58,7 @@ export function noReads(): Reads {
     open: null,
     queue: [],
     confirmed: null,
-    handedOver: false,
+    hasTransferred: false,
     asked: null,
     next: [],
     repeated: 0,

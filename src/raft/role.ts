@@ -102,7 +102,7 @@ function becomeLeader(state: RaftState): void {
   state.role = "Leader";
   state.leader = state.self;
   state.votes = new Set();
-  state.reads = { ...state.reads, confirmed: null, handedOver: false };
+  state.reads = { ...state.reads, confirmed: null, hasTransferred: false };
   state.round = 0;
   state.preference.fitSinceMs = null;
   state.progress = new Map();

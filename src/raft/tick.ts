@@ -114,7 +114,7 @@ function abandonLateTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === null || state.nowMs < transfer.deadlineMs) return;
   // The target of the transfer may start an election at any time in this term, and voters may vote for it at once.
-  if (transfer.sent) state.reads.handedOver = true;
+  if (transfer.sent) state.reads.hasTransferred = true;
   state.transfer = null;
   const refusal = {
     code: "TIMEOUT",

@@ -43,7 +43,7 @@ export interface TlsSecurity extends PlainConnections {
   /** Returns true if a member is at this IP address. Its handshakes come before those of others. */
   readonly isMemberAddress: (address: string) => boolean;
   /** Returns the identity that a certificate proves. The handshake has shown that the other side owns its key. */
-  readonly judge: (certificate: X509Certificate | undefined) => Caller;
+  readonly identifyCertificate: (certificate: X509Certificate | undefined) => Caller;
   /** The error if the server is not a node of the cluster. */
   readonly foreign?: string;
 }

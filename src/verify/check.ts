@@ -7,15 +7,15 @@ import { MemoryLines } from "../trace/memory-lines.ts";
 import { mergeLines, openRun } from "../trace/merge.ts";
 import { findRuns, type TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
-import { judgeInThreads } from "./threads.ts";
-import { faultVerdict, type JudgeOptions, judgeRun, type VerifyProgress } from "./run-judge.ts";
+import { checkInThreads } from "./threads.ts";
+import { faultVerdict, type RunCheckOptions, checkRun, type VerifyProgress } from "./run-check.ts";
 import { type RunVerdict, summed } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
 
-export type { JudgeOptions, VerifyProgress } from "./run-judge.ts";
+export type { RunCheckOptions, VerifyProgress } from "./run-check.ts";
 export type { RunVerdict } from "./sum.ts";
 
-export interface VerifyOptions extends JudgeOptions {
+export interface VerifyOptions extends RunCheckOptions {
   /** Directories and files. A directory with a `verdict.json` is a separate run. */
   readonly paths: readonly string[];
   /** Whether to ignore a last line that was cut off. */
@@ -52,11 +52,11 @@ export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> 
   const { paths, jobs = 1, apart = false, keepGoing = false, group, signal } = options;
   const found = findRuns(paths);
   const isAlone = options.continuation !== undefined || (jobs === 1 && !apart);
-  const judged = isAlone ? judgeInTurn(found, options) : judgeInThreads(found, options);
+  const checked = isAlone ? checkInTurn(found, options) : checkInThreads(found, options);
   const runs: RunVerdict[] = [];
   let unjudged: readonly string[] | undefined;
   try {
-    for await (const run of judged) {
+    for await (const run of checked) {
       runs.push(run);
       if (run.verdict.kind !== "accepted" && !keepGoing) break;
     }
@@ -70,14 +70,17 @@ export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> 
 }
 
 /** Does the same for a run whose lines are in memory, grouped by node. */
-export async function verifyLines(traces: readonly (readonly TraceLine[])[], options: JudgeOptions): Promise<Verdict> {
+export async function verifyLines(
+  traces: readonly (readonly TraceLine[])[],
+  options: RunCheckOptions,
+): Promise<Verdict> {
   const nodes: { node: string; name: string; lines: readonly TraceLine[] }[] = [];
   for (const lines of traces) {
     const header = lines[0];
     if (header === undefined) continue;
     nodes.push({ node: header.node, name: header.event === "Header" ? header.name : header.node, lines });
   }
-  const verdict = await judgeRun(
+  const verdict = await checkRun(
     () => ({ nodes, lines: mergeLines(nodes.map(({ node, lines }) => new MemoryLines(node, lines))) }),
     options,
   );
@@ -85,25 +88,25 @@ export async function verifyLines(traces: readonly (readonly TraceLine[])[], opt
 }
 
 /** Checks one run that `findRuns` returned. */
-export function judgeFiles(
+export function checkFiles(
   run: TraceRun,
-  { allowTorn = false, ...options }: JudgeOptions & { readonly allowTorn?: boolean },
+  { allowTorn = false, ...options }: RunCheckOptions & { readonly allowTorn?: boolean },
 ): Promise<Verdict> {
   const { continuation } = options;
   const readUpTo = (node: string): number => continuation?.readUpTo(node) ?? 0;
-  return judgeRun(
+  return checkRun(
     (warn) => openRun(run, { schema: true, allowTorn, allowRemoved: true, allowGrowth: true, readUpTo, warn }),
     options,
   );
 }
 
-async function* judgeInTurn(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
+async function* checkInTurn(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
   const startedMs = performance.now();
   let before = 0;
   for (const run of runs) {
     const onProgress = ({ lines }: VerifyProgress): void =>
       options.onProgress?.({ lines: before + lines, seconds: (performance.now() - startedMs) / 1000 });
-    const verdict = await judgeFiles(run, { ...options, onProgress });
+    const verdict = await checkFiles(run, { ...options, onProgress });
     before += verdict.lines;
     yield { run: run.root, verdict };
   }

@@ -5,7 +5,7 @@ import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { brokenLaw } from "./broken-law.ts";
 import type { Examination } from "./examination.ts";
-import type { Objection } from "./judge.ts";
+import type { Objection } from "./group-checker.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type {
   ContextLine,

@@ -5,7 +5,7 @@
 
 import { UserError } from "../errors.ts";
 import type { PlacedLine } from "../trace/reader.ts";
-import type { TracedNode } from "./run-judge.ts";
+import type { TracedNode } from "./run-check.ts";
 
 const idPattern = /^[0-9a-f]{8}-/;
 

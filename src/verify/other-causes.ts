@@ -7,11 +7,11 @@ import { type SetValue, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import type { Stop } from "./finding.ts";
-import { GroupJudge } from "./judge.ts";
+import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { namedIn } from "./missing-nodes.ts";
-import type { JudgeOptions } from "./run-judge.ts";
+import type { RunCheckOptions } from "./run-check.ts";
 
 const defaultBound = 64;
 
@@ -76,7 +76,7 @@ export function overviewOf(lines: Iterable<PlacedLine>): Overview {
 export async function otherCause(
   { objection, placed, value }: Omit<Stop, "after">,
   overview: Overview,
-  { specDirectory, module = "BlixardTrace", bound = defaultBound }: JudgeOptions,
+  { specDirectory, module = "BlixardTrace", bound = defaultBound }: RunCheckOptions,
   constants: ReadonlyMap<string, Value>,
 ): Promise<TraceFault | undefined> {
   const { line } = placed;
@@ -91,8 +91,8 @@ export async function otherCause(
     const changed = new Map([...constants, ["Lost", setOf([...lost, ...missing])] as const]);
     const specification = await loadTraceSpecification(specDirectory, module, changed);
     const laws = new Laws(specification, specification.invariants, specification.properties);
-    const judge = new GroupJudge(specification, laws, bound, objection.states);
-    if (judge.check(value) === undefined) return missingEnd(missing, placed);
+    const checker = new GroupChecker(specification, laws, bound, objection.states);
+    if (checker.check(value) === undefined) return missingEnd(missing, placed);
   }
   return undefined;
 }

@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { type ErrorCode, type ErrorPlace, UserError } from "../errors.ts";
 import { groupsAhead, type TraceRun } from "../trace/trace-files.ts";
 import type { VerifyOptions } from "./check.ts";
-import type { JudgeOptions, Share } from "./run-judge.ts";
+import type { RunCheckOptions, Share } from "./run-check.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
@@ -12,7 +12,7 @@ import type { Verdict } from "./verdict.ts";
 /** A task for a thread. */
 export interface ThreadTask {
   readonly run: TraceRun;
-  readonly options: Omit<JudgeOptions, "onProgress"> & { readonly allowTorn?: boolean };
+  readonly options: Omit<RunCheckOptions, "onProgress"> & { readonly allowTorn?: boolean };
 }
 
 /** Messages from a thread: any number of `progress`, then one of the others. */
@@ -23,7 +23,7 @@ export type ThreadAnswer =
   | { readonly kind: "error"; readonly error: Error };
 
 /** Returns the verdicts in the order of `runs`. The threads end when the caller stops the iteration. */
-export async function* judgeInThreads(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
+export async function* checkInThreads(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
   const { jobs = 1 } = options;
   const cases = runs.map((run) => ({ run, shares: sharesOf(run, runs.length, jobs, options) }));
   const pool = new Pool(
@@ -36,7 +36,7 @@ export async function* judgeInThreads(runs: readonly TraceRun[], options: Verify
   try {
     const asked = cases.map(({ run, shares }) => ({
       run,
-      verdicts: Promise.all(shares.map((share) => pool.judge(run, share))),
+      verdicts: Promise.all(shares.map((share) => pool.check(run, share))),
     }));
     for (const { verdicts } of asked) verdicts.catch(() => {});
     for (const { run, verdicts } of asked) yield { run: run.root, verdict: firstOf(await verdicts) };
@@ -80,13 +80,13 @@ class Pool {
     this.#options = options;
     options.signal?.addEventListener("abort", this.#stop, { once: true });
     for (let n = 0; n < size; n++) {
-      const worker = startThread("judging-thread");
+      const worker = startThread("check-thread");
       this.#all.push(worker);
       this.#idle.push(worker);
     }
   }
 
-  judge(run: TraceRun, share: Share | undefined): Promise<Verdict> {
+  check(run: TraceRun, share: Share | undefined): Promise<Verdict> {
     const { specDirectory, module, group, bound, states, allowTorn, lost } = this.#options;
     const options = { specDirectory, module, group, bound, states, allowTorn, lost, share };
     const task = {
@@ -119,7 +119,7 @@ class Pool {
       act();
     };
     const fail = (error: Error): void => settle(() => next.reject(error));
-    const ended = (code: number): void => fail(new Error(`a judging thread ended with ${code}`));
+    const ended = (code: number): void => fail(new Error(`a checking thread ended with ${code}`));
     const receive = (answer: ThreadAnswer): void => {
       if (answer.kind === "progress") {
         this.#lines.set(worker, answer.lines);

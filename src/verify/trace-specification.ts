@@ -1,5 +1,5 @@
 import type { Failure } from "../tla/compile/watch.ts";
-import type { StepRules } from "./judge.ts";
+import type { StepRules } from "./group-checker.ts";
 import type { Law, LawRules } from "./laws.ts";
 import type { State } from "../tla/search/state.ts";
 import type { Value } from "../tla/values/values.ts";

@@ -58,12 +58,12 @@ export function findGuardSupport(env: Readonly<Record<"PATH", string>>): Promise
   const test = 'setsid true || exit 2; link="$(command -v setpriv) --pdeathsig KILL"; $link true && echo $link';
   return new Promise((resolve) => {
     execFile("/bin/sh", ["-c", test], { env, timeout: 5_000 }, (error, link) =>
-      resolve(judge(error?.code, link.trim())),
+      resolve(supportOf(error?.code, link.trim())),
     );
   });
 }
 
-function judge(code: unknown, link: string): GuardSupport {
+function supportOf(code: unknown, link: string): GuardSupport {
   if (link !== "") return { available: true, link, missing: null };
   const install = "install util-linux (Alpine: apk add setpriv setsid)";
   if (code === 2)

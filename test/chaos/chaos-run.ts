@@ -106,7 +106,7 @@ export class ChaosRun {
     this.#closing = true;
     await this.#fleet.stop();
     this.#problems.push(...(await this.#liveCheck.end()));
-    return this.#judge(wholeAfterMs);
+    return this.#report(wholeAfterMs);
   }
 
   async #injectFaults(faults: readonly PlannedFault[]): Promise<void> {
@@ -228,7 +228,7 @@ export class ChaosRun {
     );
   }
 
-  async #judge(wholeAfterMs: number): Promise<ChaosReport> {
+  async #report(wholeAfterMs: number): Promise<ChaosReport> {
     const { seed, directory, durationMs } = this.#options;
     if (this.#fleet.divergence !== null) this.#problems.push(this.#fleet.divergence);
     for (const { name } of this.#fleet.members) {
@@ -239,8 +239,8 @@ export class ChaosRun {
     writeHistory(join(directory, "history.ndjson"), this.#workload.history);
     const linear = checkLinearizability(this.#workload.history);
     if (linear.kind !== "linearizable") this.#problems.push(linearizabilityText(linear));
-    const judged = await blixard(["verify", ...this.#fleet.traces], { directory, deadlineMs: 500_000 });
-    if (judged.status !== 0) this.#problems.push(`${judged.stdout}${judged.stderr}`);
+    const verified = await blixard(["verify", ...this.#fleet.traces], { directory, deadlineMs: 500_000 });
+    if (verified.status !== 0) this.#problems.push(`${verified.stdout}${verified.stderr}`);
     return {
       seed,
       seconds: Math.round((this.#rounds * durationMs) / 1_000),
@@ -252,7 +252,7 @@ export class ChaosRun {
       silenceEndedAtMs: Math.round(this.#workload.silenceEndedAtMs),
       wholeAfterMs: Math.round(wholeAfterMs),
       linearizability: `${linear.kind}: ${linear.operations} operations on ${linear.keys} keys, ${linear.unknown} of unknown outcome`,
-      traces: judged.stdout.split("\n")[0] ?? "",
+      traces: verified.stdout.split("\n")[0] ?? "",
       problems: this.#problems,
     };
   }

@@ -1,6 +1,6 @@
 /**
- * Finds out in which processes the guest of a VM runs. During a live move, the VM has a second process: QEMU at the
- * target waits for the memory, and QEMU at the source stays suspended after it has sent it.
+ * Finds out in which processes the guest of a VM runs. During a live migration, the VM has a second process: QEMU at
+ * the target waits for the memory, and QEMU at the source stays suspended after it has sent it.
  */
 
 import { readFileSync } from "node:fs";

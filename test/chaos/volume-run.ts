@@ -36,7 +36,7 @@ export interface VolumeReport {
   readonly deaths: Readonly<Partial<Record<DeathKind, number>>>;
   readonly moves: number;
   /** Moves of running VMs. They are part of `moves`. */
-  readonly liveMoves: number;
+  readonly liveMigrations: number;
   readonly forgotten: number;
   readonly flushed: number;
   readonly checks: number;
@@ -45,7 +45,7 @@ export interface VolumeReport {
 }
 
 const diskMib = 16;
-/** A live move needs no boot, so the guest writes more of the time. */
+/** A live migration needs no boot, so the guest writes more of the time. */
 const liveShare = 0.7;
 /** After this number of deaths, a move may come to its end. */
 const undisturbedEvery = 10;
@@ -68,7 +68,7 @@ export class VolumeRun {
   /** Daemons that are dead or start again. */
   readonly #restarts = new Map<TestNode, Promise<unknown>>();
   #moves = 0;
-  #liveMoves = 0;
+  #liveMigrations = 0;
   #forgotten = 0;
   #isOver = false;
 
@@ -97,7 +97,7 @@ export class VolumeRun {
     const { stdout } = await this.#options.cluster.verifyTraces();
     return {
       ...{ seed, driver, seconds: Math.round((performance.now() - start) / 1_000) },
-      ...{ deaths: this.#deaths, moves: this.#moves, liveMoves: this.#liveMoves, forgotten: this.#forgotten },
+      ...{ deaths: this.#deaths, moves: this.#moves, liveMigrations: this.#liveMigrations, forgotten: this.#forgotten },
       flushed: this.#flushed,
       checks: this.#vms.reduce((sum, { checks }) => sum + checks, 0),
       ...{ traces: stdout.split("\n")[0] ?? "", problems: this.#problems },
@@ -165,7 +165,7 @@ export class VolumeRun {
           continue;
         }
         this.#moves += 1;
-        if (isLive) this.#liveMoves += 1;
+        if (isLive) this.#liveMigrations += 1;
         if (forgets < 0.4) await this.#forget(vm, forgets < 0.2 ? from : to);
         await this.#progress([vm]);
       } catch {
@@ -175,7 +175,7 @@ export class VolumeRun {
     }
   }
 
-  /** Returns null while the VM moves. A live move that fails leaves the VM where it is. */
+  /** Returns null while the VM moves. A live migration that fails leaves the VM where it is. */
   async #moveResult(vm: WritingVm, to: TestNode, isLive: boolean): Promise<"moved" | "stays" | null> {
     const { ownerId, movingTo } = await this.#options.cluster.vm(vm.name, this.#any);
     if (ownerId === to.id) return "moved";
@@ -222,10 +222,10 @@ export class VolumeRun {
    */
   async #letMove(deaths: number): Promise<void> {
     const isLive = this.#options.driver === "qemu" && (deaths / undisturbedEvery) % 2 === 1;
-    const count = (): number => (isLive ? this.#liveMoves : this.#moves - this.#liveMoves);
+    const count = (): number => (isLive ? this.#liveMigrations : this.#moves - this.#liveMigrations);
     const before = count();
     await eventually(() => count() > before, undisturbedMs, "a VM moves").catch(() => undefined);
-    const moves = `${this.#moves} moves, ${this.#liveMoves} of them live`;
+    const moves = `${this.#moves} moves, ${this.#liveMigrations} of them live`;
     this.#options.log(`${deaths} deaths, ${moves}, ${this.#flushed} blocks`);
   }
 

@@ -54,11 +54,11 @@ export async function runVolumes({ seed, deaths, vms, driver, json }: VolumeFlag
 }
 
 function textOf(report: VolumeReport): string {
-  const { seed, driver, seconds, deaths, moves, liveMoves, forgotten, flushed, checks, traces, problems } = report;
+  const { seed, driver, seconds, deaths, moves, liveMigrations, forgotten, flushed, checks, traces, problems } = report;
   const kinds = Object.entries(deaths).map(([kind, count]) => `${kind} ${count}`);
   return [
     `seed ${seed}, driver ${driver}, ${seconds} s: ${kinds.join(", ")}`,
-    `disks    ${moves} moves, ${liveMoves} of them live, ${forgotten} old copies deleted, ${flushed} blocks flushed, ${checks} checks in the guests`,
+    `disks    ${moves} moves, ${liveMigrations} of them live, ${forgotten} old copies deleted, ${flushed} blocks flushed, ${checks} checks in the guests`,
     `traces   ${traces}`,
     problems.length === 0 ? "no flushed block was lost" : `BROKEN:\n${problems.join("\n")}`,
     "",

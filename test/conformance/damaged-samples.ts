@@ -6,7 +6,7 @@
 
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Damage, damage, judge } from "./make-samples.ts";
+import { type Damage, damage, writeVerdict } from "./make-samples.ts";
 import { type Line, find, insertAfter, isEvent, renumber, root } from "./sample-files.ts";
 
 const source = join(root, "accepted/leader-killed");
@@ -199,4 +199,4 @@ const [last] = readdirSync(join(torn, "n3")).sort().slice(-1);
 if (last === undefined || !existsSync(join(torn, "n3", last))) throw new Error("the sample has a file of n3");
 const text = readFileSync(join(torn, "n3", last), "utf8");
 writeFileSync(join(torn, "n3", last), text.slice(0, -20));
-await judge(torn, "the last line of a file is incomplete, as after a kill during a write");
+await writeVerdict(torn, "the last line of a file is incomplete, as after a kill during a write");

@@ -28,7 +28,7 @@ export async function damage(source: string, damages: readonly Damage[]): Promis
     change(files);
     const directory = join(root, "rejected", name);
     write(directory, files);
-    await judge(directory, about);
+    await writeVerdict(directory, about);
   }
 }
 
@@ -56,7 +56,7 @@ export function write(directory: string, files: Files): void {
 }
 
 /** Writes the verdict of a damaged sample to a file. Throws if the sample is not rejected. */
-export async function judge(directory: string, about: string): Promise<void> {
+export async function writeVerdict(directory: string, about: string): Promise<void> {
   const verdict = await verifyTraces({ paths: [directory], specDirectory: ownSpecDirectory() });
   if (verdict.kind !== "rejected") throw new Error(`${directory}: the verdict is ${verdict.kind}`);
   const { code, event, law, file, line, what } = verdict;

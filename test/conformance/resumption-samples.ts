@@ -1,8 +1,8 @@
 /**
- * Makes traces/accepted/every-node-restarted, in which lines contain the whole state of their node, and damaged versions
- * of it. In some of them, all nodes have removed their first files unchecked, so the check begins at such lines. Run it
- * when the format of trace lines changes: `npx tsx test/conformance/resumption-samples.ts`. It prints all verdicts;
- * check them before you commit.
+ * Makes traces/accepted/every-node-restarted, in which lines contain the whole state of their node, and damaged
+ * versions of it. In some of them, all nodes have removed their first files unchecked, so the check begins at such
+ * lines. Run it when the format of trace lines changes: `npx tsx test/conformance/resumption-samples.ts`. It prints all
+ * verdicts; check them before you commit.
  */
 
 import { readdirSync } from "node:fs";
@@ -10,7 +10,7 @@ import { basename, join } from "node:path";
 import { simulate } from "../../src/sim/simulate.ts";
 import { removeOldFiles } from "../../src/trace/removal.ts";
 import { parseTraceFileName } from "../../src/trace/trace-file-name.ts";
-import { type Damage, damage, judge, keep, write } from "./make-samples.ts";
+import { type Damage, damage, writeVerdict, keep, write } from "./make-samples.ts";
 import { type Files, type Line, find, load, root } from "./sample-files.ts";
 
 const isWholeState = (line: Line): boolean => line.event === "Resume" && (line["vms"] as unknown[]).length > 0;
@@ -88,5 +88,5 @@ for (const { name, about, change } of mistakesAfterRemoval) {
     const [, second = ""] = readdirSync(join(directory, node)).sort();
     removeOldFiles(join(directory, node), parseTraceFileName(basename(second))!, { mostBytes: 0, checkedSeq: 0 });
   }
-  await judge(directory, about);
+  await writeVerdict(directory, about);
 }

@@ -100,7 +100,7 @@ test("no acknowledged write is lost if three leaders are killed one after anothe
  * Whether a leader that was stopped has asked another node to begin an election at once, and this node has received the
  * request.
  */
-function handedOver(leader: TestNode, sinceTerm: number): boolean {
+function hasTransferred(leader: TestNode, sinceTerm: number): boolean {
   const of = (node: TestNode, event: string, term: string) =>
     traceLines(node.traces).filter((line) => line.event === event && Number(line[term]) >= sinceTerm);
   const handed = of(leader, "TransferLeadership", "term").at(-1);
@@ -119,7 +119,7 @@ test("a leader that stops transfers its leadership first, so the next election n
     expect(await leader.stop()).toBe(0);
     const next = await nextLeader();
     expect((await next.groupStatus()).term).toBeGreaterThan(term);
-    handed = handedOver(leader, term);
+    handed = hasTransferred(leader, term);
     await stream.more(30);
     await leader.start();
   }

@@ -48,7 +48,15 @@ describe.skipIf(reason !== null)(
     const qemuOf = async (node: TestNode): Promise<Json> =>
       (await cluster.any.json(["worker", "status", node.name, "--consistent"])).qemu;
     const diskOf = (node: TestNode, uuid: string): string => join(node.dataDir, "vms", uuid, "disk.raw");
-    const moveOf = (vm: string, to: TestNode): string[] => ["vm", "migrate", vm, "--to", to.name, "--live", ...waits];
+    const migratingVmOf = (vm: string, to: TestNode): string[] => [
+      "vm",
+      "migrate",
+      vm,
+      "--to",
+      to.name,
+      "--live",
+      ...waits,
+    ];
 
     beforeAll(async () => {
       cluster = await run.cluster(2, steadyVms);
@@ -92,12 +100,12 @@ describe.skipIf(reason !== null)(
       const [up, down] = await Promise.all([create("up", older), create("down", newer)]);
       await countsAt(older, up);
       const { guest } = await cluster.vm("up");
-      await older.json(moveOf("up", newer));
+      await older.json(migratingVmOf("up", newer));
       await countsAt(newer, up);
       expect((await cluster.vm("up")).guest).toEqual({ ...guest, version: (await qemuOf(newer)).version });
 
       expectRefusal(
-        await newer.cli(moveOf("down", older)),
+        await newer.cli(migratingVmOf("down", older)),
         6,
         "WRONG_STATE",
         /VM down .* older release.*without --live/,
@@ -113,10 +121,10 @@ describe.skipIf(reason !== null)(
         succeeded(await older.cli(["vm", "exec", "small", "--timeout", "90s", "--", "sh", "-c", command])).stdout;
       const refusal = /VM small .* machine microvm differs between releases/;
       await inGuest("printf kept | dd of=/dev/vda conv=fsync");
-      expectRefusal(await older.cli(moveOf("small", newer)), 6, "WRONG_STATE", refusal);
+      expectRefusal(await older.cli(migratingVmOf("small", newer)), 6, "WRONG_STATE", refusal);
       expect(existsSync(join(diskOf(newer, uuid), ".."))).toBe(false);
       await older.json(["vm", "migrate", "small", "--to", newer.name, ...waits]);
-      expectRefusal(await older.cli(moveOf("small", older)), 6, "WRONG_STATE", refusal);
+      expectRefusal(await older.cli(migratingVmOf("small", older)), 6, "WRONG_STATE", refusal);
       expect(await inGuest("head -c 4 /dev/vda")).toBe("kept");
       await older.json(["vm", "delete", "small", "--wait"]);
     });

@@ -1,4 +1,6 @@
-/** VMs that are bound to their worker (row D9): they outlive its lease, and never run twice but by a wrong assertion. */
+/**
+ * VMs that are bound to their worker (row D9): they outlive its lease, and never run twice but by a wrong assertion.
+ */
 
 import { expect, test } from "vitest";
 import type { Name } from "../../src/machine/model/records.ts";
@@ -9,7 +11,7 @@ import { simulate, type SimulationParts, type SimulationResult } from "../../src
 import { leaderOf } from "../../src/sim/world/operator.ts";
 import { verdictText } from "../../src/verify/report/report.ts";
 import { awayMs, BondOperator, boundSeconds, boundVms, type Steps } from "./bound-vms.ts";
-import { expectValidResult, judge } from "./judged.ts";
+import { expectValidResult, verifyResult } from "./valid-result.ts";
 
 const [name, uuid] = ["db" as Name, "uuid-of-db"];
 
@@ -149,7 +151,9 @@ test.each(["its daemon is dead", "its worker is cut off"])(
       ).toEqual([...["EndSurvivor", "VmEnded", "AskLease"]]);
     });
     expect(result.problems).toEqual([]);
-    expect(verdictText(await judge(result))).toMatch(/AssertionsWereTrue: n\d still ran `db`.*"ada: powered off"/);
+    expect(verdictText(await verifyResult(result))).toMatch(
+      /AssertionsWereTrue: n\d still ran `db`.*"ada: powered off"/,
+    );
   },
 );
 

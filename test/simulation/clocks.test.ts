@@ -6,7 +6,7 @@ import { eventsAfter } from "../../src/machine/state/events.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { World } from "../../src/sim/world/world.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 const day = 86_400_000;
 const ttlMs = 5_000;

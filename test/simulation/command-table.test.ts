@@ -5,7 +5,7 @@ import { levels } from "../../src/machine/model/level.ts";
 import { verdictText } from "../../src/verify/report/report.ts";
 import { type Cast, type Cell, playCell, variantsOf } from "./command-case.ts";
 import { commands, kinds, states } from "./command-table.ts";
-import { judge } from "./judged.ts";
+import { verifyResult } from "./valid-result.ts";
 
 const columns = Object.entries(states).flatMap(([title, state]) =>
   (state.kinds ?? Object.keys(kinds).slice(0, 2)).map((kind) => ({ title, kind, state, spec: kinds[kind]! })),
@@ -21,7 +21,7 @@ const given = new Set<string>();
 
 async function findingsOf(cell: Cell): Promise<{ accepted: readonly string[]; findings: readonly string[] }> {
   const { result, accepted } = playCell(cell);
-  const verdict = await judge(result);
+  const verdict = await verifyResult(result);
   const found = [...result.problems, ...(verdict.kind === "accepted" ? [] : [verdictText(verdict)])];
   return { accepted, findings: found.map((text) => `${cell.variant ?? "refused commands"}: ${text}`) };
 }

@@ -12,7 +12,7 @@ import { swarm } from "../../src/sim/faults/fault-kinds.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import type { World } from "../../src/sim/world/world.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 const creates = 100;
 /** A simulated worker has 16 CPUs. */

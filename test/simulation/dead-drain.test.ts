@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Name } from "../../src/machine/model/records.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { simulate } from "../../src/sim/simulate.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 const goneMs = 4_000;
 /** Well before the end of the lease (3,000 ms) and of the time until a failover (4,250 ms). */

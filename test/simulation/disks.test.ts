@@ -92,8 +92,10 @@ test("a running guest gets a disk that was created while the daemon of its worke
   expect([problems, guest()]).toEqual([[], "root,data"]);
 });
 
-/** Moves a running VM from n4 to n5, and cuts the power of one of them `afterMs` later. Returns where the VM runs on. */
-function interruptedLiveMove(victim: "n4" | "n5", afterMs: number): string | undefined {
+/**
+ * Moves a running VM from n4 to n5, and cuts the power of one of them `afterMs` later. Returns where the VM runs on.
+ */
+function interruptedLiveMigration(victim: "n4" | "n5", afterMs: number): string | undefined {
   let parts!: SimulationParts;
   const script = (these: SimulationParts): void => {
     parts = these;
@@ -119,8 +121,8 @@ function interruptedLiveMove(victim: "n4" | "n5", afterMs: number): string | und
 test.each([
   ["source", "n4"],
   ["target", "n5"],
-] as const)("a live move loses nothing if the %s dies at any step", (_, victim) => {
-  const owners = Array.from({ length: 12 }, (_, step) => interruptedLiveMove(victim, 150 * step));
+] as const)("a live migration loses nothing if the %s dies at any step", (_, victim) => {
+  const owners = Array.from({ length: 12 }, (_, step) => interruptedLiveMigration(victim, 150 * step));
   expect(new Set(owners)).toEqual(new Set(["n4", "n5"]));
 });
 

@@ -1,13 +1,13 @@
 /**
- * The verifier drops history that no line can refer to (`DropHistory` in `spec/BlixardTrace.tla`). With it, correct runs
- * are accepted, and damaged lines are rejected as without it.
+ * The verifier drops history that no line can refer to (`DropHistory` in `spec/BlixardTrace.tla`). With it, correct
+ * runs are accepted, and damaged lines are rejected as without it.
  */
 
 import { beforeAll, describe, expect, test } from "vitest";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { State } from "../../src/tla/search/state.ts";
 import { FunctionValue, fromJson, setOf } from "../../src/tla/values/values.ts";
-import { GroupJudge } from "../../src/verify/judge.ts";
+import { GroupChecker } from "../../src/verify/group-checker.ts";
 import { Laws } from "../../src/verify/laws.ts";
 import { loadTraceSpecification } from "../../src/verify/load-specification.ts";
 import type { TraceSpecification } from "../../src/verify/trace-specification.ts";
@@ -29,8 +29,8 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
   const reduced: Frontier[] = [];
   let firstDrop = Infinity;
 
-  const judgeFrom = (states: Frontier | undefined): GroupJudge =>
-    new GroupJudge(specification, laws, 64, states?.length === 0 ? undefined : states);
+  const checkerFrom = (states: Frontier | undefined): GroupChecker =>
+    new GroupChecker(specification, laws, 64, states?.length === 0 ? undefined : states);
 
   beforeAll(async () => {
     const run = simulate({
@@ -53,7 +53,7 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
   });
 
   test("a correct run is accepted if history is dropped after each line", () => {
-    const [plain, dropping] = [judgeFrom(undefined), judgeFrom(undefined)];
+    const [plain, dropping] = [checkerFrom(undefined), checkerFrom(undefined)];
     for (const [at, line] of lines.entries()) {
       whole.push(plain.frontier);
       reduced.push(dropping.frontier);
@@ -74,7 +74,9 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
     for (const [n, at] of places.entries()) {
       const changes = [...changesOf(lines[at]!, [{ lines }])].filter(({ field }) => !/^(seq|clock|group)/.test(field));
       const change = changes[(n * 31) % changes.length]!;
-      const [plain, dropping] = [whole, reduced].map((states) => firstRejected(judgeFrom(states[at]), change.line, at));
+      const [plain, dropping] = [whole, reduced].map((states) =>
+        firstRejected(checkerFrom(states[at]), change.line, at),
+      );
       const what = `line ${at}, ${lines[at]!.event}.${change.field}: ${change.value}`;
       // A report about an unknown VM may concern one that was dropped. The next message contradicts it.
       if (change.field.endsWith("command.uuid")) expect(dropping, what).toBeDefined();
@@ -82,10 +84,10 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
     }
   });
 
-  function firstRejected(judge: GroupJudge, damaged: Line, at: number): number | undefined {
-    if (judge.check(fromJson(damaged)) !== undefined) return at;
+  function firstRejected(checker: GroupChecker, damaged: Line, at: number): number | undefined {
+    if (checker.check(fromJson(damaged)) !== undefined) return at;
     const after = lines.slice(at + 1, at + 1 + linesAfter);
-    const rejected = after.findIndex((line) => judge.check(fromJson(line)) !== undefined);
+    const rejected = after.findIndex((line) => checker.check(fromJson(line)) !== undefined);
     return rejected < 0 ? undefined : at + 1 + rejected;
   }
 });

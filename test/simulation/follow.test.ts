@@ -1,6 +1,6 @@
 /**
- * The specification must accept the lines of correct nodes also in the order in which `verify --follow` checks them. The
- * nodes of a simulated cluster are read one after the other while the cluster goes on, and nodes join it.
+ * The specification must accept the lines of correct nodes also in the order in which `verify --follow` checks them.
+ * The nodes of a simulated cluster are read one after the other while the cluster goes on, and nodes join it.
  */
 
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { eachPause } from "../../src/sim/simulate.ts";
 import type { World } from "../../src/sim/world/world.ts";
 import { Examination } from "../../src/verify/examination.ts";
 import { LineQueue } from "../../src/verify/follow/line-queue.ts";
-import { LiveJudge } from "../../src/verify/follow/live-judge.ts";
+import { StreamChecker } from "../../src/verify/follow/stream-checker.ts";
 import { specDirectory } from "./specification.ts";
 
 /** Virtual time between reading one node and reading the next. */
@@ -17,7 +17,7 @@ const windowMs = 40;
 /** Reads nodes in turn, one at each pause. */
 class Reader {
   readonly examination = new Examination();
-  readonly #judge = new LiveJudge({ specDirectory }, this.examination);
+  readonly #checker = new StreamChecker({ specDirectory }, this.examination);
   readonly #queue = new LineQueue();
   #turn = 0;
   /** The nodes in the order in which they appeared. */
@@ -34,14 +34,14 @@ class Reader {
       this.#queue.add({ line, file: id, number: line.seq }, 0);
     this.#queue.end(id);
     this.#turn = (this.#turn + 1) % this.#nodes.length;
-    if (this.#turn === 0) await this.judge();
+    if (this.#turn === 0) await this.check();
   }
 
-  async judge(): Promise<void> {
-    await this.#judge.include(this.#nodes.map((node) => ({ node, name: node })));
+  async check(): Promise<void> {
+    await this.#checker.include(this.#nodes.map((node) => ({ node, name: node })));
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       this.#queue.remove(placed);
-      const stop = this.#judge.check(placed);
+      const stop = this.#checker.check(placed);
       if (stop === undefined) continue;
       this.rejected = JSON.stringify(stop.placed.line);
       return;

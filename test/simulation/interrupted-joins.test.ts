@@ -1,6 +1,6 @@
 import { test } from "vitest";
 import { playInterruptedJoin } from "./interrupted-join.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 /**
  * Each of these nodes has an entry that adds it and was never committed. The seeds differ in who dies, and in whether

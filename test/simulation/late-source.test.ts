@@ -6,7 +6,7 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../src/machine/model/commands.ts";
 import { startLevel } from "../../src/machine/model/level.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 import { playMove, type MoveOutcome } from "./migration-case.ts";
 import { livePhases, vmName, vmUuid, type Stage } from "./migration-cases.ts";
 

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationResult } from "../../src/sim/simulate.ts";
 import type { TraceLine } from "../../src/trace/event.ts";
-import { expectValidResult, judge } from "./judged.ts";
+import { expectValidResult, verifyResult } from "./valid-result.ts";
 
 /** Simulated clocks run at 0.9 to 1.1 of the true rate, which is 10 % in each direction. */
 const clockDriftPpm = 100_001;
@@ -49,7 +49,7 @@ test("reads use leases, and the specification computes their times again", { tim
   // The last moment of the lease: 300 ms, reduced by the maximum difference between a slow and a fast clock.
   const last =
     begun.sentMs + Math.floor((electionTimeoutMs * (1_000_000 - clockDriftPpm)) / (1_000_000 + clockDriftPpm));
-  expect((await judge(changed(result, read, { localMs: last }))).kind).toBe("accepted");
+  expect((await verifyResult(changed(result, read, { localMs: last }))).kind).toBe("accepted");
   const mistakes: readonly Partial<LeaseRead>[] = [
     // The lease was not reduced by the drift, or it was counted from the answer, which came slightly later than the
     // request.
@@ -63,7 +63,7 @@ test("reads use leases, and the specification computes their times again", { tim
     { driftPpm: 0 },
   ];
   for (const mistake of mistakes) {
-    const verdict = await judge(changed(result, read, mistake));
+    const verdict = await verifyResult(changed(result, read, mistake));
     expect(verdict, JSON.stringify(mistake)).toMatchObject({
       kind: "rejected",
       event: { event: "ServeLeaseRead", clock: read.clock },

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Name } from "../../src/machine/model/records.ts";
 import type { PlantedBug } from "../../src/sim/planted/planted-bug.ts";
 import { simulate } from "../../src/sim/simulate.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 /**
  * Workers that fail lose their VMs to others, with all kinds of faults. The simulator sees all hosts at once: if a VM

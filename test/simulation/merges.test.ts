@@ -8,7 +8,7 @@ import { test } from "vitest";
 import { Chance } from "../../src/sim/world/chance.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationOptions } from "../../src/sim/simulate.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 type Script = NonNullable<SimulationOptions["script"]>;
 

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { faults, livePhases, liveStanding, phases, standing, type Phase, type Stage } from "./migration-cases.ts";
 import { isInTime, playMove, type MoveCase, type MoveOutcome } from "./migration-case.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 const path = join(import.meta.dirname, "migrations.md");
 

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { plantedBug, plantedNames } from "../../src/sim/planted/planted-bugs.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import { verdictText } from "../../src/verify/report/report.ts";
-import { judge } from "./judged.ts";
+import { verifyResult } from "./valid-result.ts";
 import { specialNames } from "./planted-conditions.ts";
 import { knownSeeds } from "./planted-known.ts";
 import { countOf, tableOf } from "./planted-report.ts";
@@ -51,7 +51,7 @@ describe("planted bugs are caught", () => {
 });
 
 test("a verdict can be printed if a label of its diagram is wider than its column", async () => {
-  const verdict = await judge(
+  const verdict = await verifyResult(
     simulate({ seed: 1, nodes: 5, seconds: 10, faults: "swarm", planted: plantedBug("commit-by-half") }),
   );
   expect(verdictText(verdict)).toMatch(/IsQuorum\(Holders\(i, n\), [^]*around it/);

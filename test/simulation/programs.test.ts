@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Name } from "../../src/machine/model/records.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationResult } from "../../src/sim/simulate.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 /** Returns the events and the kinds of log operations in the trace of a run. */
 function seenIn({ lines }: SimulationResult): ReadonlySet<string> {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
-import { expectValidResult } from "./judged.ts";
+import { expectValidResult } from "./valid-result.ts";
 
 /**
  * Workers have little room, some VMs preempt others, some starts hang, and the seed selects the faults. At the end of

@@ -30,7 +30,7 @@ export function clockNotes(node: string, aheadMs: number): readonly string[] {
  */
 export async function explainClock(error: Error, addresses: readonly string[], security: TlsSecurity): Promise<Error> {
   if (userErrorOf(error)?.message.includes(invalidByClock) !== true) return error;
-  const anybody: TlsSecurity = { ...security, judge: () => ({ kind: "node", id: "" }) };
+  const anybody: TlsSecurity = { ...security, identifyCertificate: () => ({ kind: "node", id: "" }) };
   for (const address of addresses) {
     const node = connectClient(address, { timeoutMs: askMs, security: anybody });
     const answer = await node.cluster.identify({}).catch(() => null);

@@ -1,4 +1,4 @@
-/** `cluster health`: asks every member once, and judges the answers (row M10). */
+/** `cluster health`: asks every member once, and assesses the answers (row M10). */
 
 import { UserError, exitStatus } from "../../errors.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";

@@ -33,7 +33,7 @@ export async function prepareStop(daemon: DaemonSession, nodeId: string): Promis
   await announce(daemon, false);
   try {
     await awaitPermission(daemon, nodeId);
-    await handOver(daemon);
+    await transferLeadership(daemon);
   } catch (error) {
     // If the withdrawal fails, too, the announcement expires.
     await announce(daemon, true).catch(() => undefined);
@@ -66,7 +66,7 @@ async function awaitPermission(daemon: DaemonSession, nodeId: string): Promise<v
   }
 }
 
-async function handOver(daemon: DaemonSession): Promise<void> {
+async function transferLeadership(daemon: DaemonSession): Promise<void> {
   const { groups } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
   const leads = groups.some(({ role, members }) => role === "leader" && members.length > 1);
   if (!leads) return;

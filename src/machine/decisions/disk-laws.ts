@@ -40,7 +40,7 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
   if (!hasVolume(before.spec)) return [write];
   if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
   return record.owner === before.owner
-    ? [write, ...endMove(state, before, record, index)]
+    ? [write, ...endMigration(state, before, record, index)]
     : changeOwner(state, before, record, index);
 }
 
@@ -76,7 +76,7 @@ function changeOwner(
 }
 
 /** If a move ends without a change of owner, its target keeps a copy. */
-function endMove(state: MachineState, before: VmRecord, record: VmRecord, index: number): readonly Write[] {
+function endMigration(state: MachineState, before: VmRecord, record: VmRecord, index: number): readonly Write[] {
   const { migration, uuid } = before;
   if (migration?.disk === undefined || record.migration?.disk !== undefined) return [];
   const { to, state: copied } = migration.disk;

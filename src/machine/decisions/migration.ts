@@ -24,7 +24,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
-export type MoveCommand =
+export type MigrationCommand =
   | Of<"vm-migrate" | "vm-switch" | "vm-start" | "vm-retry" | "vm-preempt" | "vm-admit" | "vm-delete">
   | Extract<WorkerCommand, { kind: "worker-admin" }>;
 
@@ -211,15 +211,15 @@ function failed(vm: VmRecord, failure: Phrase): Partial<VmRecord> {
  * workers that are being drained. Each command may be repeated. `turn` counts the calls: a large drain is examined in
  * parts, one in each.
  */
-export function pendingMoves(state: MachineState, turn = 0): readonly MoveCommand[] {
+export function pendingMigrations(state: MachineState, turn = 0): readonly MigrationCommand[] {
   const draining = state.workers.keys().filter((node) => state.workers.get(node)?.admin === "draining");
-  const moves: MoveCommand[] = [...pendingTaskSteps(state), ...pendingAdmissions(state)];
+  const moves: MigrationCommand[] = [...pendingTaskSteps(state), ...pendingAdmissions(state)];
   if (draining.length === 0 && state.migrating.size === 0) return moves;
   for (const name of [...state.migrating].sort()) {
     const vm = state.vms.get(name);
     if (vm !== undefined && isFree(vm)) moves.push(...pendingSwitch(state, vm));
   }
-  for (const node of draining) moves.push(...pendingDrainMoves(state, node, turn));
+  for (const node of draining) moves.push(...pendingDrainMigrations(state, node, turn));
   return moves;
 }
 
@@ -227,7 +227,7 @@ export function pendingMoves(state: MachineState, turn = 0): readonly MoveComman
  * Returns the command that continues a move after the VM has ended. A preempted VM with a disk starts again on its own
  * worker as soon as there is room. Other VMs change their owner.
  */
-function pendingSwitch(state: MachineState, vm: VmRecord): readonly MoveCommand[] {
+function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCommand[] {
   const {
     spec: { name },
     uuid,
@@ -241,9 +241,9 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MoveCommand[
 
 /** Placing or moving thousands of VMs at once would keep the leader from sending heartbeats (row U4). */
 export const drainPartLength = 100;
-const drainMovesAtOnce = 16;
+const drainMigrationsAtOnce = 16;
 
-function pendingDrainMoves(state: MachineState, node: NodeId, turn: number): readonly MoveCommand[] {
+function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) return [{ kind: "worker-admin", node, admin: "drained" }];
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
   // disk cannot move.
@@ -258,6 +258,6 @@ function pendingDrainMoves(state: MachineState, node: NodeId, turn: number): rea
   return vms
     .slice(first, first + drainPartLength)
     .filter((vm) => movable(vm) && !("accepted" in placeElsewhere(state, vm)))
-    .slice(0, drainMovesAtOnce)
+    .slice(0, drainMigrationsAtOnce)
     .map((vm) => ({ kind: "vm-migrate", name: vm.spec.name }));
 }

@@ -3,7 +3,7 @@
 import { unreachable } from "../../assert.ts";
 import type { HealthReport, SteadyReport, VmCommand } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
-import { decideLiveMove } from "./live-move.ts";
+import { decideLiveMigration } from "./live-migration.ts";
 import { decideReassign } from "./lease.ts";
 import { decideMigrate, decideSwitch } from "./migration.ts";
 import { decidePreempt } from "./preemption.ts";
@@ -53,7 +53,7 @@ export function decideVm(
     case "vm-carry":
     case "vm-hand-over":
     case "vm-keep":
-      return decideLiveMove(state, command, index);
+      return decideLiveMigration(state, command, index);
     case "vm-switch":
       return decideSwitch(state, command, index);
     case "vm-retry":

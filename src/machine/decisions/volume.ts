@@ -7,7 +7,7 @@ import { recordVmEvent } from "../state/events.ts";
 import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
 import { hasRun, mayHaveData } from "./local-disk.ts";
-import { isCarried } from "./live-move.ts";
+import { isMigratingLive } from "./live-migration.ts";
 import { isFree, withDiskMove } from "./migration.ts";
 import { decideAddition } from "./volume-addition.ts";
 import { decideAttachment, decideDeletion } from "./volume-attachment.ts";
@@ -85,7 +85,7 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
   if ("accepted" in vm) return vm;
   const { node, move, failure } = command;
   const { migration } = vm;
-  const isStopped = isCarried(vm) || isFree(vm);
+  const isStopped = isMigratingLive(vm) || isFree(vm);
   if (migration?.disk?.to !== node || migration.sinceIndex !== move || !isStopped || vm.disk !== "made")
     return refuse("CONFLICT", "move-ended", command.name, move);
   if (migration.disk.state !== "copying") return accept(answerFor(vm, false));

@@ -41,7 +41,7 @@ export interface Migration {
   readonly restart: boolean;
   /** Index of the entry that began the move. */
   readonly sinceIndex: number;
-  /** Set for a live migration (`live-move.ts`). Then `to` and `placement` are decided at the beginning. */
+  /** Set for a live migration (`live-migration.ts`). Then `to` and `placement` are decided at the beginning. */
   readonly live?: true;
   readonly placement?: Placement;
   /** For a live migration: the processor model that the guest has. Default: `host`. */

@@ -231,7 +231,7 @@ export interface VmRecord {
   readonly freshFrom?: number;
   /** The move to another worker that is in progress (`migration.ts`). */
   readonly migration?: Migration;
-  /** Generation that continues with a process that arrived by live migration (`live-move.ts`). */
+  /** Generation that continues with a process that arrived by live migration (`live-migration.ts`). */
   readonly carriedTo?: number;
   /** Set while the VM should run but has no room. It is not started until an entry gives it a place (`waiting.ts`). */
   readonly waiting?: { readonly sinceIndex: number; readonly reason: Text };

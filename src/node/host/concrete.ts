@@ -333,7 +333,7 @@ export {
   nodeDays,
   uriOf,
 } from "../../transport/tls/certificate.ts";
-export { identify as judgeCertificate } from "../../transport/tls/identify.ts";
+export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";

@@ -12,7 +12,7 @@ import type { Caller } from "../../transport/caller.ts";
 import type { TlsSecurity } from "../../transport/credentials.ts";
 import type { KnownKeys, KnownUser } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { judgeCertificate, local } from "./concrete.ts";
+import { identifyCertificate, local } from "./concrete.ts";
 import { LoggedKeys } from "./logged-keys.ts";
 
 export function nodeSecurity(self: NodeId, keys: NodeKeys, clusterId: () => string, replica: Replica): TlsSecurity {
@@ -44,7 +44,7 @@ export function nodeSecurity(self: NodeId, keys: NodeKeys, clusterId: () => stri
       ),
     isRevoked: (caller) => isRevoked(replica, caller),
     identify: () => local,
-    judge: (certificate) => judgeCertificate(certificate, known, Date.now()),
+    identifyCertificate: (certificate) => identifyCertificate(certificate, known, Date.now()),
   };
 }
 

@@ -63,7 +63,7 @@ export class DutyLoop {
     count.passTime(replica.machine, clock());
   }
 
-  /** Returns the health of a worker as this node judges it while it is the leader. */
+  /** Returns the health of a worker as this node assesses it while it is the leader. */
   readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> =>
     this.#duties.healthOf(this.#options.replica.machine, node, this.#options.clock());
 

@@ -132,7 +132,7 @@ export class Requests {
    * another node leads and all requests to this one have been answered. Until then this node still votes, and
    * acknowledges the first entries of its successor.
    */
-  async handOver(timeoutMs: number): Promise<void> {
+  async transferLeadership(timeoutMs: number): Promise<void> {
     const deadline = this.#clock() + timeoutMs;
     await this.attemptHere({ kind: "transfer", to: null }, timeoutMs);
     const { raft } = this.#replica;

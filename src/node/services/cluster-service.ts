@@ -152,7 +152,7 @@ function orders(
       await requests.transfer(to, timeoutOf(context));
       const former = self.id;
       const deadline = Date.now() + timeoutOf(context);
-      // The former leader reports only that it has handed over. The new leader is known when this node receives a
+      // The former leader reports only that it has stepped down. The new leader is known when this node receives a
       // message from it.
       const settled = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
       while (Date.now() < deadline && !settled()) await requests.nextChange(50);

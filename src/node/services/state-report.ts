@@ -28,7 +28,7 @@ export interface ReportParts {
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly traceCheck: TraceCheck | null;
   readonly server: Pick<RunningServer, "statistics">;
-  /** Health of a worker, as the leader judges it. */
+  /** Health of a worker, as the leader assesses it. */
   readonly health: (node: string) => { readonly health: string; readonly silentMs: number };
   readonly waiting: WaitingVms;
 }

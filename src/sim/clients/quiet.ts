@@ -6,7 +6,7 @@
 import { digest, type MachineState } from "../../machine/state/state.ts";
 import { getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
 import { isGivingWay, staysAtWorker } from "../../machine/decisions/local-disk.ts";
-import { isFree, pendingMoves } from "../../machine/decisions/migration.ts";
+import { isFree, pendingMigrations } from "../../machine/decisions/migration.ts";
 import { startProblem } from "../../machine/decisions/schedule.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
@@ -140,7 +140,7 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
         return `the guest of VM ${vm.spec.name} has the disks ${has}, not ${disksFor(vm.spec)}`;
     }
   }
-  const step = world.leases === null ? undefined : pendingMoves(leader.machine)[0];
+  const step = world.leases === null ? undefined : pendingMigrations(leader.machine)[0];
   if (step !== undefined) return `the leader has not proposed ${JSON.stringify(step)}`;
   for (const id of operator.removed) {
     const node = world.nodes.get(id) as SimulatedNode;

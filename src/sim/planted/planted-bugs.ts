@@ -12,7 +12,7 @@ import { plantedLate } from "./late.ts";
 import { plantedLeases } from "./leases.ts";
 import { plantedMachine } from "./machine.ts";
 import { plantedIds, plantedJoint, plantedMembership } from "./membership.ts";
-import { plantedMoves } from "./moves.ts";
+import { plantedMigrations } from "./migrations.ts";
 import { plantedNetwork } from "./network.ts";
 import { plantedPrograms } from "./programs.ts";
 import { plantedReads } from "./reads.ts";
@@ -36,7 +36,7 @@ export const plantedAreas: Readonly<Record<string, readonly (() => PlantedBug)[]
   upgrades: plantedUpgrades,
   answers: plantedAnswers,
   reads: plantedReads,
-  executor: [...plantedExecutors, ...plantedLeases, ...plantedBonds, ...plantedMoves, ...plantedPrograms],
+  executor: [...plantedExecutors, ...plantedLeases, ...plantedBonds, ...plantedMigrations, ...plantedPrograms],
   reservations: plantedReservations,
   trace: plantedTraces,
 };

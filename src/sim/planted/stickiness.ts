@@ -84,12 +84,12 @@ export const plantedStickiness: readonly (() => PlantedBug)[] = [
     ...aroundStep((raft, event) => {
       if (event.kind !== "read" || raft.role !== "Leader") return undefined;
       const { transfer } = raft;
-      const { handedOver } = raft.reads;
+      const { hasTransferred } = raft.reads;
       raft.transfer = null;
-      raft.reads.handedOver = false;
+      raft.reads.hasTransferred = false;
       return () => {
         raft.transfer = transfer;
-        raft.reads.handedOver = handedOver;
+        raft.reads.hasTransferred = hasTransferred;
       };
     }),
   }),

@@ -21,7 +21,7 @@ function requestMoreVotes(raft: RaftState, ids: readonly string[]): void {
 
 type LogPosition = Pick<PreVoteRequest, "lastLogIndex" | "lastLogTerm">;
 
-/** Judges requests for votes and pre-votes by a different log than that of the candidate. */
+/** Decides requests for votes and pre-votes by a different log than that of the candidate. */
 function changingVoteRequests(
   change: (asked: LogPosition, raft: RaftState) => Partial<LogPosition> | undefined,
 ): Required<Pick<PlantedBug, "before" | "changeEvent">> {

@@ -3,7 +3,7 @@
 import { stranger } from "../caller.ts";
 import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 
-export function clientSecurity(keys: TlsKeys, judge: TlsSecurity["judge"]): TlsSecurity {
+export function clientSecurity(keys: TlsKeys, identifyCertificate: TlsSecurity["identifyCertificate"]): TlsSecurity {
   return {
     kind: "tls",
     keys: () => keys,
@@ -12,6 +12,6 @@ export function clientSecurity(keys: TlsKeys, judge: TlsSecurity["judge"]): TlsS
     isRevoked: () => false,
     isMemberAddress: () => false,
     identify: () => stranger,
-    judge,
+    identifyCertificate,
   };
 }

@@ -41,7 +41,7 @@ export function connectTls(security: TlsSecurity, keys: TlsKeys, target: Target,
   });
   socket.setNoDelay(true);
   socket.once("secureConnect", () => {
-    const caller = security.judge(socket.getPeerX509Certificate());
+    const caller = security.identifyCertificate(socket.getPeerX509Certificate());
     const refusal = refusalOf(caller, expected.node, security.foreign);
     if (refusal === null) expected.identified?.(caller);
     else socket.destroy(new Error(refusal));

@@ -66,7 +66,7 @@ class Handshakes {
       {
         ...protocol,
         requestCert: true,
-        // `judge` checks the certificate; Node.js would refuse expired ones.
+        // `identifyCertificate` checks the certificate; Node.js would refuse expired ones.
         rejectUnauthorized: false,
         handshakeTimeout: limits.handshakeMs,
         // Clients that also speak HTTP/1.1 request pages; those of gRPC offer only HTTP/2.
@@ -80,7 +80,7 @@ class Handshakes {
           socket.destroy();
           return;
         }
-        const caller = security.judge(socket.getPeerX509Certificate());
+        const caller = security.identifyCertificate(socket.getPeerX509Certificate());
         if (caller.kind === "node") this.#nodes.add(endsOf(socket).remoteAddress);
         accept(socket, caller);
       },

@@ -1,4 +1,4 @@
-/** Judges certificates: which node or user is at the other end of a connection. */
+/** Reads from a certificate which node or user is at the other end of a connection. */
 
 import type { X509Certificate } from "node:crypto";
 import type { Role } from "../../machine/model/role.ts";

@@ -10,10 +10,10 @@ import { verdictOf } from "../finding.ts";
 import { missingTraces, namedIn } from "../missing-nodes.ts";
 import { otherCause, Overview } from "../other-causes.ts";
 import { unknownNodes } from "../removed-lines.ts";
-import { faultVerdict, type JudgeOptions, undecidedVerdict } from "../run-judge.ts";
+import { faultVerdict, type RunCheckOptions, undecidedVerdict } from "../run-check.ts";
 import type { NodeCount, Verdict } from "../verdict.ts";
 import { LineQueue } from "./line-queue.ts";
-import { LiveJudge } from "./live-judge.ts";
+import { StreamChecker } from "./stream-checker.ts";
 
 /** Time between two passes over the files, if there is nothing else to do. */
 const betweenPassesMs = 100;
@@ -31,7 +31,7 @@ const defaultPatienceMs = 60_000;
 /** Time in which nodes may write lines that explain why a line was rejected. */
 const settlingMs = 2_000;
 
-export interface FollowOptions extends Omit<JudgeOptions, "share" | "onProgress" | "signal"> {
+export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgress" | "signal"> {
   /** Directories and files. They need not exist yet, and the caller may add more. */
   readonly paths: Iterable<string>;
   /** Ends the check. */
@@ -77,7 +77,7 @@ class Follower {
   readonly #options: FollowOptions;
   readonly #examination: Examination;
   readonly #traces: GrowingTraces;
-  readonly #judge: LiveJudge;
+  readonly #checker: StreamChecker;
   readonly #queue = new LineQueue();
   readonly #overview = new Overview();
   #absent: readonly string[] = [];
@@ -91,7 +91,7 @@ class Follower {
     const { paths, continuation } = options;
     this.#examination.from = continuation?.from;
     this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0);
-    this.#judge = new LiveJudge(options, this.#examination);
+    this.#checker = new StreamChecker(options, this.#examination);
   }
 
   async run(): Promise<Verdict> {
@@ -101,7 +101,7 @@ class Follower {
         const beganMs = performance.now();
         await this.#findTraces();
         const isAll = this.#read(beganMs);
-        const rejection = await this.#judgeLines();
+        const rejection = await this.#checkLines();
         if (rejection !== undefined) return rejection;
         onState?.(this.state());
         const isDue = beganMs - this.#checkpointMs >= checkpointEveryMs;
@@ -116,7 +116,7 @@ class Follower {
       throw error;
     }
     const unknown = this.#makeCheckpoint();
-    const removed = this.#judge.cut.fault(unknown);
+    const removed = this.#checker.cut.fault(unknown);
     if (removed !== undefined) return undecidedVerdict(removed, this.#examination);
     return { kind: "accepted", ...this.#examination.summary() };
   }
@@ -126,7 +126,7 @@ class Follower {
     const { continuation, specDirectory, module = "BlixardTrace", onCheckpoint } = this.#options;
     this.#checkpointMs = performance.now();
     this.#checkpointLines = this.#examination.lines;
-    const frontiers = this.#judge.compactFrontiers();
+    const frontiers = this.#checker.compactFrontiers();
     const unknown = unknownNodes(frontiers.values());
     if (unknown.size > 0) return unknown;
     continuation?.finish(this.#options.lost ?? [], frontiers, specificationHash(specDirectory, module));
@@ -155,7 +155,7 @@ class Follower {
   /** Finds new traces and files. */
   async #findTraces(): Promise<void> {
     this.#absent = this.#traces.find();
-    await this.#judge.include(this.#traces.nodes);
+    await this.#checker.include(this.#traces.nodes);
   }
 
   /** Reads what the nodes have written. Returns whether this was all. */
@@ -179,13 +179,13 @@ class Follower {
     return false;
   }
 
-  async #judgeLines(): Promise<Verdict | undefined> {
+  async #checkLines(): Promise<Verdict | undefined> {
     let pausedMs = performance.now();
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       if (this.#waitsForTraces(placed)) return undefined;
       this.#queue.remove(placed);
       if (this.#options.continuation?.add(placed) === true) continue;
-      const stop = this.#judge.check(placed);
+      const stop = this.#checker.check(placed);
       if (stop !== undefined) return this.#rejection(stop);
       if (this.#examination.lines % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
       await new Promise((resolve) => setImmediate(resolve));
@@ -195,12 +195,12 @@ class Follower {
     return undefined;
   }
 
-  async #rejection(stop: NonNullable<ReturnType<LiveJudge["check"]>>): Promise<Verdict> {
+  async #rejection(stop: NonNullable<ReturnType<StreamChecker["check"]>>): Promise<Verdict> {
     await this.#readOn(stop.placed.line.clock);
     const fault =
-      this.#traces.damage() ?? (await otherCause(stop, this.#overview, this.#options, this.#judge.constants));
+      this.#traces.damage() ?? (await otherCause(stop, this.#overview, this.#options, this.#checker.constants));
     if (fault !== undefined) return faultVerdict(fault, this.#examination);
-    const { specification } = this.#judge;
+    const { specification } = this.#checker;
     if (specification === undefined) throw new Error("a line is rejected by a specification");
     return verdictOf(
       { ...stop, after: this.#queue.rest(linesAfter).map(contextLine) },
@@ -228,7 +228,7 @@ class Follower {
     const { group, patienceMs = defaultPatienceMs } = this.#options;
     const { line } = placed;
     const isChecked = line.event !== "Header" && (group === undefined || line.group === group);
-    const node = isChecked ? namedIn(line).find((named) => !this.#judge.has(named)) : undefined;
+    const node = isChecked ? namedIn(line).find((named) => !this.#checker.has(named)) : undefined;
     if (node === undefined) {
       this.#missing = undefined;
       return false;

@@ -17,7 +17,7 @@ const defaultBounds: SearchBounds = { stepsBound: 4_000_000, memoryBound: 256 * 
 /** A bug can affect all keys. At most this many violations are explained, to find the earliest one. */
 const keysExplained = 4;
 
-interface JudgedKey {
+interface CheckedKey {
   readonly history: KeyHistory;
   readonly outcome: SearchOutcome;
 }
@@ -28,18 +28,18 @@ export function checkLinearizability(
   bounds: Partial<SearchBounds> = {},
 ): LinearizabilityVerdict {
   const within = { ...defaultBounds, ...bounds };
-  const judged = byKey(history).map(([key, operations]): JudgedKey => {
+  const checked = byKey(history).map(([key, operations]): CheckedKey => {
     const ready = keyHistory(key, operations);
     return { history: ready, outcome: searchOrder(ready, within) };
   });
   const counts: HistoryCounts = {
     operations: history.length,
     unknown: history.filter(({ result }) => result === null).length,
-    keys: judged.length,
-    steps: judged.reduce((sum, { outcome }) => sum + outcome.steps, 0),
+    keys: checked.length,
+    steps: checked.reduce((sum, { outcome }) => sum + outcome.steps, 0),
   };
-  const violated = judged.filter(({ outcome }) => outcome.kind === "violated");
-  const undecidedKeys = judged.filter(({ outcome }) => outcome.kind === "undecided").map(undecidedKey);
+  const violated = checked.filter(({ outcome }) => outcome.kind === "violated");
+  const undecidedKeys = checked.filter(({ outcome }) => outcome.kind === "undecided").map(undecidedKey);
   const violation = earliest(violated, within);
   if (violation !== undefined) {
     const otherKeys = violated.map(({ history: { key } }) => key).filter((key) => key !== violation.key);
@@ -69,12 +69,12 @@ function byKey(history: readonly HistoryOperation[]): [string, HistoryOperation[
   return [...keys];
 }
 
-function earliest(violated: readonly JudgedKey[], bounds: SearchBounds): KeyViolation | undefined {
+function earliest(violated: readonly CheckedKey[], bounds: SearchBounds): KeyViolation | undefined {
   const violations = violated.slice(0, keysExplained).map(({ history }) => explainViolation(history, bounds));
   return violations.sort((a, b) => (a.culprit.returnedAt ?? 0) - (b.culprit.returnedAt ?? 0))[0];
 }
 
-function undecidedKey({ history, outcome }: JudgedKey): UndecidedKey {
+function undecidedKey({ history, outcome }: CheckedKey): UndecidedKey {
   return {
     key: history.key,
     bound: outcome.bound ?? "steps",

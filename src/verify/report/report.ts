@@ -73,8 +73,10 @@ export function runsText(runs: readonly RunVerdict[]): string {
 
 /** Lists the verdicts of the runs until the check was stopped. */
 export function partialText(runs: readonly RunVerdict[], unjudged: readonly string[]): string {
-  const judged = runs.map(({ run, verdict }) => `  ${verdict.kind}  ${inOneLine(run)}`);
-  return ["Stopped before the end:", ...judged, ...unjudged.map((run) => `  no verdict  ${inOneLine(run)}`)].join("\n");
+  const checked = runs.map(({ run, verdict }) => `  ${verdict.kind}  ${inOneLine(run)}`);
+  return ["Stopped before the end:", ...checked, ...unjudged.map((run) => `  no verdict  ${inOneLine(run)}`)].join(
+    "\n",
+  );
 }
 
 function acceptedText(verdict: AcceptedVerdict, names: Names): string[] {

@@ -9,7 +9,7 @@ import { unreachable } from "../../assert.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";
 import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
-import { pendingMoves } from "../../machine/decisions/migration.ts";
+import { pendingMigrations } from "../../machine/decisions/migration.ts";
 import { Pace } from "./pace.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { ReservationBook } from "./reservation-book.ts";
@@ -52,8 +52,8 @@ export class LeaderDuties {
   }
 
   /**
-   * Returns the health of a worker as this node judges it while it is the leader. `silentMs` is the time since the last
-   * renewal.
+   * Returns the health of a worker as this node assesses it while it is the leader. `silentMs` is the time since the
+   * last renewal.
    */
   healthOf(machine: MachineState, node: NodeId, nowMs: number): { readonly health: Health; readonly silentMs: number } {
     return {
@@ -93,7 +93,7 @@ export class LeaderDuties {
       effects.push(...this.#rollBack(lapse));
     for (const { spec, uuid, owner, generation } of this.#leases.moves(machine, nowMs, isBusy))
       effects.push(this.#submit({ kind: "vm-reassign", name: spec.name, uuid, from: owner, generation }));
-    for (const command of pendingMoves(machine, this.#turn++))
+    for (const command of pendingMigrations(machine, this.#turn++))
       if (!isBusy(subjectOf(command))) effects.push(this.#submit(command));
     return effects;
   }

@@ -1,6 +1,6 @@
 /** Adopts the VMs that an earlier daemon left running (row P5). */
 
-import { arrivalsAt, isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
+import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { removeLeftDirectories } from "./left-directory.ts";
@@ -28,7 +28,7 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
     if (vm === undefined) yield* reportOrphan(worker, uuid);
     else yield* adopt(worker, vm);
     // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
-    const isExpected = vm?.owner === self || (isCarried(vm) && vm.migration.to === self);
+    const isExpected = vm?.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
     if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true) yield* endVm(worker, vm, true);
   }
   noteMissing(worker, directories);
@@ -88,7 +88,7 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
  */
 function* isStill(worker: Worker, vm: VmRecord, { uuid }: Process): Steps<boolean> {
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" })) return true;
-  if (vm.owner !== worker.options.self) return isCarried(vm);
+  if (vm.owner !== worker.options.self) return isMigratingLive(vm);
   return mustContinue(vm) && (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }));
 }
 

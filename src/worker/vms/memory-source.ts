@@ -1,10 +1,10 @@
 /** The source side of a live migration. */
 
-import { isCarried, type Carried } from "../../machine/decisions/live-move.ts";
+import { isMigratingLive, type LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { titleOf } from "../../workload-name.ts";
 import type { MemoryQuestion } from "./event.ts";
-import { checkDeadline, giveUpMove, isOpen } from "./live-move.ts";
+import { checkDeadline, giveUpMigration, isOpen } from "./live-migration.ts";
 import { request, RequestFailed, sleep, trace, wakeAt } from "./work.ts";
 import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
 
@@ -16,7 +16,7 @@ const targetsTurnMs = 2_000;
 /** Sends the memory of a VM to the target that has asked for it. */
 export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
   const refuse = (reason: string): void => void worker.effects.push({ kind: "refuse-memory", question, reason });
-  const vm = yield* moveOf(worker, question);
+  const vm = yield* migratingVmOf(worker, question);
   if (vm === undefined) return refuse(`this worker knows of no such move of ${titleOf(question.name)}`);
   const running = worker.processes.get(vm.uuid);
   const leaving = checkDeadline(worker, vm);
@@ -61,12 +61,12 @@ function* mirrorDisk(worker: Worker, question: MemoryQuestion, leaving: LeavingV
 }
 
 /** Waits until the applied state contains the move, and returns the VM; undefined if that takes too long. */
-function* moveOf(worker: Worker, { name, uuid, move }: MemoryQuestion): Steps<Carried | undefined> {
+function* migratingVmOf(worker: Worker, { name, uuid, move }: MemoryQuestion): Steps<LiveMigratingVm | undefined> {
   const endMs = worker.nowMs + knownWithinMs;
   while (worker.nowMs < endMs) {
     const vm = getVm(worker.machine, name);
     const isOwn = vm?.uuid === uuid && vm.owner === worker.options.self;
-    if (isOwn && isCarried(vm) && vm.migration.sinceIndex === move) return vm;
+    if (isOwn && isMigratingLive(vm) && vm.migration.sinceIndex === move) return vm;
     wakeAt(worker, endMs);
     yield;
   }
@@ -74,10 +74,16 @@ function* moveOf(worker: Worker, { name, uuid, move }: MemoryQuestion): Steps<Ca
 }
 
 /** Aborts the move after a failure. The guest may be suspended although the target has not received everything. */
-function* endFailedSending(worker: Worker, vm: Carried, running: Process, reason: string, waitMs: number): Steps {
+function* endFailedSending(
+  worker: Worker,
+  vm: LiveMigratingVm,
+  running: Process,
+  reason: string,
+  waitMs: number,
+): Steps {
   const { uuid } = vm;
   if (worker.processes.get(uuid) === running)
     running.isSuspended ||= yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" });
   if (!running.isSuspended) yield* sleep(worker, waitMs, () => !isOpen(worker, vm));
-  if (isOpen(worker, vm)) yield* giveUpMove(worker, vm, `its memory could not be sent: ${reason}`);
+  if (isOpen(worker, vm)) yield* giveUpMigration(worker, vm, `its memory could not be sent: ${reason}`);
 }

@@ -1,16 +1,16 @@
 /** The target side of a live migration. */
 
 import { isExpired } from "../../machine/decisions/lease.ts";
-import type { Carried } from "../../machine/decisions/live-move.ts";
+import type { LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import type { ResultOf } from "./event.ts";
-import { giveUpMove, isOpen, submitStep } from "./live-move.ts";
+import { giveUpMigration, isOpen, submitStep } from "./live-migration.ts";
 import { discard } from "./vm-end.ts";
 import { awaitMemory } from "./vm-launch.ts";
 import { log, request, RequestFailed, trace } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 
 /** Receives the memory of the VM, and submits a command to become its owner. */
-export function* receiveMemory(worker: Worker, vm: Carried): Steps {
+export function* receiveMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   const {
     uuid,
     migration: { sinceIndex: move },
@@ -31,11 +31,11 @@ export function* receiveMemory(worker: Worker, vm: Carried): Steps {
     if (!isOpen(worker, vm)) return;
     const reason = isExpired(worker.machine, vm.owner) ? "its worker does not answer" : error.message;
     log(worker, "warn", "the memory of a VM could not be received", { vm: vm.spec.name, error: reason });
-    yield* giveUpMove(worker, vm, `the target could not take its memory: ${reason}`);
+    yield* giveUpMigration(worker, vm, `the target could not take its memory: ${reason}`);
   }
 }
 
-function* fetchMemory(worker: Worker, vm: Carried): Steps {
+function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   const {
     uuid,
     generation,
@@ -63,7 +63,7 @@ function* fetchMemory(worker: Worker, vm: Carried): Steps {
 }
 
 /** Gives the process its disk and its memory. If it ends instead, the failure says why, such as a taken port. */
-function* fill(worker: Worker, vm: Carried, running: Process): Steps<ResultOf<"fetch-memory">> {
+function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<ResultOf<"fetch-memory">> {
   const { uuid, owner: from, spec, migration } = vm;
   const question = { name: spec.name, uuid, move: migration.sinceIndex };
   const hasEnded = (): boolean => worker.processes.get(uuid) !== running;

@@ -1,7 +1,7 @@
 /** Compares the applied state with what runs here, and starts the missing work. */
 
 import { unreachable } from "../../assert.ts";
-import { ranLast } from "../../machine/decisions/live-move.ts";
+import { ranLast } from "../../machine/decisions/live-migration.ts";
 import { isStray, hasUnreportedEnd } from "../../machine/state/vm-mismatch.ts";
 import { requiredActions } from "../../machine/state/required-actions.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";
@@ -11,8 +11,8 @@ import { checkHealth } from "./health.ts";
 import { checkDisks } from "./disk.ts";
 import { checkBonds } from "./free-process.ts";
 import { watchDisks } from "./guest-disks.ts";
-import { continueVm } from "./live-move.ts";
-import { checkLiveMoves } from "./live-moves.ts";
+import { continueVm } from "./live-migration.ts";
+import { checkLiveMigrations } from "./live-migration-check.ts";
 import { checkRestarts } from "./restart.ts";
 import { checkTimeLimits } from "./time-limit.ts";
 import { deleteVm, discard, endVm, forceStop, stopVm } from "./vm-end.ts";
@@ -34,7 +34,7 @@ export function checkVms(worker: Worker): void {
   checkHealth(worker, own);
   watchAddresses(worker, own);
   watchDisks(worker, own);
-  checkLiveMoves(worker, own);
+  checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkDisks(worker, own);
   for (const vm of own) {

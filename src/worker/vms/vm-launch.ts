@@ -1,6 +1,6 @@
 /** Starts processes and keeps track of them. */
 
-import type { Carried } from "../../machine/decisions/live-move.ts";
+import type { LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import { bondOf } from "../../machine/model/bond.ts";
 import { noDeadlineMs } from "../../no-deadline.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
@@ -34,7 +34,7 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
 }
 
 /** Starts a process that waits for the memory of the VM. It would continue as the next generation. */
-export function awaitMemory(worker: Worker, vm: Carried): Steps<Process> {
+export function awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process> {
   const { uuid, generation, spec, migration } = vm;
   const line = { event: "AwaitVm", vm: spec.name, uuid, generation, move: migration.sinceIndex } as const;
   return startProcess(worker, vm, line, generation + 1);

@@ -1,12 +1,12 @@
 /** Starts VMs, and handles VMs that end without a request. */
 
-import { isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
+import { isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { endedByItself, endedWithWorker } from "../../machine/decisions/lease.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/task-state.ts";
 import { hasRebooted } from "./guest-reboot.ts";
-import { continueVm, giveUpMove } from "./live-move.ts";
+import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
 import { launch, StartUsedUp } from "./vm-launch.ts";
@@ -126,7 +126,7 @@ export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   const ended = worker.ended.get(vm.uuid);
   const restarts = restartReason(worker, vm, ended);
   // The VM must not boot here while the target of its move may continue with its memory.
-  if (isCarried(vm) && restarts !== null) return yield* giveUpMove(worker, vm, restarts);
+  if (isMigratingLive(vm) && restarts !== null) return yield* giveUpMigration(worker, vm, restarts);
   const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
   if (vm.desired !== "running" || isTask(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
   if (!startsOnce(worker, vm)) return yield* startVm(worker, vm);

@@ -14,14 +14,14 @@ export interface WorkerOptions {
   readonly bootDeadlineMs: number;
   /** Time after which a guest that does not stop is ended by force, unless its specification defines another. */
   readonly stopGraceMs: number;
-  readonly moves: MoveLimits;
+  readonly moves: LiveMigrationLimits;
 }
 
 /**
  * Time limits of live migrations. The source aborts a move if the memory is not sent within the first limit, or the VM
  * is not handed over within the second one after the guest was suspended.
  */
-export interface MoveLimits {
+export interface LiveMigrationLimits {
   readonly sendWithinMs: number;
   readonly handOverWithinMs: number;
 }

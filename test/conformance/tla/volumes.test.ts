@@ -47,12 +47,12 @@ const mistakes: readonly (Omit<Planted, "file"> & { readonly what: string })[] =
     to: "/\\ disk.still",
   },
   {
-    what: "after a live move that seems to have failed, the guest continues without a look at the log",
+    what: "after a live migration that seems to have failed, the guest continues without a look at the log",
     from: "suspended[n] # 0 /\\ MayStart(n) /\\ view[n].moves = suspended[n]",
     to: "suspended[n] # 0",
   },
   {
-    what: "the copy of a live move is complete before the guest is suspended",
+    what: "the copy of a live migration is complete before the guest is suspended",
     from: "(view[n].live /\\ suspended[from] = view[n].moves)",
     to: "view[n].live",
   },

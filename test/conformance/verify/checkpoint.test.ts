@@ -12,11 +12,11 @@ import { openRun } from "../../../src/trace/merge.ts";
 import type { PlacedLine } from "../../../src/trace/reader.ts";
 import { removeOldFiles } from "../../../src/trace/removal.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
-import { judgeFiles } from "../../../src/verify/check.ts";
+import { checkFiles } from "../../../src/verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
 import { Continuation } from "../../../src/verify/continuation.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { judgeRun } from "../../../src/verify/run-judge.ts";
+import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 
 const traces = resolve(import.meta.dirname, "../../../traces");
@@ -45,30 +45,30 @@ function load(path: string): Sample {
   return { nodes, lines: valid };
 }
 
-const judge = ({ nodes }: Sample, lines: readonly PlacedLine[], continuation: Continuation): Promise<Verdict> =>
-  judgeRun(() => ({ nodes, lines }), { specDirectory, continuation });
+const verify = ({ nodes }: Sample, lines: readonly PlacedLine[], continuation: Continuation): Promise<Verdict> =>
+  checkRun(() => ({ nodes, lines }), { specDirectory, continuation });
 
 /** Checks the first `count` lines, writes a checkpoint, and continues there. */
 async function inTwoParts(sample: Sample, count: number): Promise<readonly [Verdict, Continuation]> {
   const first = new Continuation();
-  expect(await judge(sample, sample.lines.slice(0, count), first)).toMatchObject({ kind: "accepted" });
+  expect(await verify(sample, sample.lines.slice(0, count), first)).toMatchObject({ kind: "accepted" });
   writeCheckpoint(directory, first.next!);
   const second = new Continuation(latestCheckpoint(directory));
-  return [await judge(sample, sample.lines, second), second];
+  return [await verify(sample, sample.lines, second), second];
 }
 
 test("a checkpoint of a specification with fewer variables is continued, one with others is refused", async () => {
   const sample = load(join(traces, "accepted/lease-lost-in-a-move"));
   const first = new Continuation();
-  await judge(sample, sample.lines.slice(0, Math.floor(sample.lines.length / 2)), first);
+  await verify(sample, sample.lines.slice(0, Math.floor(sample.lines.length / 2)), first);
   const { variables, groups } = first.next!;
   const without = <T>(list: readonly T[]) => list.filter((_, at) => variables[at] !== "free");
   const former = Object.fromEntries(Object.entries(groups).map(([group, states]) => [group, states.map(without)]));
   const from = (names: readonly string[]) =>
     new Continuation(writeCheckpoint(directory, { ...first.next!, variables: names, groups: former }));
   expect(without(variables)).toHaveLength(variables.length - 1);
-  expect(await judge(sample, sample.lines, from(without(variables)))).toMatchObject({ kind: "accepted" });
-  const unknown = judge(sample, sample.lines, from([...without(variables), "later"])).catch((error: unknown) => error);
+  expect(await verify(sample, sample.lines, from(without(variables)))).toMatchObject({ kind: "accepted" });
+  const unknown = verify(sample, sample.lines, from([...without(variables), "later"])).catch((error: unknown) => error);
   expect(JSON.stringify(await unknown)).toContain("was written with another specification");
 });
 
@@ -79,7 +79,7 @@ describe("accepted", () => {
   test.each(readdirSync(join(traces, "accepted")))("%s", async (name) => {
     const sample = load(join(traces, "accepted", name));
     const whole = new Continuation();
-    expect(await judge(sample, sample.lines, whole)).toMatchObject({ kind: "accepted" });
+    expect(await verify(sample, sample.lines, whole)).toMatchObject({ kind: "accepted" });
     for (const share of [0.3, 0.8]) {
       const [verdict, continued] = await inTwoParts(sample, Math.floor(sample.lines.length * share));
       expect(verdict).toMatchObject({ kind: "accepted", from: { hash: expect.any(String) as string } });
@@ -100,7 +100,7 @@ const withSteps = readdirSync(join(traces, "rejected")).filter(
 describe("rejected", () => {
   test.each(withSteps)("%s", async (name) => {
     const sample = load(join(traces, "rejected", name));
-    const whole = await judge(sample, sample.lines, new Continuation());
+    const whole = await verify(sample, sample.lines, new Continuation());
     const [verdict] = await inTwoParts(sample, Math.floor(whole.lines / 2));
     expect(summaryOf(verdict)).toEqual(summaryOf(whole));
   });
@@ -108,8 +108,8 @@ describe("rejected", () => {
 
 describe("files", () => {
   const run = (): string => join(directory, "run");
-  const judgeAll = async (continuation: Continuation): Promise<Verdict> =>
-    judgeFiles(findRuns([run()])[0]!, { specDirectory, continuation });
+  const checkAll = async (continuation: Continuation): Promise<Verdict> =>
+    checkFiles(findRuns([run()])[0]!, { specDirectory, continuation });
 
   beforeEach(() => cpSync(join(traces, "accepted/leader-killed"), run(), { recursive: true }));
 
@@ -118,12 +118,12 @@ describe("files", () => {
     const restart = sample.lines.findIndex(({ line }) => line.incarnation === 2);
     await inTwoParts(sample, restart);
     removeOldFiles(join(run(), "n1"), { incarnation: 2, part: 1 }, { mostBytes: 0, checkedSeq: 0 });
-    expect(await judgeAll(new Continuation())).toMatchObject({ kind: "undecided" });
-    expect(await judgeAll(new Continuation(latestCheckpoint(directory)))).toMatchObject({ kind: "accepted" });
+    expect(await checkAll(new Continuation())).toMatchObject({ kind: "undecided" });
+    expect(await checkAll(new Continuation(latestCheckpoint(directory)))).toMatchObject({ kind: "accepted" });
 
     const changed = join(run(), "n2", "trace-000001-0001.jsonl");
     writeFileSync(changed, readFileSync(changed, "utf8").replace('"count":1', '"count":2'));
-    expect(await judgeAll(new Continuation(latestCheckpoint(directory)))).toMatchObject({
+    expect(await checkAll(new Continuation(latestCheckpoint(directory)))).toMatchObject({
       kind: "rejected",
       code: "TRACE_INVALID",
       what: expect.stringMatching("lines that were checked before") as string,
@@ -132,7 +132,7 @@ describe("files", () => {
 
   test("a damaged checkpoint is refused, and only the last ones are kept", async () => {
     const first = new Continuation();
-    await judgeAll(first);
+    await checkAll(first);
     for (let number = 1; number <= 5; number++)
       expect(writeCheckpoint(directory, first.next!)).toMatchObject({ number });
     const names = readdirSync(directory).filter((name) => name.endsWith(".json"));

@@ -56,6 +56,6 @@ test("files with the same damage get the same verdict", { timeout: 120_000 }, as
     const damaged = damagedFiles(files, plan);
     writeFiles(scratch, damaged);
     const { kind } = await verifyTraces({ paths: [scratch], specDirectory });
-    expect([plan.damage.what, kind]).toEqual([plan.damage.what, replay.judge(damaged).kind]);
+    expect([plan.damage.what, kind]).toEqual([plan.damage.what, replay.verdictOf(damaged).kind]);
   }
 });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { openRun } from "../../../src/trace/merge.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { judgeRun } from "../../../src/verify/run-judge.ts";
+import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 
 const traces = resolve(import.meta.dirname, "../../../traces");
@@ -24,7 +24,7 @@ function withoutRest(sample: string, name: string, share: number, lost: readonly
   const last = all.filter(({ line }) => line.node === node).length * share;
   const left = all.filter(({ line }) => line.node !== node || line.seq <= last);
   const withLines = share === 0 ? nodes.filter((one) => one.node !== node) : nodes;
-  return judgeRun(() => ({ nodes: withLines, lines: left }), { specDirectory, lost });
+  return checkRun(() => ({ nodes: withLines, lines: left }), { specDirectory, lost });
 }
 
 describe.each(readdirSync(join(traces, "accepted")))("%s", (sample) => {

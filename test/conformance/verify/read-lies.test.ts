@@ -42,7 +42,7 @@ describe.each(["reads", "joint-change"])("sample %s", async (sample) => {
     (name) => {
       const plans = [...planned(files)].filter(({ damage }) => damage.name === name);
       expect(plans.length).toBeGreaterThan(3);
-      const believed = plans.filter((plan) => replay.judge(damagedFiles(files, plan)).kind !== "rejected");
+      const believed = plans.filter((plan) => replay.verdictOf(damagedFiles(files, plan)).kind !== "rejected");
       expect(believed.map(({ damage }) => damage.what)).toEqual([]);
     },
   );
@@ -52,7 +52,7 @@ describe.each(["reads", "joint-change"])("sample %s", async (sample) => {
     expect(rounds.length).toBeGreaterThan(3);
     for (const { path, before, after } of rounds) {
       const sentMs = Number(before["sentMs"]) - 1;
-      expect([after.clock, replay.judge(changed(path, after, { sentMs })).kind]).toEqual([after.clock, "rejected"]);
+      expect([after.clock, replay.verdictOf(changed(path, after, { sentMs })).kind]).toEqual([after.clock, "rejected"]);
     }
   });
 
@@ -63,7 +63,7 @@ describe.each(["reads", "joint-change"])("sample %s", async (sample) => {
     const lineOf = ({ damage }: (typeof plans)[number]): Line =>
       files.find(({ path }) => path === damage.file)!.lines[damage.line - 1]!;
     const believed = plans.filter(
-      (plan) => confirmed.has(lineOf(plan)) && replay.judge(damagedFiles(files, plan)).kind !== "rejected",
+      (plan) => confirmed.has(lineOf(plan)) && replay.verdictOf(damagedFiles(files, plan)).kind !== "rejected",
     );
     expect(believed.map(({ damage }) => damage.what)).toEqual([]);
   });

@@ -7,7 +7,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { MemoryLines } from "../../../src/trace/memory-lines.ts";
 import { mergeLines } from "../../../src/trace/merge.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { judgeRun } from "../../../src/verify/run-judge.ts";
+import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import { sampleOf } from "../../unit/verify/damage.ts";
 import { changesOf, type Line } from "../../unit/verify/line-change.ts";
@@ -32,7 +32,7 @@ function withoutFirst(lines: readonly TraceLine[], at: number): readonly TraceLi
   return [{ ...header, incarnation, seq: seq - 1, clock: clock - 1 }, ...lines.slice(at)];
 }
 
-function judge(traces: Traces): Promise<Verdict> {
+function verify(traces: Traces): Promise<Verdict> {
   const nodes = traces.map((lines) => {
     const { node, seq } = lines[0]!;
     return { node, name: node, lines, removedLines: seq - 1 };
@@ -41,18 +41,18 @@ function judge(traces: Traces): Promise<Verdict> {
     nodes,
     lines: mergeLines(nodes.map(({ node, lines, removedLines }) => new MemoryLines(node, lines, removedLines))),
   });
-  return judgeRun(open, { specDirectory: ownSpecDirectory() });
+  return checkRun(open, { specDirectory: ownSpecDirectory() });
 }
 
 test("correct runs are accepted from any place on", { timeout: 120_000 }, async () => {
   const traces = run({ seed: 4, seconds: 12 });
-  expect(await judge(traces)).toMatchObject({ kind: "accepted" });
+  expect(await verify(traces)).toMatchObject({ kind: "accepted" });
   const from = (share: number) => traces.map((lines) => withoutFirst(lines, Math.floor(lines.length * share)));
   const all = { kind: "undecided", what: expect.stringContaining("after them are accepted") };
-  expect(await judge(from(0.2))).toMatchObject(all);
+  expect(await verify(from(0.2))).toMatchObject(all);
   // One node traces its state no more before the end.
   const some = { kind: "undecided", what: expect.stringContaining("all others are accepted") };
-  expect(await judge(from(0.5))).toMatchObject(some);
+  expect(await verify(from(0.5))).toMatchObject(some);
 });
 
 test("a false statement after the removed lines is found at the same line", { timeout: 120_000 }, async () => {
@@ -70,8 +70,8 @@ test("a false statement after the removed lines is found at the same line", { ti
   );
   for (const { node, at, line } of sampleOf(changes, 6)) {
     const damaged = traces.map((lines, other) => (other === node ? lines.with(at, line) : lines));
-    const whole = await judge(damaged);
-    const rest = await judge(damaged.map((lines, other) => withoutFirst(lines, begins[other]!)));
+    const whole = await verify(damaged);
+    const rest = await verify(damaged.map((lines, other) => withoutFirst(lines, begins[other]!)));
     expect([whole.kind, rest.kind]).toEqual(["rejected", "rejected"]);
     expect(rest).toMatchObject({ event: whole.kind === "rejected" ? whole.event : null });
   }

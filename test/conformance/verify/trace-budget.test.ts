@@ -13,7 +13,7 @@ import { removeOldFiles, storedBytes } from "../../../src/trace/removal.ts";
 import type { TraceFileName } from "../../../src/trace/trace-file-name.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { openTraceWriter, type TraceFiles } from "../../../src/trace/writer.ts";
-import { judgeFiles } from "../../../src/verify/check.ts";
+import { checkFiles } from "../../../src/verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
 import { Continuation } from "../../../src/verify/continuation.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
@@ -91,9 +91,9 @@ test("a long run stays within its budget while it is checked", { timeout: 120_00
   });
   expect(verdict).toMatchObject({ kind: "accepted" });
   expect(recorded.at(-1)!.lines).toBeGreaterThan(7_000);
-  const judge = (from?: Checkpoint) =>
-    judgeFiles(findRuns([join(root, "traces")])[0]!, { specDirectory, continuation: new Continuation(from) });
-  expect(await judge(latestCheckpoint(checkpoints))).toMatchObject({ kind: "accepted" });
-  expect(await judge(recorded.at(-2))).toMatchObject({ kind: "accepted" });
-  expect(await judge()).toMatchObject({ kind: "undecided" });
+  const verify = (from?: Checkpoint) =>
+    checkFiles(findRuns([join(root, "traces")])[0]!, { specDirectory, continuation: new Continuation(from) });
+  expect(await verify(latestCheckpoint(checkpoints))).toMatchObject({ kind: "accepted" });
+  expect(await verify(recorded.at(-2))).toMatchObject({ kind: "accepted" });
+  expect(await verify()).toMatchObject({ kind: "undecided" });
 });

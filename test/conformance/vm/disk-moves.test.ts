@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { pendingMoves } from "../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../src/machine/decisions/migration.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { volumeLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
@@ -89,7 +89,7 @@ async function finishMove(onFailure = (): void => undefined): Promise<void> {
     if (received.kind === "interrupted") onFailure();
     run.pass(31_000);
   }
-  for (const command of pendingMoves(run.log.state)) run.log.accept(command);
+  for (const command of pendingMigrations(run.log.state)) run.log.accept(command);
 }
 
 test("a chunk that is damaged in transit is sent again, and the VM runs at the target with all its data", async () => {

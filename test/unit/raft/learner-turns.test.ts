@@ -79,7 +79,7 @@ describe("a leader with many learners", () => {
     expect(receivers(a.acknowledge("l5", 3))).toEqual(["l5 1"]);
   });
 
-  test("judges a learner by the entries of its latest turn, so that it can be promoted while others write", () => {
+  test("assesses a learner by the entries of its latest turn, so that it can be promoted while others write", () => {
     const a = leader();
     write(a, 1);
     write(a, 2);

@@ -6,7 +6,7 @@ let trace: RingTrace;
 beforeEach(() => (trace = new RingTrace()));
 afterEach(() => trace.remove());
 
-test("damages of a line are made, judged and counted", async () => {
+test("damages of a line are made, checked and counted", async () => {
   const run = trace
     .create("n1")
     .pass("n1", "n2")

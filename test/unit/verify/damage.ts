@@ -61,7 +61,7 @@ export async function damageReport({ run, most, ...options }: DamageOptions): Pr
   const chosen = sampleOf([...planned(files)], most);
   for (const plan of chosen) {
     const { damage } = plan;
-    const { kind, same } = replay.judge(damagedFiles(files, plan));
+    const { kind, same } = replay.verdictOf(damagedFiles(files, plan));
     if (kind === "accepted") accepted.push({ ...damage, same });
     if (kind === "undecided") undecided.push(damage);
     const row = (byKind[`${damage.hidden ? "hidden " : ""}${damage.kind}`] ??= { made: 0, rejected: 0 });

@@ -11,7 +11,7 @@ import { LongTrace } from "./long-trace.ts";
 const entriesPerWrite = 50;
 const writes = 48;
 
-async function judge(end: (trace: LongTrace) => void): Promise<Verdict> {
+async function verify(end: (trace: LongTrace) => void): Promise<Verdict> {
   const byNode = new Map<string, TraceLine[]>();
   const trace = new LongTrace((node, line) => {
     const lines = byNode.get(node);
@@ -24,7 +24,7 @@ async function judge(end: (trace: LongTrace) => void): Promise<Verdict> {
 }
 
 test("a message that was sent long ago may be received again", { timeout: 300_000 }, async () => {
-  const verdict = await judge((trace) => trace.receiveAgain(trace.index - writes * entriesPerWrite, entriesPerWrite));
+  const verdict = await verify((trace) => trace.receiveAgain(trace.index - writes * entriesPerWrite, entriesPerWrite));
   expect(verdict).toMatchObject({ kind: "accepted" });
 });
 
@@ -33,10 +33,10 @@ test(
   { timeout: 300_000 },
   async () => {
     // This message was never sent in this form, but it contains only committed entries.
-    expect(await judge((trace) => trace.receiveAgain(trace.index - writes * entriesPerWrite, 3))).toMatchObject({
+    expect(await verify((trace) => trace.receiveAgain(trace.index - writes * entriesPerWrite, 3))).toMatchObject({
       kind: "accepted",
     });
-    const nobody = await judge((trace) =>
+    const nobody = await verify((trace) =>
       trace.receiveAgain(trace.index - writes * entriesPerWrite, entriesPerWrite, trace.nodes.at(-1)),
     );
     expect(nobody).toMatchObject({ kind: "rejected", event: { event: "HandleAppendEntriesRequest" } });
@@ -44,10 +44,10 @@ test(
 );
 
 test("recent messages are remembered exactly", { timeout: 300_000 }, async () => {
-  expect(await judge((trace) => trace.receiveAgain(trace.index - entriesPerWrite, entriesPerWrite))).toMatchObject({
+  expect(await verify((trace) => trace.receiveAgain(trace.index - entriesPerWrite, entriesPerWrite))).toMatchObject({
     kind: "accepted",
   });
-  expect(await judge((trace) => trace.receiveAgain(trace.index - entriesPerWrite, 3))).toMatchObject({
+  expect(await verify((trace) => trace.receiveAgain(trace.index - entriesPerWrite, 3))).toMatchObject({
     kind: "rejected",
   });
 });

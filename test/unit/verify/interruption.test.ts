@@ -13,16 +13,16 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 test.each([1, 2])("after an interruption the verdicts so far remain, with %i threads", async (jobs) => {
   const stop = new AbortController();
   const paths = ["reads", "tasks"].map((name) => join(traces, "accepted", name));
-  const judged = await verifyRuns({
+  const verified = await verifyRuns({
     ...{ paths, specDirectory: ownSpecDirectory(), jobs, keepGoing: true, signal: stop.signal },
     // More lines than the first run has.
     onProgress: ({ lines }) => void (lines > 400 && stop.abort(new Error("enough"))),
   });
-  expect(judged.runs.map(({ run, verdict }) => [run, verdict.kind])).toEqual(
-    judged.runs.length === 0 ? [] : [[paths[0], "accepted"]],
+  expect(verified.runs.map(({ run, verdict }) => [run, verdict.kind])).toEqual(
+    verified.runs.length === 0 ? [] : [[paths[0], "accepted"]],
   );
-  expect(judged.unjudged).toEqual(paths.slice(judged.runs.length));
-  if (jobs === 1) expect(judged.runs).toHaveLength(1);
+  expect(verified.unjudged).toEqual(paths.slice(verified.runs.length));
+  if (jobs === 1) expect(verified.runs).toHaveLength(1);
 });
 
 test("an endless evaluation can be interrupted", async () => {

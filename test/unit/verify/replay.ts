@@ -11,7 +11,7 @@ import type { LineSource, PlacedLine } from "../../../src/trace/reader.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import type { State } from "../../../src/tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../../../src/tla/values/values.ts";
-import { GroupJudge } from "../../../src/verify/judge.ts";
+import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Laws } from "../../../src/verify/laws.ts";
 import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
 import type { TraceSpecification } from "../../../src/verify/trace-specification.ts";
@@ -63,7 +63,7 @@ export class Replay {
   }
 
   /** Returns the verdict for a variant of the run. */
-  judge(files: Files): ReplayVerdict {
+  verdictOf(files: Files): ReplayVerdict {
     if (!this.#isInOrder(files)) return { kind: "rejected", same: false };
     const lines = merged(files);
     const original = this.#original;
@@ -111,12 +111,12 @@ export class Replay {
   #step(before: Frontiers, line: Line): Frontiers | "rejected" | "undecided" {
     if (line.event === "Header") return before;
     const group = line["group"] as string;
-    const judge = new GroupJudge(this.#specification, this.#laws, bound, before.get(group));
+    const checker = new GroupChecker(this.#specification, this.#laws, bound, before.get(group));
     let value = this.#values.get(line);
     if (value === undefined) this.#values.set(line, (value = fromJson(line)));
-    const objection = judge.check(value);
+    const objection = checker.check(value);
     if (objection !== undefined) return objection.kind === "undecided" ? "undecided" : "rejected";
-    return new Map(before).set(group, judge.frontier);
+    return new Map(before).set(group, checker.frontier);
   }
 }
 

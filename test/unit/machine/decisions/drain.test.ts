@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
@@ -32,7 +32,7 @@ test("every workload has either a move or a reason to stay", () => {
   log.accept({ kind: "vm-pause", name: name("paused") });
   run("task/long", { run: { argv: ["true"] }, timeoutMs: 1_000 });
   drain();
-  expect(pendingMoves(log.state)).toEqual([{ kind: "vm-migrate", name: "fits" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-migrate", name: "fits" }]);
   expect(reasons()).toEqual([
     expect.stringMatching(/VM large: .*n2 \(n2\) has free only 200 of 300 MiB memory/),
     expect.stringMatching(/VM micro: .*n2 \(n2\) lacks the driver qemu/),
@@ -73,7 +73,7 @@ test("a large drain moves a few VMs at a time, also those behind hundreds that c
       start: false,
     } as Command);
   drain();
-  const turns = [0, 1, 2, 3].map((turn) => pendingMoves(log.state, turn));
+  const turns = [0, 1, 2, 3].map((turn) => pendingMigrations(log.state, turn));
   expect(turns.map(({ length }) => length)).toEqual([0, 0, 16, 0]);
   expect(turns[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1200" });
 });

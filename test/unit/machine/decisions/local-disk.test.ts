@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { LeaseBook } from "../../../../src/worker/duties/lease-book.ts";
 import { diskWait, waitingForDisksOf } from "../../../../src/machine/decisions/local-disk.ts";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { Pace } from "../../../../src/worker/duties/pace.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { ReservationBook } from "../../../../src/worker/duties/reservation-book.ts";
@@ -49,29 +49,29 @@ test("a drain moves no VM with a disk", () => {
   running("plain", 0);
   running("db", 8);
   log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
-  expect(pendingMoves(log.state)).toEqual([{ kind: "vm-migrate", name: "plain" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-migrate", name: "plain" }]);
 });
 
 describe("a preempted VM with a disk", () => {
   test("starts again at the worker of its disk when there is room", () => {
     running("db", 8, { memoryMib: 1_024, priority: 1 });
     log.accept(create("urgent", { node: "n1", memoryMib: 1_024, priority: 5, preempt: true }));
-    const submitPendingMoves = (): void => pendingMoves(log.state).forEach((command) => log.run(command));
-    submitPendingMoves();
+    const submitPendingMigrations = (): void => pendingMigrations(log.state).forEach((command) => log.run(command));
+    submitPendingMigrations();
     ended("db");
-    submitPendingMoves();
+    submitPendingMigrations();
     expect([vm("urgent").waiting, vm("db").owner, vm("db").desired]).toEqual([undefined, "n1", "stopped"]);
-    expect([pendingMoves(log.state), diskWait(log.state, vm("db"))]).toEqual([
+    expect([pendingMigrations(log.state), diskWait(log.state, vm("db"))]).toEqual([
       [],
       "room on worker n1, which holds its disk",
     ]);
     log.accept(report("urgent", "running", vm("urgent").generation));
     log.accept({ kind: "vm-stop", name: name("urgent"), force: false });
     ended("urgent");
-    expect(pendingMoves(log.state)).toEqual([{ kind: "vm-start", name: "db" }]);
-    submitPendingMoves();
+    expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-start", name: "db" }]);
+    submitPendingMigrations();
     expect(vm("db")).toMatchObject({ owner: "n1", desired: "running" });
-    expect([vm("db").migration, pendingMoves(log.state)]).toEqual([undefined, []]);
+    expect([vm("db").migration, pendingMigrations(log.state)]).toEqual([undefined, []]);
   });
 });
 

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, worker } from "../machine-log.ts";
 
@@ -10,8 +10,8 @@ const migrate = (to?: string) =>
 const ended = (observed: "stopped" | "failed" = "stopped") =>
   log.accept(report("web", observed, vm().generation, { node: vm().owner }));
 /** Applies all commands that the leader must submit, until there are none left. */
-function submitPendingMoves(): void {
-  for (const command of pendingMoves(log.state)) log.run(command);
+function submitPendingMigrations(): void {
+  for (const command of pendingMigrations(log.state)) log.run(command);
 }
 
 beforeEach(() => {
@@ -29,11 +29,11 @@ test("the VM is stopped first, and gets its new owner after the old one has repo
     generation: 2,
     migration: { to: "n2", restart: true },
   });
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
   expect(log.refuse({ kind: "vm-switch", name: name("web"), uuid: "uuid-web", generation: 2 })).toMatch(/WRONG_STATE/);
   ended();
-  expect(pendingMoves(log.state)).toEqual([{ kind: "vm-switch", name: "web", uuid: "uuid-web", generation: 2 }]);
-  submitPendingMoves();
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-switch", name: "web", uuid: "uuid-web", generation: 2 }]);
+  submitPendingMigrations();
   expect(vm()).toMatchObject({ owner: "n2", desired: "running", observed: "pending", generation: 3 });
   expect(vm().migration).toBeUndefined();
   expect(log.refuse({ kind: "vm-switch", name: name("web"), uuid: "uuid-web", generation: 2 })).toMatch(/CONFLICT/);
@@ -44,16 +44,16 @@ test("a stopped VM moves at once and stays stopped", () => {
   log.accept({ kind: "vm-stop", name: name("web"), force: false });
   ended();
   log.accept(migrate());
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm()).toMatchObject({ desired: "stopped", observed: "stopped" });
   expect(vm().owner).not.toBe("n1");
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
 });
 
 test("a VM that never ran moves at once, too", () => {
   log.accept(create("idle", { node: "n1", start: false }));
   log.accept({ kind: "vm-migrate", name: name("idle"), to: "n3" });
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(getVm(log.state, "idle")).toMatchObject({ owner: "n3", desired: "stopped", observed: "stopped" });
 });
 
@@ -64,7 +64,7 @@ test("a VM has one move at a time, and is not stopped if no worker has room", ()
   ended();
   // The planned worker is full by now, so the next best one is used.
   log.accept(create("full", { node: "n2", memoryMib: 100 }));
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm().owner).toBe("n3");
   log.accept(create("filler", { node: "n1", memoryMib: 1_000 }));
   expect(log.refuse(migrate("n1"))).toMatch(/NO_CAPACITY/);
@@ -75,7 +75,7 @@ test("if no worker has room any more, the VM continues at its old worker and sho
   log.accept(migrate("n2"));
   for (const node of ["n2", "n3"]) log.accept(create(`fills-${node}`, { node, memoryMib: 1_000 }));
   ended();
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm()).toMatchObject({ owner: "n1", desired: "running", observed: "pending", generation: 3 });
   expect(vm().failure).toMatch(/has no other place/);
   expect(vm().migration).toBeUndefined();
@@ -90,7 +90,7 @@ test.each([
   log.accept(kind === "vm-stop" ? { kind, name: name("web"), force: false } : { kind, name: name("web") });
   expect(vm()).toMatchObject({ owner: "n1", desired });
   expect(vm().migration).toBeUndefined();
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
 });
 
 test("if the source fails during a move, the VM fails over as usual", () => {
@@ -104,7 +104,7 @@ test("if the source fails during a move, the VM fails over as usual", () => {
   log.accept(migrate("n2"));
   log.accept({ kind: "lease-expire", node: "n1", epoch });
   log.accept({ kind: "vm-reassign", name: name("web"), uuid: "uuid-web", from: "n1", generation: 2 });
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm()).toMatchObject({ desired: "running", observed: "pending" });
   expect(vm().owner).not.toBe("n1");
   expect(vm().migration).toBeUndefined();
@@ -114,15 +114,15 @@ test("a drain moves the VMs of a worker one by one, and the worker gets none unt
   log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
   expect(log.refuse({ kind: "worker-admin", node: "n1", admin: "drained" })).toMatch(/WRONG_STATE.*still holds 1 VM/);
   expect(log.refuse(create("more", { node: "n1" }))).toMatch(/NO_CAPACITY.*is draining/);
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm()).toMatchObject({ desired: "stopped", migration: { to: null, restart: true } });
-  submitPendingMoves();
+  submitPendingMigrations();
   ended();
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(vm().owner).not.toBe("n1");
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(log.state.workers.get("n1")).toMatchObject({ admin: "drained" });
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
   log.accept({ kind: "worker-admin", node: "n1", admin: "active" });
   log.accept(create("back", { node: "n1" }));
 });
@@ -130,6 +130,6 @@ test("a drain moves the VMs of a worker one by one, and the worker gets none unt
 test("a drain does not stop a VM for which no other worker has room", () => {
   for (const node of ["n2", "n3"]) log.accept(create(`fills-${node}`, { node, memoryMib: 1_000 }));
   log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
   expect(vm()).toMatchObject({ owner: "n1", desired: "running", observed: "running" });
 });

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { requiredActions } from "../../../../src/machine/state/required-actions.ts";
 import { planVm } from "../../../../src/machine/decisions/plan.ts";
 import { getVm, getWorker } from "../../../../src/machine/state/query.ts";
@@ -18,7 +18,7 @@ const run = (it: string, priority: number, memoryMib: number, more: Partial<VmSp
 };
 const urgent = (priority: number, memoryMib = 512, more: Partial<VmSpec> & { node?: string } = {}) =>
   create("urgent", { priority, memoryMib, preempt: true, ...more });
-const submitPendingMoves = () => pendingMoves(log.state).forEach((command) => log.run(command));
+const submitPendingMigrations = () => pendingMigrations(log.state).forEach((command) => log.run(command));
 const victims = () => (vm("urgent").placement.preempts ?? []).map(({ vm: it }) => it);
 
 beforeEach(() => {
@@ -48,28 +48,28 @@ describe("preemption (row W2)", () => {
       "confirmed",
       [],
     ]);
-    expect(pendingMoves(log.state)).toEqual([
+    expect(pendingMigrations(log.state)).toEqual([
       { kind: "vm-preempt", name: "low", uuid: "uuid-low", generation: 1, by: "urgent" },
     ]);
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm("low")).toMatchObject({
       desired: "stopped",
       generation: 2,
       failure: "preempted by urgent (priority 5 over 1)",
     });
     expect(reservationState("low")).toBe("releasing");
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
     reportVm("low", "stopped");
     expect(reservationState("low")).toBeUndefined();
     expect(log.refuse(create("thief", { memoryMib: 100, node: "n1" }))).toMatch(/NO_CAPACITY/);
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(reservationState("urgent")).toBe("held");
     reportVm("urgent", "running");
     expect(vm("low")).toMatchObject({ owner: "n1", desired: "running", observed: "pending" });
     expect(vm("low").waiting?.reason).toMatch(/was preempted by urgent and has no other place: no worker has room/);
     expect(getWorker(log.state, "n1")?.usage).toMatchObject({ memoryMib: 1_024, vms: 2 });
     expect(requiredActions(log.state, "n1")).toEqual([]);
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
   });
 
   test("a preempted VM moves to another worker with room, or waits until there is one", () => {
@@ -77,10 +77,10 @@ describe("preemption (row W2)", () => {
     run("fills", 9, 512, { node: "n1" });
     run("most", 9, 512, { node: "n2" });
     log.accept(urgent(5, 512, { node: "n1" }));
-    submitPendingMoves();
+    submitPendingMigrations();
     reportVm("low", "stopped");
-    submitPendingMoves();
-    submitPendingMoves();
+    submitPendingMigrations();
+    submitPendingMigrations();
     expect([vm("urgent").owner, vm("low").owner]).toEqual(["n1", "n2"]);
     expect([reservationState("urgent"), reservationState("low")]).toEqual(["held", "held"]);
   });
@@ -93,15 +93,15 @@ describe("preemption (row W2)", () => {
       ["second", "n2", "other"],
     ] as const) {
       log.accept(create(it, { priority: 7, preempt: true, memoryMib: 1_024, node }));
-      submitPendingMoves();
+      submitPendingMigrations();
       reportVm(victim, "stopped");
-      submitPendingMoves();
+      submitPendingMigrations();
       reportVm(it, "running");
     }
     expect(["low", "other"].map((it) => vm(it).waiting !== undefined)).toEqual([true, true]);
     log.accept({ kind: "vm-delete", name: name("first") });
     log.accept(report("first", "gone", vm("first").generation, { node: "n1" }));
-    submitPendingMoves();
+    submitPendingMigrations();
     expect([reservationState("low"), reservationState("other"), vm("other").owner]).toEqual([undefined, "held", "n1"]);
   });
 
@@ -175,7 +175,7 @@ describe("preemption (row W2)", () => {
     for (const kind of ["vm-pause", "vm-resume", "vm-migrate"] as const)
       expect(log.refuse({ kind, name: name("urgent") })).toMatch(/WRONG_STATE VM urgent has no room yet/);
     log.accept({ kind: "vm-stop", name: name("urgent"), force: false });
-    expect([vm("urgent").waiting, pendingMoves(log.state), reservationState("urgent")]).toEqual([
+    expect([vm("urgent").waiting, pendingMigrations(log.state), reservationState("urgent")]).toEqual([
       undefined,
       [],
       undefined,

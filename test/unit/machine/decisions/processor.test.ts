@@ -103,7 +103,7 @@ test("a VM is not placed on a worker whose QEMU lacks its machine", () => {
 });
 
 /** Starts a VM on n1, and returns the command that moves it with its memory. */
-function carry(log: MachineLog, has: Partial<GuestMachine>): Extract<Command, { kind: "vm-carry" }> {
+function migrateLive(log: MachineLog, has: Partial<GuestMachine>): Extract<Command, { kind: "vm-carry" }> {
   log.accept(create("db", { driver: "qemu", node: "n1" }));
   log.accept(report("db", "running", 1));
   const usual = { version: "7.2.22", accelerator: "kvm", machine: "pc-q35-7.2", model: "Haswell-v4" } as const;
@@ -130,7 +130,7 @@ test.each<readonly [string, ...Move]>([
   ["lacks the processor features avx512f", { model: "host" }, skylake, { ...skylake, features: haswell.features }],
 ])("a live migration does not begin: %s", (why, guest, source, target) => {
   const log = clusterOf(source, target);
-  const command = carry(log, guest);
+  const command = migrateLive(log, guest);
   for (const asked of [command, { ...command, to: "n2" }]) {
     const refusal = log.refuse(asked);
     expect(refusal).toMatch(/^WRONG_STATE VM db cannot move with its memory: worker n2 .*without --live/);
@@ -149,19 +149,19 @@ test.each<readonly [string, ...Move]>([
   ["to a worker without a record", { model: "host" }, haswell, undefined],
 ])("a guest moves with its model %s", (_, guest, source, target) => {
   const log = clusterOf(source, target);
-  log.accept(carry(log, guest));
+  log.accept(migrateLive(log, guest));
   expect(getVm(log.state, "db")?.migration).toMatchObject({ to: "n2", model: guest.model ?? "Haswell-v4" });
 });
 
 test("without a named target, a guest moves to the best worker that can continue it", () => {
   const log = clusterOf(skylake, haswell, skylake);
-  log.accept(carry(log, { model: "Skylake-Server-v4" }));
+  log.accept(migrateLive(log, { model: "Skylake-Server-v4" }));
   expect(getVm(log.state, "db")?.migration?.to).toBe("n3");
 });
 
 test("a guest does not move if its machine is not known, or was seen before a restart", () => {
   const log = clusterOf(haswell, haswell);
-  const command = carry(log, {});
+  const command = migrateLive(log, {});
   expect(log.refuse({ ...command, guest: null })).toContain("worker n1 has not said which machine");
   log.accept({ kind: "vm-restart", name: name("db"), force: false });
   log.accept(report("db", "running", 2));

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { getVm, listVms } from "../../../../src/machine/state/query.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { serviceState, serviceSteps } from "../../../../src/machine/model/service-state.ts";
@@ -63,7 +63,7 @@ test("a service reserves resources, and moves away from a drained worker", () =>
   expect(log.state.usage.get(owner)).toMatchObject({ memoryMib: 1_000, cpus: 2, vms: 1 });
   log.accept(report("service/web", "running", 1, { node: owner }));
   log.accept({ kind: "worker-admin", node: owner, admin: "draining" });
-  expect(pendingMoves(log.state)).toEqual([{ kind: "vm-migrate", name: "service/web" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-migrate", name: "service/web" }]);
 });
 
 const userCommands: readonly Command["kind"][] = [

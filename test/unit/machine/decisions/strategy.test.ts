@@ -1,7 +1,7 @@
 /** Strategies, affinity, and plans (row W2). */
 
 import { describe, expect, test } from "vitest";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { planVm } from "../../../../src/machine/decisions/plan.ts";
 import { getVm, getWorker } from "../../../../src/machine/state/query.ts";
 import type { PlacementPolicy, VmSpec } from "../../../../src/machine/model/records.ts";
@@ -34,7 +34,7 @@ function cluster(...workers: ReturnType<typeof worker>[]): MachineLog {
 function moved(log: MachineLog, vm: string): string {
   const { generation, owner } = getVm(log.state, vm) ?? { generation: 0, owner: "" };
   log.accept(report(vm, "stopped", generation, { node: owner }));
-  for (const command of pendingMoves(log.state)) if (command.kind === "vm-switch") log.accept(command);
+  for (const command of pendingMigrations(log.state)) if (command.kind === "vm-switch") log.accept(command);
   return getVm(log.state, vm)?.owner ?? "";
 }
 
@@ -158,7 +158,7 @@ describe("affinity", () => {
       exit: null,
       failure: null,
     });
-    expect(pendingMoves(log.state)).toHaveLength(1);
+    expect(pendingMigrations(log.state)).toHaveLength(1);
     expect(moved(log, "vm0")).toBe("n3");
     log.accept({ kind: "lease-acquire", node: "n2", epoch: 0, leaseMs: 1_000, killBudgetMs: 100 });
     log.accept({ kind: "lease-expire", node: "n2", epoch: log.index });

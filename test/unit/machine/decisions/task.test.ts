@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { LeaseBook } from "../../../../src/worker/duties/lease-book.ts";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { requiredActions } from "../../../../src/machine/state/required-actions.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import type { VmExit, VmSpec } from "../../../../src/machine/model/records.ts";
@@ -104,9 +104,9 @@ test("a retry uses the same worker if there is no other, and waits if that takes
   log.accept(retry());
   expect(now()).toMatchObject({ owner: "", observed: "pending", attempts: 2 });
   expect(state()).toBe("pending");
-  expect(pendingMoves(log.state)).toEqual([{ kind: "worker-admin", node: "n1", admin: "drained" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "worker-admin", node: "n1", admin: "drained" }]);
   log.accept({ kind: "worker-admin", node: "n1", admin: "active" });
-  expect(pendingMoves(log.state)).toEqual([retry()]);
+  expect(pendingMigrations(log.state)).toEqual([retry()]);
   log.accept(retry());
   expect(now()).toMatchObject({ owner: "n1", attempts: 2 });
 });
@@ -114,7 +114,7 @@ test("a retry uses the same worker if there is no other, and waits if that takes
 test("a task without room waits and shows the reason, and can be cancelled and removed without a worker", () => {
   log.accept(task({ memoryMib: 1_000 }));
   expect(now()).toMatchObject({ owner: "", failure: expect.stringContaining("no worker has room for task sum") });
-  expect([state(), pendingMoves(log.state)]).toEqual(["pending", []]);
+  expect([state(), pendingMigrations(log.state)]).toEqual(["pending", []]);
   expect(log.refuse(task({ memoryMib: 1_000, node: "n1" }, "task/there"))).toMatch(/NO_CAPACITY/);
   log.accept(cancel());
   expect([state(), isOver(now())]).toEqual(["cancelled", true]);
@@ -169,9 +169,9 @@ test("a drain waits for running tasks, and a worker that only has results can be
   log.accept(task({ node: "n1" }));
   reportVm("running");
   log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
-  expect(pendingMoves(log.state)).toEqual([]);
+  expect(pendingMigrations(log.state)).toEqual([]);
   reportVm("stopped", exited(0));
-  expect(pendingMoves(log.state)).toEqual([{ kind: "worker-admin", node: "n1", admin: "drained" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "worker-admin", node: "n1", admin: "drained" }]);
   log.accept({ kind: "worker-remove", node: "n1" });
   log.accept({ kind: "vm-delete", name: name(full) });
   expect(getVm(log.state, full)).toBeUndefined();
@@ -183,9 +183,12 @@ test("the latest thousand results are kept, and workers delete the older ones", 
     log.accept(task({ node: "n1" }, of));
     reportVm("stopped", exited(0), of);
   }
-  expect(pendingMoves(log.state)).toEqual([{ kind: "vm-delete", name: "task/t-0" }]);
+  expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-delete", name: "task/t-0" }]);
   log.accept({ kind: "vm-delete", name: name("task/t-0") });
-  expect([pendingMoves(log.state), requiredActions(log.state, "n1").map(({ kind }) => kind)]).toEqual([[], ["delete"]]);
+  expect([pendingMigrations(log.state), requiredActions(log.state, "n1").map(({ kind }) => kind)]).toEqual([
+    [],
+    ["delete"],
+  ]);
 });
 
 test.each<[string, Command]>([

@@ -76,12 +76,12 @@ test("all settings are changed, or none", () => {
 test("a VM whose size waits for its next start does not move live", () => {
   log.accept(worker("n2", { drivers: ["qemu", "process"] }));
   log.accept(set({ cpus: 2 }));
-  const carry = { kind: "vm-carry", name: name("db"), to: "n2", disk: true } as const;
-  expect(log.refuse(carry)).toContain("next start");
+  const migrateLive = { kind: "vm-carry", name: name("db"), to: "n2", disk: true } as const;
+  expect(log.refuse(migrateLive)).toContain("next start");
   log.accept(set({ cpus: 1 }));
   expect(vm().next).toBeUndefined();
   expect(room().cpus).toBe(1);
-  log.accept(carry);
+  log.accept(migrateLive);
 });
 
 test("further disks lie behind the others, stay with the VM, and are counted", () => {
@@ -213,6 +213,6 @@ test("a VM with a folder of its worker boots like a PC, and does not move with i
   const boot = { firmware: "bios", machine: "pc-q35-7.2" } as const;
   log.accept(create("box", { driver: "qemu", node: "n1", memoryMib: 100, diskMib: 10, boot, folders }));
   log.accept(report("box", "running", 1, { node: "n1" }));
-  const carry = { kind: "vm-carry", name: name("box"), to: "n2", disk: true } as const;
-  expect(log.refuse(carry)).toContain("uses folders or devices of its worker");
+  const migrateLive = { kind: "vm-carry", name: name("box"), to: "n2", disk: true } as const;
+  expect(log.refuse(migrateLive)).toContain("uses folders or devices of its worker");
 });

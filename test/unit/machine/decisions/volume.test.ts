@@ -6,7 +6,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { LeaseBook } from "../../../../src/worker/duties/lease-book.ts";
 import { diskWait } from "../../../../src/machine/decisions/local-disk.ts";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
@@ -35,7 +35,7 @@ const copied = (failure: string | null = null, node = "n2"): Command => ({
   ...{ kind: "volume-copied", name: db, uuid, node },
   ...{ move: vm().migration?.sinceIndex ?? 1, failure },
 });
-const submitPendingMoves = (): void => pendingMoves(log.state).forEach((command) => log.run(command));
+const submitPendingMigrations = (): void => pendingMigrations(log.state).forEach((command) => log.run(command));
 const copies = () => listCopies(log.state).map(({ node, isOnly, isForgotten }) => ({ node, isOnly, isForgotten }));
 const loseWorker = (node: string): void => {
   log.accept({
@@ -85,11 +85,11 @@ describe("a move", () => {
   test("changes the owner and the disk in one entry after the target has a complete copy", () => {
     expect(log.refuse(copied())).toContain("CONFLICT");
     reportVm("stopped");
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
     const { generation } = vm();
     expect(log.refuse({ kind: "vm-switch", name: db, uuid, generation })).toContain("is being copied to worker n2");
     log.accept(copied());
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm()).toMatchObject({ owner: "n2", disk: "made", desired: "running" });
     expect(copies()).toEqual([{ node: "n1" }]);
     expect(log.state.usage.get("n1")).toMatchObject({ diskMib: 100, vms: 0 });
@@ -99,14 +99,14 @@ describe("a move", () => {
   test("ends where the disk is, if the copy fails or its target does not answer", () => {
     reportVm("stopped");
     log.accept(copied("the disk is full"));
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm()).toMatchObject({ owner: "n1", desired: "running", disk: "made" });
     expect(vm().failure).toEqual(["disk-not-moved", "n2", "the disk is full"]);
     reportVm("running");
     log.accept({ kind: "vm-migrate", name: db });
     reportVm("stopped");
     loseWorker("n2");
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm()).toMatchObject({ owner: "n1", desired: "running" });
     expect([vm().migration, copies()]).toEqual([undefined, []]);
   });
@@ -121,7 +121,7 @@ describe("a move", () => {
     reportVm("running");
     log.accept({ kind: "vm-migrate", name: db, to: "n2" });
     reportVm("stopped");
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
   });
 
   test("waits for the source until the copy is complete", () => {
@@ -131,20 +131,20 @@ describe("a move", () => {
     expect(log.refuse(reassign())).toContain("the disk of VM db is on node n1");
     reportVm("stopped");
     log.accept(copied());
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm().owner).toBe("n2");
   });
 
   test("does not wait for a target that was removed before it had a lease", () => {
     reportVm("stopped");
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
     applyMembers(
       log.state,
       { index: log.index + 1, timeMs: 2_000_000 },
       [{ id: "n2", name: "n2", address: "n2:1", role: "voter" }],
       [],
     );
-    expect(pendingMoves(log.state)).toMatchObject([{ kind: "vm-switch" }]);
+    expect(pendingMigrations(log.state)).toMatchObject([{ kind: "vm-switch" }]);
   });
 });
 
@@ -160,12 +160,12 @@ describe("a disk that is created after the move began", () => {
 
   test("is copied before the owner changes", () => {
     begin(100);
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
     log.accept({
       ...{ kind: "volume-copied", ...ofYoung, node: "n2" },
       ...{ move: young().migration!.sinceIndex, failure: null },
     });
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(young()).toMatchObject({ owner: "n2", disk: "made", desired: "running" });
   });
 
@@ -182,13 +182,13 @@ describe("a disk that is created after the move began", () => {
       leaseMs: 1,
       killBudgetMs: 1,
     });
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(young()).toMatchObject({ owner: "n1", disk: "made", desired: "running" });
     expect(young().migration).toBeUndefined();
   });
 });
 
-describe("a live move", () => {
+describe("a live migration", () => {
   const handOver = (): Command => ({
     ...{ kind: "vm-hand-over", name: db, uuid, node: "n2" },
     ...{ generation: vm().generation, move: vm().migration?.sinceIndex ?? 1 },
@@ -200,7 +200,7 @@ describe("a live move", () => {
 
   test("changes the owner and the disk in one entry, when the target has the disk and the memory", () => {
     expect(log.state.usage.get("n2")).toMatchObject({ diskMib: 100, vms: 1 });
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
     expect(log.refuse(handOver())).toContain("the disk of VM db is on node n1");
     log.accept(copied());
     log.accept(handOver());
@@ -228,11 +228,11 @@ describe("a live move", () => {
 
 test("a drain moves VMs with their disks", () => {
   log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
-  submitPendingMoves();
+  submitPendingMigrations();
   reportVm("stopped");
   log.accept(copied());
-  submitPendingMoves();
-  submitPendingMoves();
+  submitPendingMigrations();
+  submitPendingMigrations();
   expect([vm().owner, log.state.workers.get("n1")?.admin]).toEqual(["n2", "drained"]);
 });
 
@@ -241,7 +241,7 @@ test("copies are listed until an entry releases them and the worker has deleted 
   log.accept({ kind: "vm-migrate", name: db });
   reportVm("stopped");
   log.accept(copied());
-  submitPendingMoves();
+  submitPendingMigrations();
   expect(log.refuse(drop)).toContain("must be kept");
   log.accept({ kind: "volume-forget", uuid, node: "n1" });
   expect(log.refuse({ kind: "vm-migrate", name: db })).toContain("is deleting an older copy");
@@ -255,7 +255,7 @@ test("deleting a VM releases all copies, also those on workers that do not answe
   log.accept({ kind: "vm-migrate", name: db });
   reportVm("stopped");
   log.accept(copied());
-  submitPendingMoves();
+  submitPendingMigrations();
   log.accept({ kind: "vm-delete", name: db });
   loseWorker("n2");
   log.accept(reassign());
@@ -293,7 +293,7 @@ test("without its disk a VM starts from the latest older copy, if there is one",
   log.accept({ kind: "vm-migrate", name: db });
   reportVm("stopped");
   log.accept(copied());
-  submitPendingMoves();
+  submitPendingMigrations();
   loseWorker("n2");
   log.accept({ kind: "volume-give-up", name: db });
   log.accept(reassign());
@@ -395,7 +395,7 @@ test.each([1, 2, 3, 4, 5, 6])("random log %i: a VM keeps all data that it wrote 
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const command of opening.slice(1)) log.accept(command);
   for (let step = 0; step < 4_000; step += 1) {
-    const owed = chance.happens(0.2) ? pendingMoves(log.state)[0] : undefined;
+    const owed = chance.happens(0.2) ? pendingMigrations(log.state)[0] : undefined;
     const command =
       owed ??
       (chance.happens(0.4) ? drawVolume(log.state, chance) : null) ??

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { Pace } from "../../../../src/worker/duties/pace.ts";
 import { getVm, getWorker, listReservations } from "../../../../src/machine/state/query.ts";
 import { ReservationBook } from "../../../../src/worker/duties/reservation-book.ts";
@@ -13,7 +13,7 @@ const reportVm = (observed: "starting" | "running" | "stopped" | "failed" | "pau
   log.accept(report(it, observed, vm(it).generation, { node: vm(it).owner }));
 const rollback = (generation: number) =>
   ({ kind: "vm-rollback", name: name("web"), uuid: "uuid-web", generation }) as const;
-const submitPendingMoves = () => pendingMoves(log.state).forEach((command) => log.run(command));
+const submitPendingMigrations = () => pendingMigrations(log.state).forEach((command) => log.run(command));
 
 beforeEach(() => {
   log = MachineLog.started();
@@ -102,11 +102,11 @@ describe("a start that nobody confirms (row W4)", () => {
       failure: "its start on worker n1 was not confirmed within 1 s",
     });
     expect(reserved()).toMatchObject({ node: "n1", state: "releasing" });
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm().owner).toBe("n1");
     reportVm("stopped");
     expect(reserved()).toMatchObject({ node: "n1", state: "kept" });
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm().owner).not.toBe("n1");
     expect(reserved()).toMatchObject({ node: vm().owner, state: "held", generation: 3 });
     reportVm("running");
@@ -119,12 +119,12 @@ describe("a start that nobody confirms (row W4)", () => {
     for (let at = 1; at <= 3; at += 1) {
       log.accept(rollback(vm().generation));
       reportVm("stopped");
-      submitPendingMoves();
+      submitPendingMigrations();
     }
     expect(vm()).toMatchObject({ desired: "running", observed: "failed", generation: 7, observedGeneration: 7 });
     expect(vm().failure).toMatch(/not confirmed within 1 s, the last of 3/);
     expect(listReservations(log.state)).toEqual([]);
-    expect(pendingMoves(log.state)).toEqual([]);
+    expect(pendingMigrations(log.state)).toEqual([]);
   });
 
   test("fails with a reason if no other worker has room", () => {
@@ -132,7 +132,7 @@ describe("a start that nobody confirms (row W4)", () => {
     log.accept(create("web", { node: "n1", startWithinMs: 1_000 }));
     log.accept(rollback(1));
     reportVm("stopped");
-    submitPendingMoves();
+    submitPendingMigrations();
     expect(vm()).toMatchObject({ observed: "failed", desired: "running", owner: "n1" });
     expect(vm().failure).toMatch(/no other place: no worker has room/);
     expect(reserved()).toBeUndefined();

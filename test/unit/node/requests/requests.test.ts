@@ -88,7 +88,7 @@ const refusedBy = (leader: string): Attempt => ({
   refusal: { code: "NOT_LEADER", message: "", leader },
 });
 
-test("a leader that hands over names its successor, and the request goes there at once", async () => {
+test("a leader that transfers leadership names its successor, and the request goes there at once", async () => {
   const { asked, requests: node } = asking({ role: "Follower", leader: "b" }, (leader) =>
     leader === "b" ? refusedBy("c") : replied,
   );

@@ -1,7 +1,7 @@
 /** What `vm status` advises if a VM lacks its disk, or if a worker keeps another one (row D4). */
 
 import { beforeEach, expect, test } from "vitest";
-import { pendingMoves } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import { applyMembers } from "../../../../src/machine/state/group-events.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
@@ -20,7 +20,7 @@ const loseWorker = (node: string): void => {
   getLease(node);
   log.accept({ kind: "lease-expire", node, epoch: log.index });
 };
-const submitPendingMoves = (): void => pendingMoves(log.state).forEach((command) => log.run(command));
+const submitPendingMigrations = (): void => pendingMigrations(log.state).forEach((command) => log.run(command));
 const elsewhere = "`blixard vm start db --accept-data-loss`";
 
 beforeEach(() => {
@@ -48,7 +48,7 @@ test("if the worker with the disk is silent, the advice names it, and the copy t
   log.accept(report("db", "stopped", vm().generation, { exit: { how: "host-stop", code: 0, signal: null } }));
   const { sinceIndex: move } = vm().migration!;
   log.accept({ kind: "volume-copied", name: db, uuid, node: "n2", move, failure: null });
-  submitPendingMoves();
+  submitPendingMigrations();
   loseWorker("n2");
   expect(advice()).toMatch(/^start the daemon on n2, .* from the older copy on n1: /);
   loseWorker("n1");

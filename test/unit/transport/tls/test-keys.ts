@@ -74,7 +74,7 @@ export function keysOf(
     isPlain: (node) => plain.has(node),
     isOpen: () => plain.size > 0,
     identify: () => local,
-    judge: (shown) => identify(shown, knownKeys, Date.now()),
+    identifyCertificate: (shown) => identify(shown, knownKeys, Date.now()),
     isMemberAddress: () => areMembersHere,
     isRevoked: (caller) =>
       (caller.kind === "node" && former.has(caller.id)) ||

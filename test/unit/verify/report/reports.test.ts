@@ -31,7 +31,7 @@ function run(trace: RingTrace): string {
 }
 
 const options = { specDirectory, module: "TokenTrace", keepGoing: true };
-const judged = (...paths: string[]): Promise<VerifyResult> => verifyRuns({ ...options, paths });
+const verified = (...paths: string[]): Promise<VerifyResult> => verifyRuns({ ...options, paths });
 const good = (): string => run(ring().create("n1").pass("n1", "n2").receiveToken("n2", "n1").create("n2", "shard-1"));
 const bad = (): string =>
   run(
@@ -69,7 +69,7 @@ function elementsOf(xml: string): readonly string[] {
 }
 
 test("JUnit: a suite for each run, a case for each group, and well-formed XML for any trace", async () => {
-  const result = await judged(good(), bad());
+  const result = await verified(good(), bad());
   const xml = junitXml(result);
   expect(elementsOf(xml).filter((name) => name !== "testcase")).toEqual([
     "testsuites",
@@ -91,24 +91,24 @@ test("JUnit: a suite for each run, a case for each group, and well-formed XML fo
 });
 
 test("JUnit: nothing checked is a failure, undecided an error", async () => {
-  const nothing = junitXml(await judged(run(ring())));
+  const nothing = junitXml(await verified(run(ring())));
   expect(nothing).toContain('failures="1"');
   expect(nothing).toContain("TRACE_EMPTY");
-  const undecided = junitXml(await judged(run(ring().create("n1").step("n1", { event: "Persist", count: 65 }))));
+  const undecided = junitXml(await verified(run(ring().create("n1").step("n1", { event: "Persist", count: 65 }))));
   expect(elementsOf(undecided)).toContain("error");
   expect(undecided).toContain('errors="1"');
 });
 
 test("GitHub: an annotation at the line of each run that is rejected", async () => {
   const paths = [good(), bad(), bad()];
-  const result = await judged(...paths);
+  const result = await verified(...paths);
   const lines = githubAnnotations(result, paths[1]!).split("\n");
   expect(lines).toHaveLength(2);
   expect(lines[0]).toMatch(
     /^::error file=n1\/trace-000001-0001\.jsonl,line=5,title=TRACE_REFUSED in a trace::TokenTrace does not allow this TransferLeadership of node n1\.%0ATransfer/,
   );
   expect(lines[0]).toContain("false: i \\in holders (TokenRing:15)");
-  expect(githubAnnotations(await judged(paths[0]!), "/")).toMatch(
+  expect(githubAnnotations(await verified(paths[0]!), "/")).toMatch(
     /^::notice title=blixard verify::Accepted: 4 steps of 2 nodes and 2 groups/,
   );
   const hostile = { ...isFinding(result.verdict), what: "100 %\r\n::error::x", file: "/a,b:c/%.jsonl" };
@@ -119,7 +119,7 @@ test("GitHub: an annotation at the line of each run that is rejected", async () 
 
 test("the text also shows the other runs if the check was to continue", async () => {
   const paths = [good(), bad(), good(), bad()];
-  const { verdict, runs } = await judged(...paths);
+  const { verdict, runs } = await verified(...paths);
   expect(runsText(runs).split("\n")).toEqual([
     "2 of 4 runs judged accepted",
     expect.stringContaining(`rejected  ${paths[1]}: TokenTrace`),
@@ -129,7 +129,7 @@ test("the text also shows the other runs if the check was to continue", async ()
 });
 
 test("a space-time diagram: columns by name, arrows to where messages are received, the failing line marked", async () => {
-  const { verdict } = await judged(
+  const { verdict } = await verified(
     run(
       ring()
         .create("n1")
@@ -160,7 +160,7 @@ test("many nodes have narrow columns with distinct names", async () => {
   const trace = ring(nodes).create("n1");
   for (const [at, node] of nodes.entries())
     if (at > 0) trace.pass(nodes[at - 1]!, node).receiveToken(node, nodes[at - 1]!);
-  const { verdict } = await judged(run(trace.receiveToken("n1", "n5")));
+  const { verdict } = await verified(run(trace.receiveToken("n1", "n5")));
   const text = verdictText(verdict).split("\n");
   expect(text).toContain(
     "         10  │                      │                      │                      ├─────────────────────▶● TimeoutNowRequest",
@@ -210,7 +210,7 @@ test("a page of a long run shows a part of it", async () => {
   trace.receiveToken("n1", "n2");
   for (let round = 0; round < 20; round++) trace.pass("n1", "n2");
   const path = run(trace);
-  const { verdict } = await judged(path);
+  const { verdict } = await verified(path);
   const { data } = page(path, verdict, { before: 10, after: 5 });
   expect([data.lines.length, data.failing, data["left"], data["more"]]).toEqual([16, 10, 193, true]);
   expect(data.lines[data.failing]!.event).toEqual(isFinding(verdict).event);

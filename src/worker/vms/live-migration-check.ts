@@ -1,23 +1,23 @@
 /** Starts and checks the live migrations of this worker, and handles guests that are suspended for one. */
 
-import { arrivalsAt, isCarried, mustContinue } from "../../machine/decisions/live-move.ts";
+import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { checkDeadline, continueVm } from "./live-move.ts";
+import { checkDeadline, continueVm } from "./live-migration.ts";
 import { receiveMemory } from "./memory-target.ts";
 import { discard } from "./vm-end.ts";
 import { workOn } from "./work.ts";
 import type { Process, Worker } from "./worker.ts";
 
-export function checkLiveMoves(worker: Worker, own: readonly VmRecord[]): void {
+export function checkLiveMigrations(worker: Worker, own: readonly VmRecord[]): void {
   const { machine, mayRun, options } = worker;
   for (const vm of arrivalsAt(machine, options.self)) {
     if (mayRun && worker.arriving.get(vm.uuid) !== vm.migration.sinceIndex)
       workOn(worker, vm.spec.name, () => receiveMemory(worker, vm));
   }
   for (const vm of own) {
-    if (isCarried(vm)) checkDeadline(worker, vm);
+    if (isMigratingLive(vm)) checkDeadline(worker, vm);
     else worker.leaving.delete(vm.uuid);
   }
   for (const running of worker.processes.values()) if (running.isSuspended) checkSuspended(worker, running);
@@ -28,7 +28,7 @@ function checkSuspended(worker: Worker, running: Process): void {
   const { machine, mayRun, options } = worker;
   const vm = getVmByUuid(machine, running.uuid);
   const isOwn = vm?.owner === options.self;
-  if (vm !== undefined && isCarried(vm) && (isOwn || vm.migration.to === options.self)) return;
+  if (vm !== undefined && isMigratingLive(vm) && (isOwn || vm.migration.to === options.self)) return;
   if (isOwn && mustContinue(vm)) return; // its start resumes it
   const { name } = running;
   if (!isOwn || !runsAsDesired(vm)) return workOn(worker, name, () => discard(worker, running));

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { arrivalsAt } from "../../../../src/machine/decisions/live-move.ts";
+import { arrivalsAt } from "../../../../src/machine/decisions/live-migration.ts";
 import { latestOf } from "../../../../src/machine/state/vm-mismatch.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
@@ -7,7 +7,8 @@ import { create, MachineLog, name, report, worker } from "../machine-log.ts";
 
 let log: MachineLog;
 const vm = () => getVm(log.state, "web")!;
-const carry = (to?: string) => ({ kind: "vm-carry", name: name("web"), ...(to === undefined ? {} : { to }) }) as const;
+const migrateLive = (to?: string) =>
+  ({ kind: "vm-carry", name: name("web"), ...(to === undefined ? {} : { to }) }) as const;
 const handOver = (node = "n2") =>
   ({
     kind: "vm-hand-over",
@@ -36,7 +37,7 @@ beforeEach(() => {
 });
 
 test("the VM runs at the source, with resources reserved at both workers, until the target is the owner", () => {
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   expect(vm()).toMatchObject({
     owner: "n1",
     desired: "running",
@@ -55,7 +56,7 @@ test("the VM runs at the source, with resources reserved at both workers, until 
 });
 
 test("the target of a move cannot be removed, and from level 2 on the refusal names the VM", () => {
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   const remove = { kind: "worker-remove", node: "n2" } as const;
   expect(log.refuse(remove)).toBe("WRONG_STATE worker n2 (n2) holds ; delete them first");
   log.accept({ kind: "cluster-level", level: 2 });
@@ -63,34 +64,34 @@ test("the target of a move cannot be removed, and from level 2 on the refusal na
 });
 
 test("after a failed move the VM stays and shows the reason, and later reports about the move are refused", () => {
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   const late = handOver();
   log.accept(keep());
   expect(vm()).toMatchObject({ owner: "n1", observed: "running", generation: 1 });
   expect(vm().failure).toMatch(/was to move with its memory to worker n2 and stays: tried/);
   expect([room("n1"), room("n2")]).toEqual([128, 0]);
   expect(log.refuse(late)).toMatch(/CONFLICT/);
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   expect(log.refuse(late)).toMatch(/CONFLICT/);
 });
 
 test("a command based on the record before the move is refused", () => {
   const read = vm();
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   expect(latestOf(log.state, read)).toBe(vm());
   log.accept({ kind: "vm-restart", name: name("web"), force: false });
   expect(latestOf(log.state, read)).toBe(read);
 });
 
 test("a VM has one move at a time, and cannot be paused meanwhile", () => {
-  log.accept(carry("n2"));
-  expect(log.refuse(carry("n3"))).toMatch(/CONFLICT/);
+  log.accept(migrateLive("n2"));
+  expect(log.refuse(migrateLive("n3"))).toMatch(/CONFLICT/);
   expect(log.refuse({ kind: "vm-migrate", name: name("web") })).toMatch(/CONFLICT/);
   expect(log.refuse({ kind: "vm-pause", name: name("web") })).toMatch(/CONFLICT/);
 });
 
 test.each(["vm-stop", "vm-restart", "vm-delete"] as const)("%s ends the move", (kind) => {
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   const late = handOver();
   log.accept(kind === "vm-delete" ? { kind, name: name("web") } : { kind, name: name("web"), force: false });
   expect(vm().migration).toBeUndefined();
@@ -99,7 +100,7 @@ test.each(["vm-stop", "vm-restart", "vm-delete"] as const)("%s ends the move", (
 });
 
 test("a move ends if the guest ends", () => {
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   log.accept(
     report("web", "failed", 1, { node: "n1", exit: { how: "crash", code: 1, signal: null }, failure: "it crashed" }),
   );
@@ -115,7 +116,7 @@ test("a target that lost its lease does not become the owner", () => {
     leaseMs: 1_000,
     killBudgetMs: 500,
   });
-  log.accept(carry("n2"));
+  log.accept(migrateLive("n2"));
   log.accept({ kind: "lease-expire", node: "n2", epoch });
   expect(log.refuse(handOver())).toMatch(/WRONG_STATE.*lost its lease/);
 });

@@ -1,11 +1,11 @@
 /**
- * Live migrations: moves of VMs with their memory (row V5, `machine/carry.ts`). The target starts a process that waits,
- * and asks the source for the memory. The source sends it while the guest runs, then suspends the guest and sends the
- * rest. When the target has all of it, it submits a command to become the owner. Only the applied state determines the
- * owner.
+ * Live migrations: moves of VMs with their memory (row V5, `decisions/live-migration.ts`). The target starts a process
+ * that waits, and asks the source for the memory. The source sends it while the guest runs, then suspends the guest and
+ * sends the rest. When the target has all of it, it submits a command to become the owner. Only the applied state
+ * determines the owner.
  */
 
-import type { Carried } from "../../machine/decisions/live-move.ts";
+import type { LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -13,7 +13,7 @@ import { log, request, trace, wakeAt, workBeside } from "./work.ts";
 import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
 
 /** Whether the move is still in progress according to the applied state. */
-export function isOpen(worker: Worker, { uuid, spec, migration }: Carried): boolean {
+export function isOpen(worker: Worker, { uuid, spec, migration }: LiveMigratingVm): boolean {
   const now = getVm(worker.machine, spec.name);
   return now?.uuid === uuid && now.migration?.sinceIndex === migration.sinceIndex;
 }
@@ -26,7 +26,7 @@ export function* continueVm(worker: Worker, { spec, uuid, generation }: VmRecord
 }
 
 /** Aborts the move if it takes too long. Called at the source. */
-export function checkDeadline(worker: Worker, vm: Carried): LeavingVm {
+export function checkDeadline(worker: Worker, vm: LiveMigratingVm): LeavingVm {
   const { nowMs } = worker;
   const { sendWithinMs, handOverWithinMs } = worker.options.moves;
   const { sinceIndex: move } = vm.migration;
@@ -44,13 +44,13 @@ export function checkDeadline(worker: Worker, vm: Carried): LeavingVm {
   const { sinceMs, suspendedMs, isMirroring } = leaving;
   if (isMirroring) return leaving;
   const deadlineMs = suspendedMs === null ? sinceMs + sendWithinMs : suspendedMs + handOverWithinMs;
-  if (nowMs >= deadlineMs) workBeside(worker, giveUpMove(worker, vm, "its memory was not moved in time"));
+  if (nowMs >= deadlineMs) workBeside(worker, giveUpMigration(worker, vm, "its memory was not moved in time"));
   else wakeAt(worker, deadlineMs);
   return leaving;
 }
 
 /** Submits a command to abort a move. Until it is applied, the target may still become the owner. */
-export function* giveUpMove(worker: Worker, vm: Carried, reason: string): Steps {
+export function* giveUpMigration(worker: Worker, vm: LiveMigratingVm, reason: string): Steps {
   const {
     uuid,
     migration: { sinceIndex: move },
@@ -63,7 +63,7 @@ export function* giveUpMove(worker: Worker, vm: Carried, reason: string): Steps 
 }
 
 /** Submits a step of a move. A refusal is final, because the move is then over. */
-export function* submitStep(worker: Worker, vm: Carried, command: Command): Steps {
+export function* submitStep(worker: Worker, vm: LiveMigratingVm, command: Command): Steps {
   const reply = yield* request(worker, { kind: "submit", command });
   if (reply.ok) return;
   log(worker, "info", "a step of a live migration was refused", {

@@ -7,7 +7,7 @@ import type { PlacedLine } from "../trace/reader.ts";
 import { type Continuation, type Frontiers, specificationHash } from "./continuation.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { type Stop, verdictOf } from "./finding.ts";
-import { GroupJudge } from "./judge.ts";
+import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
@@ -24,7 +24,7 @@ const linesBetweenChecks = 64;
 const msBetweenPauses = 50;
 const linesAfter = 6;
 
-export interface JudgeOptions {
+export interface RunCheckOptions {
   /** Directory of the `.tla` files. */
   readonly specDirectory: string;
   /** The module with `Init` and `Step(e)`. Its `.cfg` lists the invariants and properties. Default: `BlixardTrace`. */
@@ -82,7 +82,7 @@ export interface RunLines {
 
 /** Common parameters of the functions that check lines. */
 interface CheckParts {
-  readonly options: JudgeOptions;
+  readonly options: RunCheckOptions;
   readonly examination: Examination;
   readonly names: SharedNames;
 }
@@ -93,9 +93,9 @@ type Rejection = RejectedVerdict | UndecidedVerdict;
  * Checks one run. `open` returns its lines and calls `warn` for data that it skips. Errors in the files result in a
  * verdict as well.
  */
-export async function judgeRun(
+export async function checkRun(
   open: (warn: (text: string) => void) => RunLines,
-  options: JudgeOptions,
+  options: RunCheckOptions,
 ): Promise<Verdict> {
   const examination = new Examination(options.states);
   try {
@@ -116,7 +116,7 @@ export async function judgeRun(
     const specification = await loadTraceSpecification(specDirectory, module, constants);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
-    const { rejection, unknown } = await judgeLines(checked(lines), specification, {
+    const { rejection, unknown } = await checkLines(checked(lines), specification, {
       options,
       examination,
       names: new SharedNames(nodes, continuation?.members),
@@ -163,7 +163,7 @@ function absence(
   return event === undefined ? undefined : missingNode(readAgain(), servers, event.group, lines);
 }
 
-async function judgeLines(
+async function checkLines(
   lines: Iterable<PlacedLine>,
   specification: TraceSpecification,
   common: CheckParts,
@@ -175,9 +175,9 @@ async function judgeLines(
   const { options, examination } = common;
   const laws = new Laws(specification, specification.invariants, specification.properties);
   const { continuation, bound = defaultBound } = options;
-  const groupJudges = new GroupJudges(
+  const groupCheckers = new GroupCheckers(
     options,
-    (from) => new GroupJudge(specification, laws, bound, from),
+    (from) => new GroupChecker(specification, laws, bound, from),
     continuation?.begin(specification),
   );
   examination.invariants = laws.invariants;
@@ -194,7 +194,7 @@ async function judgeLines(
         await pause(common);
         pausedMs = performance.now();
       }
-      const stop = judgeLine(placed, groupJudges, common);
+      const stop = checkLine(placed, groupCheckers, common);
       examination.evaluations = laws.evaluations;
       if (stop !== undefined) {
         const whole = { ...stop, after: following(iterator) };
@@ -207,7 +207,7 @@ async function judgeLines(
   } finally {
     iterator.return?.();
   }
-  const frontiers = groupJudges.compactFrontiers();
+  const frontiers = groupCheckers.compactFrontiers();
   const unknown = unknownNodes(frontiers.values());
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
@@ -217,9 +217,9 @@ async function judgeLines(
   return { unknown };
 }
 
-function judgeLine(
+function checkLine(
   placed: PlacedLine,
-  groupJudges: GroupJudges,
+  groupCheckers: GroupCheckers,
   { options, examination }: CheckParts,
 ): Omit<Stop, "after"> | undefined {
   const { line } = placed;
@@ -227,12 +227,12 @@ function judgeLine(
     examination.remember(placed, undefined);
     return undefined;
   }
-  const judge = groupJudges.judgeOf(line.group);
-  if (judge !== undefined) {
-    const before = judge.frontier[0];
+  const checker = groupCheckers.checkerOf(line.group);
+  if (checker !== undefined) {
+    const before = checker.frontier[0];
     const value = fromJson(line);
-    const objection = judge.check(value);
-    examination.widest = Math.max(examination.widest, judge.widest);
+    const objection = checker.check(value);
+    examination.widest = Math.max(examination.widest, checker.widest);
     if (objection !== undefined) return { objection, placed, value };
     examination.remember(placed, before);
   } else {
@@ -242,38 +242,38 @@ function judgeLine(
   return undefined;
 }
 
-/** Assigns each group to its own judge. */
-class GroupJudges {
+/** Assigns each group to its own checker. */
+class GroupCheckers {
   readonly #share: Share;
-  readonly #create: (from?: readonly State[]) => GroupJudge;
-  readonly #judges = new Map<string, GroupJudge | undefined>();
+  readonly #create: (from?: readonly State[]) => GroupChecker;
+  readonly #checkers = new Map<string, GroupChecker | undefined>();
 
   /** `from` contains the states of groups whose lines were checked before. */
   constructor(
-    { share = { part: 0, of: 1 } }: JudgeOptions,
-    create: (from?: readonly State[]) => GroupJudge,
+    { share = { part: 0, of: 1 } }: RunCheckOptions,
+    create: (from?: readonly State[]) => GroupChecker,
     from: Frontiers = new Map(),
   ) {
     this.#share = share;
     this.#create = create;
-    for (const [group, states] of from) this.#judges.set(group, create(states));
+    for (const [group, states] of from) this.#checkers.set(group, create(states));
   }
 
   /** The states of all groups, without history that no line can refer to. */
   compactFrontiers(): Frontiers {
-    for (const judge of this.#judges.values()) judge?.dropHistory();
+    for (const checker of this.#checkers.values()) checker?.dropHistory();
     return new Map(
-      [...this.#judges].flatMap(([group, judge]) => (judge === undefined ? [] : [[group, judge.frontier]])),
+      [...this.#checkers].flatMap(([group, checker]) => (checker === undefined ? [] : [[group, checker.frontier]])),
     );
   }
 
   /** Returns undefined if the group belongs to another share. */
-  judgeOf(group: string): GroupJudge | undefined {
-    if (!this.#judges.has(group)) {
-      const mine = this.#judges.size % this.#share.of === this.#share.part;
-      this.#judges.set(group, mine ? this.#create() : undefined);
+  checkerOf(group: string): GroupChecker | undefined {
+    if (!this.#checkers.has(group)) {
+      const mine = this.#checkers.size % this.#share.of === this.#share.part;
+      this.#checkers.set(group, mine ? this.#create() : undefined);
     }
-    return this.#judges.get(group);
+    return this.#checkers.get(group);
   }
 }
 

@@ -3,7 +3,7 @@
 import { setFlagsFromString } from "node:v8";
 import { parentPort } from "node:worker_threads";
 import { UserError } from "../errors.ts";
-import { judgeFiles } from "./check.ts";
+import { checkFiles } from "./check.ts";
 import type { ThreadAnswer, ThreadTask } from "./threads.ts";
 
 // Little of the memory that a long trace uses stays in use. Early garbage collection keeps the heap small at little
@@ -17,7 +17,7 @@ const answer = (message: ThreadAnswer): void => parentPort?.postMessage(message)
 parentPort?.on("message", async ({ run, options }: ThreadTask) => {
   try {
     const onProgress = ({ lines }: { readonly lines: number }): void => answer({ kind: "progress", lines });
-    answer({ kind: "verdict", verdict: await judgeFiles(run, { ...options, onProgress }) });
+    answer({ kind: "verdict", verdict: await checkFiles(run, { ...options, onProgress }) });
   } catch (error) {
     if (error instanceof UserError)
       answer({ kind: "user-error", code: error.code, message: error.message, place: error.place });

@@ -6,22 +6,22 @@ import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
 import type { Examination } from "../examination.ts";
 import type { Stop } from "../finding.ts";
-import { GroupJudge } from "../judge.ts";
+import { GroupChecker } from "../group-checker.ts";
 import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
 import { knownSoFar, lostNodes } from "../lost-nodes.ts";
 import { CutTraces } from "../removed-lines.ts";
-import { constantsFor, type JudgeOptions, type TracedNode } from "../run-judge.ts";
+import { constantsFor, type RunCheckOptions, type TracedNode } from "../run-check.ts";
 import { SharedNames } from "../shared-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import { withMoreServers } from "../more-servers.ts";
 
 const defaultBound = 64;
 
-export class LiveJudge {
-  readonly #options: JudgeOptions;
+export class StreamChecker {
+  readonly #options: RunCheckOptions;
   readonly #examination: Examination;
-  readonly #groups = new Map<string, GroupJudge>();
+  readonly #groups = new Map<string, GroupChecker>();
   #names = new SharedNames([]);
   #servers: ReadonlySet<string> = new Set();
   #lost: ReadonlySet<string> = new Set();
@@ -32,7 +32,7 @@ export class LiveJudge {
   /** Evaluations for the specifications with fewer servers. */
   #formerEvaluations = 0;
 
-  constructor(options: JudgeOptions, examination: Examination) {
+  constructor(options: RunCheckOptions, examination: Examination) {
     this.#options = options;
     this.#examination = examination;
   }
@@ -77,19 +77,19 @@ export class LiveJudge {
     this.#examination.properties = laws.properties;
     if (former.size === 0) {
       for (const [group, states] of continuation?.begin(specification) ?? [])
-        this.#groups.set(group, this.#judge(specification, laws, states));
+        this.#groups.set(group, this.#newChecker(specification, laws, states));
       return;
     }
     const [initial] = specification.initialStates();
     for (const [group, { frontier }] of this.#groups) {
       const states = frontier.map((state) => withMoreServers(state, initial as State, former));
-      this.#groups.set(group, this.#judge(specification, laws, states));
+      this.#groups.set(group, this.#newChecker(specification, laws, states));
     }
   }
 
   /** The states of all groups, without history that no line can refer to. */
   compactFrontiers(): Frontiers {
-    for (const judge of this.#groups.values()) judge.dropHistory();
+    for (const checker of this.#groups.values()) checker.dropHistory();
     return new Map([...this.#groups].map(([group, { frontier }]) => [group, frontier]));
   }
 
@@ -104,11 +104,11 @@ export class LiveJudge {
       examination.remember(placed, undefined);
       return undefined;
     }
-    const judge = this.#judgeOf(line.group);
-    const [before] = judge.frontier;
+    const checker = this.#checkerOf(line.group);
+    const [before] = checker.frontier;
     const value = fromJson(line);
-    const objection = judge.check(value);
-    examination.widest = Math.max(examination.widest, judge.widest);
+    const objection = checker.check(value);
+    examination.widest = Math.max(examination.widest, checker.widest);
     examination.evaluations = this.#formerEvaluations + (this.#laws?.evaluations ?? 0);
     if (objection !== undefined) return { objection, placed, value };
     examination.remember(placed, before);
@@ -116,17 +116,17 @@ export class LiveJudge {
     return undefined;
   }
 
-  #judgeOf(group: string): GroupJudge {
-    let judge = this.#groups.get(group);
-    if (judge === undefined) {
+  #checkerOf(group: string): GroupChecker {
+    let checker = this.#groups.get(group);
+    if (checker === undefined) {
       if (this.#specification === undefined || this.#laws === undefined)
         throw new Error("a line is checked after its node was included");
-      this.#groups.set(group, (judge = this.#judge(this.#specification, this.#laws)));
+      this.#groups.set(group, (checker = this.#newChecker(this.#specification, this.#laws)));
     }
-    return judge;
+    return checker;
   }
 
-  #judge(specification: TraceSpecification, laws: Laws, from?: readonly State[]): GroupJudge {
-    return new GroupJudge(specification, laws, this.#options.bound ?? defaultBound, from);
+  #newChecker(specification: TraceSpecification, laws: Laws, from?: readonly State[]): GroupChecker {
+    return new GroupChecker(specification, laws, this.#options.bound ?? defaultBound, from);
   }
 }

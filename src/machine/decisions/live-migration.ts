@@ -23,34 +23,34 @@ import { phrase } from "../texts/wording.ts";
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /** A VM with a live migration in progress. */
-export interface Carried extends VmRecord {
+export interface LiveMigratingVm extends VmRecord {
   readonly migration: Migration & { readonly to: NodeId; readonly live: true };
 }
 
 /** Returns whether a live migration of the VM is in progress. */
-export function isCarried(vm: VmRecord | undefined): vm is Carried {
+export function isMigratingLive(vm: VmRecord | undefined): vm is LiveMigratingVm {
   return vm?.migration?.live === true;
 }
 
 /** Returns the VMs whose live migration has `node` as target, by name. Returns quickly if no VM moves. */
-export function arrivalsAt(state: MachineState, node: NodeId): readonly Carried[] {
+export function arrivalsAt(state: MachineState, node: NodeId): readonly LiveMigratingVm[] {
   if (state.migrating.size === 0) return [];
   return [...state.migrating]
     .sort()
     .map((name) => state.vms.get(name))
-    .filter((vm) => isCarried(vm))
+    .filter((vm) => isMigratingLive(vm))
     .filter(({ migration }) => migration.to === node);
 }
 
 /** Decides a step of a live migration. */
-export function decideLiveMove(
+export function decideLiveMigration(
   state: MachineState,
   command: Command<"vm-carry" | "vm-hand-over" | "vm-keep">,
   index: number,
 ): Decision {
   switch (command.kind) {
     case "vm-carry":
-      return decideCarry(state, command, index);
+      return decideBegin(state, command, index);
     case "vm-hand-over":
       return decideHandOver(state, command, index);
     case "vm-keep":
@@ -61,12 +61,12 @@ export function decideLiveMove(
 }
 
 /** Decides the beginning of a live migration. From this entry on, room is reserved at the target as well. */
-function decideCarry(state: MachineState, command: Command<"vm-carry">, index: number): Decision {
+function decideBegin(state: MachineState, command: Command<"vm-carry">, index: number): Decision {
   const { name, to, guest } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
-  const obstacle = cannotCarry(vm, command, levelOf(state));
+  const obstacle = obstacleOf(vm, command, levelOf(state));
   if (obstacle !== null) return refuse("WRONG_STATE", "vm-not-live-movable", name, obstacle);
   if (vm.desired !== "running" || vm.observed !== "running" || vm.observedGeneration !== vm.generation) {
     return refuse("WRONG_STATE", "vm-without-memory", name, vm.observed, vm.desired);
@@ -103,7 +103,7 @@ function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Comm
 }
 
 /** Returns why the VM cannot be migrated live, or null. The text follows the name of the VM. */
-function cannotCarry({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, level: number): Phrase | null {
+function obstacleOf({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, level: number): Phrase | null {
   if (spec.driver !== "qemu") return phrase("driver-without-live-move", spec.driver);
   if (spec.diskMib > 0 && disk !== true) return phrase("disk-without-live-move");
   if (spec.network !== undefined && level < networkLevel)
@@ -115,10 +115,10 @@ function cannotCarry({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, le
 }
 
 /** Returns the VM whose live migration `command` refers to, or a refusal if that migration is not in progress. */
-function moveOf(state: MachineState, command: Command<"vm-hand-over" | "vm-keep">): Carried | Refused {
+function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "vm-keep">): LiveMigratingVm | Refused {
   const vm = state.vms.get(command.name);
   if (vm === undefined) return noSuchVm(command.name);
-  if (vm.uuid === command.uuid && isCarried(vm) && vm.migration.sinceIndex === command.move) return vm;
+  if (vm.uuid === command.uuid && isMigratingLive(vm) && vm.migration.sinceIndex === command.move) return vm;
   return refuse("CONFLICT", "move-ended", command.name, command.move);
 }
 
@@ -127,7 +127,7 @@ function moveOf(state: MachineState, command: Command<"vm-hand-over" | "vm-keep"
  * must have reported that its copy is complete (`disk-laws.ts`).
  */
 function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, index: number): Decision {
-  const vm = moveOf(state, command);
+  const vm = migratingVmOf(state, command);
   if ("accepted" in vm) return vm;
   const { migration, ...rest } = vm;
   if (vm.generation !== command.generation || migration.to !== command.node) {
@@ -153,7 +153,7 @@ function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, i
 
 /** Decides that the VM stays on its worker, because the live migration has failed or was cancelled. */
 function decideKeep(state: MachineState, command: Command<"vm-keep">, index: number): Decision {
-  const vm = moveOf(state, command);
+  const vm = migratingVmOf(state, command);
   if ("accepted" in vm) return vm;
   const { migration, ...rest } = vm;
   const target = state.workers.get(migration.to)?.name ?? migration.to;

@@ -1,9 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { clusterHealth } from "../../../src/cli/work/cluster-health.ts";
-import { checkGoals } from "../../../src/cli/work/cluster-wait.ts";
-import type { ReachedNode } from "../../../src/cli/work/node-survey.ts";
-import { checkGoal } from "../../../src/cli/work/vm-wait.ts";
-import type { GroupStatus, NodeStatusResponse, VmResponse, VmView } from "../../../src/transport/messages.generated.ts";
+import { clusterHealth } from "../../../../src/cli/work/cluster-health.ts";
+import { checkGoals } from "../../../../src/cli/work/cluster-wait.ts";
+import type { ReachedNode } from "../../../../src/cli/work/node-survey.ts";
+import { checkGoal } from "../../../../src/cli/work/vm-wait.ts";
+import type {
+  GroupStatus,
+  NodeStatusResponse,
+  VmResponse,
+  VmView,
+} from "../../../../src/transport/messages.generated.ts";
 
 const vm = (part: Partial<VmView>): VmResponse => ({
   index: 10,

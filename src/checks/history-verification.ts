@@ -13,7 +13,7 @@ import { objectsJson, objectsText } from "../verify/objects/object-report.ts";
 import { readEdn } from "../verify/objects/edn.ts";
 import { objectsPage } from "../verify/report/objects-page.ts";
 import { Interruption } from "./interruption.ts";
-import { formatOf, type VerdictFormat } from "./judgement.ts";
+import { formatOf, type VerdictFormat } from "./trace-verification.ts";
 
 export interface HistoryOptions {
   readonly history: string;
@@ -27,7 +27,7 @@ export interface HistoryOptions {
 }
 
 /** Prints the verdict on stdout. Resolves to the exit status. */
-export async function judgeHistory(options: HistoryOptions): Promise<number> {
+export async function runHistoryVerification(options: HistoryOptions): Promise<number> {
   const { history: path, model, initial, html, timeout } = options;
   const format = formatOf(options);
   if (format !== "text" && format !== "json")

@@ -10,7 +10,7 @@ import { verdictText } from "../../src/verify/report/report.ts";
 import type { Verdict } from "../../src/verify/verdict.ts";
 import { specDirectory } from "./specification.ts";
 
-export function judge(result: SimulationResult): Promise<Verdict> {
+export function verifyResult(result: SimulationResult): Promise<Verdict> {
   return verifyLines(
     result.lines.map(({ lines }) => lines),
     { specDirectory },
@@ -22,6 +22,6 @@ export async function expectValidResult(result: SimulationResult): Promise<void>
   expect(result.problems, `seed ${result.seed}`).toEqual([]);
   const history = checkLinearizability(historyOf(result.requests));
   expect(history.kind === "linearizable" ? "" : `seed ${result.seed}: ${linearizabilityText(history)}`).toBe("");
-  const verdict = await judge(result);
+  const verdict = await verifyResult(result);
   expect(verdict.kind === "accepted" ? "accepted" : `seed ${result.seed}: ${verdictText(verdict)}`).toBe("accepted");
 }

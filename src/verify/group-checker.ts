@@ -33,7 +33,7 @@ const linesBetweenDrops = 8192;
  * them are followed, up to a limit. A trace is valid as long as at least one explanation remains in which all
  * invariants and properties hold.
  */
-export class GroupJudge {
+export class GroupChecker {
   widest = 1;
   readonly #rules: StepRules;
   readonly #laws: Laws;
@@ -44,7 +44,7 @@ export class GroupJudge {
   #begun = false;
   #lines = 0;
 
-  /** `from` continues from the `frontier` of another judge. */
+  /** `from` continues from the `frontier` of another checker. */
   constructor(rules: StepRules, laws: Laws, bound: number, from?: readonly State[]) {
     this.#rules = rules;
     this.#laws = laws;

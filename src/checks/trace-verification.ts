@@ -25,7 +25,7 @@ import { Interruption } from "./interruption.ts";
 const verdictFormats = ["text", "json", "junit", "github"] as const;
 export type VerdictFormat = (typeof verdictFormats)[number];
 
-export interface JudgeOptions {
+export interface VerificationOptions {
   readonly paths: readonly string[];
   readonly specDirectory: string;
   /** The specification comes from the user, so its evaluation may not end. It runs in a thread that can be stopped. */
@@ -56,7 +56,7 @@ export const statesOnPage = 200;
 const bytesWorthThreads = 4 << 20;
 
 /** Prints the verdict on stdout, also a rejection. Resolves to the exit status. */
-export async function judge(options: JudgeOptions): Promise<number> {
+export async function runTraceVerification(options: VerificationOptions): Promise<number> {
   const { paths, specDirectory, allowTorn, group, bound, timeout, html } = options;
   const format = formatOf(options);
   // A report for a build server contains every run.
@@ -88,7 +88,7 @@ export async function judge(options: JudgeOptions): Promise<number> {
   return result.verdict.kind === "accepted" ? exitStatus.ok : exitStatus.verificationFailed;
 }
 
-function continuationOf({ paths, checkpoint, fromStart = false }: JudgeOptions): Continuation | undefined {
+function continuationOf({ paths, checkpoint, fromStart = false }: VerificationOptions): Continuation | undefined {
   if (checkpoint === undefined) return undefined;
   if (findRuns(paths).length > 1) {
     throw new UserError("INVALID_ARGUMENT", "a checkpoint is of one run of one cluster", {
@@ -105,7 +105,7 @@ function continuationOf({ paths, checkpoint, fromStart = false }: JudgeOptions):
 function withCheckpoint(
   result: VerifyResult,
   continuation: Continuation | undefined,
-  { checkpoint = "" }: JudgeOptions,
+  { checkpoint = "" }: VerificationOptions,
 ): VerifyResult {
   const { verdict } = result;
   if (continuation?.next === undefined || verdict.kind === "rejected") return result;
@@ -139,7 +139,7 @@ async function printInterrupted(
   return exit;
 }
 
-export function formatOf({ format, json }: Pick<JudgeOptions, "format" | "json">): VerdictFormat {
+export function formatOf({ format, json }: Pick<VerificationOptions, "format" | "json">): VerdictFormat {
   if (json && format !== undefined && format !== "json") {
     throw new UserError("INVALID_ARGUMENT", `--json and --format ${format} cannot be combined`, {
       next: "Give one of them.",
@@ -189,7 +189,7 @@ function withError({ verdict, runs }: VerifyResult): string {
   return error === null ? json : JSON.stringify({ ...JSON.parse(json), error: detailOf(error) }, null, 2);
 }
 
-export function writePage(path: string, { paths }: Pick<JudgeOptions, "paths">, verdict: Verdict): void {
+export function writePage(path: string, { paths }: Pick<VerificationOptions, "paths">, verdict: Verdict): void {
   if (verdict.kind === "accepted") {
     notify(`all lines were accepted, so ${path} is not written`);
     return;

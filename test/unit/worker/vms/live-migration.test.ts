@@ -7,7 +7,7 @@ import { create, name, report, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const begin = { kind: "vm-carry", name: name("web"), to: "n2" } as const;
-const moveOf = (run: Scenario): number => getVm(run.log.state, "web")?.migration?.sinceIndex ?? 0;
+const migratingVmOf = (run: Scenario): number => getVm(run.log.state, "web")?.migration?.sinceIndex ?? 0;
 
 /** Makes a worker with a VM that begins to move from n1 to n2. */
 function moving(self: string): Scenario {
@@ -19,7 +19,7 @@ function moving(self: string): Scenario {
   return run;
 }
 
-const question = (run: Scenario) => ({ id: 1, name: "web", uuid: uuidFor("web"), move: moveOf(run) });
+const question = (run: Scenario) => ({ id: 1, name: "web", uuid: uuidFor("web"), move: migratingVmOf(run) });
 
 test("the source records that the guest is suspended before it confirms the memory to the target", () => {
   const run = moving("n1");
@@ -94,7 +94,13 @@ test("a source to which the target has hung up lets the target say why", () => {
   run.ask(begin);
   run.handle({ kind: "memory-asked", question: question(run) });
   expect(run.fail("send-memory", "hung up")).not.toContain("submit vm-keep");
-  run.ask({ kind: "vm-keep", name: name("web"), uuid: uuidFor("web"), move: moveOf(run), reason: "no such device" });
+  run.ask({
+    kind: "vm-keep",
+    name: name("web"),
+    uuid: uuidFor("web"),
+    move: migratingVmOf(run),
+    reason: "no such device",
+  });
   expect(run.pass(2_000)).toEqual([]);
 });
 

@@ -94,7 +94,7 @@ function launch(node: SimulatedNode, { spec, uuid, generation }: VmRecord): void
   node.host.start(uuid, spec.name, generation);
 }
 
-export const plantedMoves: readonly (() => PlantedBug)[] = [
+export const plantedMigrations: readonly (() => PlantedBug)[] = [
   () => ({
     name: "vm-switched-before-it-stopped",
     caughtBy: ["Apply"],
