@@ -18,8 +18,8 @@ test("the garbage collector runs less often if many entries are written at once"
 });
 
 /**
- * Creates 14 MB of old garbage. Prints how many MB of it are left after 50 checks with hardly any writes. Between them,
- * the threads of the garbage collector get a processor on a busy machine, too.
+ * Creates 14 MB of old garbage. Prints how many MB of it are left after 50 checks with hardly any writes. The garbage
+ * collector runs in the main thread, so the result does not depend on when other threads get a processor.
  */
 const program = `
 import { getHeapSpaceStatistics } from "node:v8";
@@ -37,7 +37,11 @@ const packing = { passes: 0 };
 const adapt = adaptTo(raft, packing);
 gc();
 const least = old();
-let entries = Array.from({ length: 150_000 }, (_, at) => ({ at, value: [at] }));
+const make = (length) => Array.from({ length }, (_, at) => ({ at, value: [at] }));
+// The burst ends between two full collections: the heap has grown since the last one, but not up to its limit.
+let entries = [make(125_000)];
+gc();
+entries.push(make(25_000));
 for (let round = 0; round < 10; round += 1) work();
 entries = null;
 raft.log.lastIndex += Number(process.argv.at(-2));
@@ -45,19 +49,16 @@ packing.passes += Number(process.argv.at(-1));
 for (let at = 0; at < 50; at += 1) {
   adapt();
   work();
-  await new Promise((resolve) => setTimeout(resolve, at < 10 ? 5 : 60));
+  await new Promise((resolve) => setImmediate(resolve));
 }
 process.stdout.write(String((old() - least) / 1e6));
 `;
 
 test("garbage of a burst is collected after the burst, and garbage of packed rows at once", () => {
+  const flags = ["--expose-gc", "--single-threaded-gc", "--import", "tsx", "--input-type=module"];
   const left = (entries: number, passes: number): number =>
     Number(
-      execFileSync(
-        process.execPath,
-        ["--expose-gc", "--import", "tsx", "--input-type=module", "-e", program, String(entries), String(passes)],
-        { encoding: "utf8" },
-      ),
+      execFileSync(process.execPath, [...flags, "-e", program, String(entries), String(passes)], { encoding: "utf8" }),
     );
   expect(left(1000, 0)).toBeLessThan(4);
   expect(left(10, 1)).toBeLessThan(4);

@@ -1,16 +1,20 @@
 /** The content of the log across the change from one segment to the next. */
 
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect, it, vi } from "vitest";
 
 import { packEntries } from "../../../../src/entry.ts";
+import * as ownDirectory from "../../../../src/own-directory.ts";
+import { findRecords } from "../../../../src/storage/log/log-reader.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { entriesOf } from "../../../conformance/storage/storage-contract.ts";
 
 it("a snapshot that is not installed removes no entries, also if a segment begins with it", async () => {
   const directory = mkdtempSync(join(tmpdir(), "blixard-log-"));
+  const syncs = vi.spyOn(ownDirectory, "syncDirectory");
   try {
     const log = await Log.open(directory, () => false);
     for (const segments of [2, 3]) {
@@ -19,18 +23,21 @@ it("a snapshot that is not installed removes no entries, also if a segment begin
       await log.append({
         parts: [{ group: "g", run: { first, last: first + 16, term: 1, packed: packEntries(entries) } }],
       });
-      // The next segment is created in the background. The first write after that uses it.
+      // The next segment is created in the background, which ends with a sync. The first write after that uses it.
+      syncs.mockClear();
       await log.append({ parts: [{ group: "g", hardState: { currentTerm: segments, votedFor: null } }] });
-      while (readdirSync(join(directory, "log")).length < segments)
-        await new Promise((resolve) => setTimeout(resolve, 10));
-      await new Promise((resolve) => setTimeout(resolve, 200));
+      await vi.waitUntil(() => syncs.mock.settledResults[0]?.type === "fulfilled", { timeout: 60_000 });
+      await nextTurn();
     }
     await log.append({ parts: [{ group: "g", base: { index: 50, term: 2 }, installs: true }] });
     await log.close();
+    const { records } = await findRecords(directory, join(directory, "log"));
+    expect(records.at(-1)).toMatchObject({ segment: 3, at: 0 });
     const again = await Log.open(directory, () => false);
     expect(again.of("g").entries().length).toBe(34);
     await again.close();
   } finally {
+    syncs.mockRestore();
     rmSync(directory, { recursive: true });
   }
 });
