@@ -30,7 +30,7 @@ import { decideBatch, decideOperation } from "./decisions/tree.ts";
 import { decideUser } from "./decisions/user.ts";
 import { decideAddresses } from "./decisions/vm-addresses.ts";
 import { decideVm } from "./decisions/vm-decision.ts";
-import { withDisk } from "./decisions/disk-laws.ts";
+import { withVolume } from "./decisions/volume-laws.ts";
 import { decideVolume } from "./decisions/volume.ts";
 import { decideViolation } from "./decisions/violation.ts";
 import { vmInWords } from "./model/vm-text.ts";
@@ -252,7 +252,7 @@ function decide(state: MachineState, command: Command, moment: Moment, newest: n
     case "vm-preempt":
     case "vm-admit":
     case "vm-reassign":
-      return withDisk(state, command, decideVm(state, command, index), index);
+      return withVolume(state, command, decideVm(state, command, index), index);
     case "lease-acquire":
       return decideAcquire(state, command, index);
     case "lease-expire":
@@ -303,7 +303,7 @@ function decideOther(
       return decideAddresses(state, command, moment.index);
     case "vm-set":
     case "vm-rename":
-      return withDisk(state, command, decideVm(state, command, moment.index), moment.index);
+      return withVolume(state, command, decideVm(state, command, moment.index), moment.index);
     case "trace-violation":
       return decideViolation(state, command);
     case "worker-report":

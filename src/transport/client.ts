@@ -11,8 +11,8 @@ import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, writeCaller } from "./caller.ts";
 import { connectTimeoutMs, openChannel } from "./channel.ts";
 import { type Security, insecure } from "./credentials.ts";
-import { requestSection } from "./disk-sections.ts";
-import { openDiskStream } from "./disk-stream.ts";
+import { requestSection } from "./volume-sections.ts";
+import { openVolumeStream } from "./volume-stream.ts";
 import {
   type VmCarryRequest,
   clusterMethods,
@@ -147,7 +147,7 @@ export function connectClient(address: string, options: ClientOptions): Connecti
     worker: callsOf(workerMethods, line),
     image: callsOf(imageMethods, line),
     connectTo: (other, timeoutMs) => connectClient(other, { ...same, timeoutMs }),
-    openDisk: (move) => openDiskStream(address, options, move),
+    openDisk: (move) => openVolumeStream(address, options, move),
     close: () => line.close(),
   };
 }

@@ -16,8 +16,8 @@ import { findGroup, prepareSocketPath } from "./admin-socket.ts";
 import { type CallObserver, countNames, measured, methodName } from "./call-observer.ts";
 import { type Caller, callerField, readCaller, stranger } from "./caller.ts";
 import { peerGoneS, serverOptions } from "./channel.ts";
-import { type SectionParts, serveSection } from "./disk-sections.ts";
-import { acceptDiskStream } from "./disk-stream.ts";
+import { type SectionParts, serveSection } from "./volume-sections.ts";
+import { acceptVolumeStream } from "./volume-stream.ts";
 import type { Security } from "./credentials.ts";
 import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
@@ -286,7 +286,8 @@ function addServices(server: Server, { handlers, sessionLimits }: ServerOptions,
     }
   };
   context.duplex.set(path, { serve });
-  const open: StreamService["serve"] = (stream) => acceptDiskStream(stream, (move, disk) => vm.mirrorDisk(move, disk));
+  const open: StreamService["serve"] = (stream) =>
+    acceptVolumeStream(stream, (move, disk) => vm.mirrorDisk(move, disk));
   context.duplex.set(vmMethods.mirrorDisk.path, { serve: open });
   addSections(vmMethods.readDisk, (request, call) => vm.readDisk(request, call), context);
   addSections(vmMethods.readHeldDisk, (request, call) => vm.readHeldDisk(request, call), context);

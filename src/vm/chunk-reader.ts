@@ -1,5 +1,5 @@
 /**
- * Reads a disk sequentially, in chunks, and skips its holes. It bypasses the page cache if the file system supports
+ * Reads a volume sequentially, in chunks, and skips its holes. It bypasses the page cache if the file system supports
  * that: where holes cannot be found, reading them through the cache takes ten times as long.
  */
 
@@ -58,8 +58,8 @@ export class ChunkReader {
   }
 
   /**
-   * Returns the chunk `place` of a disk with `total` bytes. If the file is shorter than the disk, the rest is zeros.
-   * The result is valid until the next call.
+   * Returns the chunk `place` of a volume with `total` bytes. If the file is shorter than the volume, the rest is
+   * zeros. The result is valid until the next call.
    */
   async read(place: number, total: number): Promise<Buffer> {
     const position = place * chunkBytes;

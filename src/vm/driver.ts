@@ -10,7 +10,7 @@ import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
 import type { GuestInput, GuestOutput } from "./guest-agent.ts";
 import type { Freeze } from "./freeze-result.ts";
-import type { HeldDisk } from "./held-disk.ts";
+import type { HeldVolume } from "./held-volume.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
@@ -57,15 +57,15 @@ export interface StopOptions {
 
 export type OnProgress = (progress: { readonly bytes: number; readonly total: number }) => void;
 
-/** Transfers the memory of a VM for a live migration, and before it the disk, if the VM has one. */
+/** Transfers the memory of a VM for a live migration, and before it the volume, if the VM has one. */
 export interface VmMemory {
   /**
-   * Sends the disk to the other end of `target`, which is a connection that `acceptDisk` has returned. Resolves when
-   * all of it was sent. What the guest writes later is sent as well; after `send` the disks are equal.
+   * Sends the volume to the other end of `target`, which is a connection that `acceptVolume` has returned. Resolves
+   * when all of it was sent. What the guest writes later is sent as well; after `send` the volumes are equal.
    */
   mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void>;
-  /** Lets a VM that was started with `waits` take its disk from this connection, until it has received the memory. */
-  acceptDisk(): Promise<Duplex>;
+  /** Lets a VM that was started with `waits` take its volume from this connection, until it has received the memory. */
+  acceptVolume(): Promise<Duplex>;
   /**
    * Sends the whole memory. The guest continues to run during most of the transfer; at the end of the stream it is
    * paused until `resume`.
@@ -134,10 +134,10 @@ export interface VmHandle {
    */
   renew(untilMs: number): Promise<void>;
   /**
-   * Holds the disk of the running VM as it is now. Undefined if the driver does not support it. The file systems in the
-   * guest are frozen at this point in time, if its agent can do that.
+   * Holds the volume of the running VM as it is now. Undefined if the driver does not support it. The file systems in
+   * the guest are frozen at this point in time, if its agent can do that.
    */
-  readonly holdDisk?: (() => Promise<HeldDisk & Freeze>) | undefined;
+  readonly holdVolume?: (() => Promise<HeldVolume & Freeze>) | undefined;
   /**
    * Gives the running VM the disks of this volume, in their sizes, and takes away the others. Returns what must wait
    * for the next start, or null. Rejects if it can be tried again. Undefined if the driver does not support it.
@@ -192,9 +192,9 @@ export interface VmDriver {
     leaseUntilMs?: number,
     waits?: boolean,
   ): Promise<VmHandle>;
-  /** Creates the disk of a VM, with the content of its image, and syncs it. An existing disk is not changed. */
-  makeDisk(spec: VmSpec, dir: RunDir): Promise<void>;
+  /** Creates the volume of a VM, with the content of its image, and syncs it. An existing volume is not changed. */
+  makeVolume(spec: VmSpec, dir: RunDir): Promise<void>;
   adopt(dir: RunDir): Promise<Adoption>;
-  /** Deletes sockets, disk and directory. Throws WRONG_STATE while the VM runs. */
+  /** Deletes sockets, volume and directory. Throws WRONG_STATE while the VM runs. */
   remove(dir: RunDir): Promise<void>;
 }

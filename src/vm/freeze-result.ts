@@ -1,4 +1,4 @@
-/** Whether the file systems of a guest were frozen while its disk was held. */
+/** Whether the file systems of a guest were frozen while its volume was held. */
 
 export interface Freeze {
   readonly frozen: boolean;

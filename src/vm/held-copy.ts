@@ -1,14 +1,14 @@
 /**
- * Copies a held disk to a file of the same worker: snapshots and clones are such copies. The file shares its blocks
- * with the disk if the file system can do this. Otherwise it gets all data, but no holes.
+ * Copies a held volume to a file of the same worker: snapshots and clones are such copies. The file shares its blocks
+ * with the volume if the file system can do this. Otherwise it gets all data, but no holes.
  */
 
 import { open } from "node:fs/promises";
 
 import { writeAll } from "../write-all.ts";
 import { chunkBytes } from "./chunk-reader.ts";
-import { isZero, readChunk } from "./disk-copy.ts";
-import type { HeldDisk } from "./held-disk.ts";
+import { isZero, readChunk } from "./volume-transfer.ts";
+import type { HeldVolume } from "./held-volume.ts";
 
 /** Amount of data after which the file is synced and the free space is checked. */
 const sectionBytes = 64 * chunkBytes;
@@ -25,32 +25,32 @@ export interface HeldCopyOptions {
 }
 
 /**
- * Creates the file `path`. Resolves when it is durable and has the content that the disk had when it was held. If this
- * fails, the caller deletes the file.
+ * Creates the file `path`. Resolves when it is durable and has the content that the volume had when it was held. If
+ * this fails, the caller deletes the file.
  */
-export async function copyHeldDisk(disk: HeldDisk, path: string, options: HeldCopyOptions): Promise<void> {
-  const isShared = (await disk.shareTo?.(path)) === true;
+export async function copyHeldVolume(volume: HeldVolume, path: string, options: HeldCopyOptions): Promise<void> {
+  const isShared = (await volume.shareTo?.(path)) === true;
   const file = await open(path, isShared ? "r+" : "wx", 0o600);
   try {
-    if (!isShared) await copyData(disk, file, options);
+    if (!isShared) await copyData(volume, file, options);
     await file.sync();
   } finally {
     await file.close();
   }
-  await disk.check();
+  await volume.check();
 }
 
 async function copyData(
-  disk: HeldDisk,
+  volume: HeldVolume,
   file: Awaited<ReturnType<typeof open>>,
   { onBytes, requireRoom, signal }: HeldCopyOptions,
 ): Promise<void> {
-  const { bytes } = disk;
+  const { bytes } = volume;
   await file.truncate(bytes);
   let unsyncedBytes = sectionBytes;
   for (let place = 0; place * chunkBytes < bytes; place += 1) {
     signal?.throwIfAborted();
-    const data = await readChunk(disk, place, bytes);
+    const data = await readChunk(volume, place, bytes);
     if (!isZero(data)) {
       if (unsyncedBytes >= sectionBytes) {
         await file.datasync();

@@ -9,7 +9,7 @@ import { assert } from "../assert.ts";
 import { UserError } from "../errors.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
-import { ensureDisk, makeArrivingDisk, requireDisk } from "./disk-file.ts";
+import { ensureVolume, makeArrivingVolume, requireVolume } from "./volume-file.ts";
 import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
@@ -87,11 +87,11 @@ class LocalDriver implements VmDriver {
     const running = await this.#running(dir);
     if (running !== null) return running;
 
-    if (waits !== true) await requireDisk(dir, spec, false);
+    if (waits !== true) await requireVolume(dir, spec, false);
     await clearRunDirectory(dir);
     const command = await this.#mechanism.prepare(spec, uuid, dir, waits);
-    if (waits === true) await makeArrivingDisk(dir, spec.diskMib);
-    else await ensureDisk(dir, spec);
+    if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
+    else await ensureVolume(dir, spec);
     const boot = presentBoot();
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);
@@ -119,10 +119,10 @@ class LocalDriver implements VmDriver {
     }
   }
 
-  async makeDisk(spec: VmSpec, dir: RunDir): Promise<void> {
+  async makeVolume(spec: VmSpec, dir: RunDir): Promise<void> {
     await mkdir(dir.path, { recursive: true, mode: 0o700 });
     await this.#mechanism.copyImageDisk?.(spec, dir);
-    await ensureDisk(dir, spec);
+    await ensureVolume(dir, spec);
   }
 
   async adopt(dir: RunDir): Promise<Adoption> {

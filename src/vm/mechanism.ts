@@ -6,7 +6,7 @@ import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
 import type { Probe, RunDir, VmIdentity, VmMemory, VmStatus, WaitingDisks } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
-import type { HeldDisk } from "./held-disk.ts";
+import type { HeldVolume } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 
 /** A program and its arguments, which are never passed to a shell. It runs in the run directory. */
@@ -40,10 +40,10 @@ export interface VmControl {
   pause(deadlineMs: number): Promise<void>;
   resume(deadlineMs: number): Promise<void>;
   /**
-   * Holds the disk as it is when `atPoint` calls its argument. Undefined if the driver does not support it. Rejects if
-   * the disk cannot be held.
+   * Holds the volume as it is when `atPoint` calls its argument. Undefined if the driver does not support it. Rejects
+   * if the volume cannot be held.
    */
-  holdDisk?(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldDisk>;
+  holdVolume?(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume>;
   /** See `VmHandle.fitDisks`. */
   fitDisks?(volume: Volume): Promise<WaitingDisks | null>;
   /** Connects to the screen of the guest. Null if it has none. */

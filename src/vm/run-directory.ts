@@ -14,7 +14,7 @@
  *     program.json          the program of a service or a task; up: exists when it runs
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
- *     disk.raw              the disk, sparse
+ *     disk.raw              the volume, sparse
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     tap.json              the tap device on a bridge of this machine
  *     agent.sock            socket of the guest's agent

@@ -11,7 +11,7 @@ import { UserError } from "../errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { ConsoleInput } from "./console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
-import { diskPath } from "./disk-file.ts";
+import { volumePath } from "./volume-file.ts";
 import type { RunDir, StopOptions, VmHandle, VmIdentity, VmMemory, VmStatus } from "./driver.ts";
 import { driverError } from "./end-reason.ts";
 import { type Agent, GuestAgent, type GuestInput, type GuestOutput } from "./guest-agent.ts";
@@ -19,7 +19,7 @@ import { establishExit } from "./establish-exit.ts";
 import type { Freeze } from "./freeze-result.ts";
 import { guestAddresses } from "./guest-addresses.ts";
 import { whileFrozen } from "./guest-freeze.ts";
-import { holdSharedDisk } from "./held-disk.ts";
+import { holdSharedVolume } from "./held-volume.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
@@ -164,7 +164,7 @@ export class SupervisedVm implements VmHandle {
     };
     return {
       mirrorDisk: (target, signal, onProgress) => memory.mirrorDisk(target, signal, onProgress),
-      acceptDisk: () => memory.acceptDisk(),
+      acceptVolume: () => memory.acceptVolume(),
       send: (signal) => memory.send(signal),
       sent: () => memory.sent(),
       isAwaited: () => memory.isAwaited(),
@@ -172,8 +172,8 @@ export class SupervisedVm implements VmHandle {
     };
   }
 
-  get holdDisk(): VmHandle["holdDisk"] {
-    const hold = this.#control.holdDisk?.bind(this.#control);
+  get holdVolume(): VmHandle["holdVolume"] {
+    const hold = this.#control.holdVolume?.bind(this.#control);
     if (hold === undefined) return undefined;
     return async () => {
       let freeze: Freeze = { frozen: false, warning: "" };
@@ -181,7 +181,7 @@ export class SupervisedVm implements VmHandle {
         const agent = this.#agent;
         freeze = await (agent.whileFrozen?.(hold) ?? whileFrozen((...command) => agent.run(...command), hold));
       };
-      const held = (await holdSharedDisk(diskPath(this.#dir), atPoint)) ?? (await hold(atPoint));
+      const held = (await holdSharedVolume(volumePath(this.#dir), atPoint)) ?? (await hold(atPoint));
       return { ...held, ...freeze };
     };
   }

@@ -1,56 +1,103 @@
-/** Changes the file of a volume so that it has the disks of its VM (`volume-layout.ts`). */
+/**
+ * The volume of a VM, a file in its run directory. It is created once, before the guest first runs. If it is missing
+ * later, the start fails, because a new empty volume would hide the loss.
+ */
 
-import { execFile } from "node:child_process";
-import type { FileHandle } from "node:fs/promises";
-import { promisify } from "node:util";
+import { constants, existsSync, readdirSync } from "node:fs";
+import { open, rename, rm, statfs } from "node:fs/promises";
+import { dirname, join } from "node:path";
 
-import { holesOfFile } from "../holes.ts";
-import { gapsOf, type Relocation, relocationsOf, type Volume } from "../volume-layout.ts";
-import { writeAll } from "../write-all.ts";
-import { isZero } from "./disk-copy.ts";
+import { UserError } from "../errors.ts";
+import { syncDirectory } from "../own-directory.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { Volume } from "../volume-layout.ts";
+import type { RunDir } from "./driver.ts";
+import { isRunFile, readIdentity } from "./run-directory.ts";
+import { fitVolume, freeGaps } from "./volume-fitting.ts";
 
-const mebibyte = 1024 * 1024;
-/** Amount of data after which the file is synced. One sync at the end would delay those of the log. */
-const syncEveryBytes = 64 * mebibyte;
+export const volumeFile = "disk.raw";
+/** A copy that is not complete. No VM starts from it. */
+export const arrivingVolume = `${volumeFile}.part`;
+
+/** True when the directory contains data of the VM: its volume, or the files that a runner created. */
+export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
+  if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
+  try {
+    return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
+  } catch {
+    return false;
+  }
+}
+
+export function volumePath(dir: RunDir): string {
+  return join(dir.path, volumeFile);
+}
+
+/** True if the VM has a volume here, or ran here and therefore had one. */
+export async function hadVolume(dir: RunDir): Promise<boolean> {
+  return existsSync(volumePath(dir)) || (await readIdentity(dir)) !== null;
+}
 
 /**
- * Copies disks to larger places in the volume, and enlarges it. No process uses it meanwhile. The size of the file
- * shows which copies are complete, so this can end at any step and be repeated.
+ * Throws if the VM ran here before and its volume is missing. `hasRun` is true if the cluster knows that it ran. A disk
+ * that became larger gets its place in the volume, which can take long.
  */
-export async function fitVolume(file: FileHandle, volume: Volume): Promise<void> {
-  for (const relocation of relocationsOf(volume, (await file.stat()).size / mebibyte)) {
-    await relocate(file, relocation);
-    await file.sync();
-    await file.truncate(relocation.untilMib * mebibyte);
-    await file.sync();
-  }
-  // It is never made smaller, because that would destroy data.
-  if ((await file.stat()).size < volume.diskMib * mebibyte) await file.truncate(volume.diskMib * mebibyte);
+export async function requireVolume(dir: RunDir, volume: Volume, hasRun: boolean): Promise<void> {
+  if (volume.diskMib === 0) return;
+  if (existsSync(volumePath(dir))) return volume.disks === undefined ? undefined : ensureVolume(dir, volume);
+  if (!hasRun && (await readIdentity(dir)) === null) return;
+  throw new UserError(
+    "DRIVER_FAILED",
+    `its disk ${join(dir.path, volumeFile)} is missing. Put the file back, or delete the VM`,
+  );
 }
 
-async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocation): Promise<void> {
-  const { size } = await file.stat();
-  const buffer = Buffer.alloc(mebibyte);
-  const holes = holesOfFile(() => file);
-  let unsyncedBytes = 0;
-  for (let mib = 0; mib < diskMib; mib += 1) {
-    const [from, at] = [(fromMib + mib) * mebibyte, (toMib + mib) * mebibyte];
-    // Leave holes, unless an attempt that was interrupted has written something there.
-    if (at >= size && (await holes.cover(from, mebibyte))) continue;
-    const { bytesRead } = await file.read(buffer, 0, mebibyte, from);
-    if (bytesRead === 0 || (at >= size && isZero(buffer.subarray(0, bytesRead)))) continue;
-    await writeAll(file, buffer.subarray(0, bytesRead), at);
-    unsyncedBytes += bytesRead;
-    if (unsyncedBytes < syncEveryBytes) continue;
-    await file.datasync();
-    unsyncedBytes = 0;
+/** Creates an empty file for the volume that a VM brings along in a live migration. */
+export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
+  if (diskMib === 0) return;
+  const file = await open(join(dir.path, arrivingVolume), "w", 0o600);
+  try {
+    await file.truncate(diskMib * 1024 * 1024);
+  } finally {
+    await file.close();
   }
 }
 
-/** Frees the room of ranges that no disk uses any more. Some file systems cannot do that. */
-export async function freeGaps(path: string, volume: Volume): Promise<void> {
-  for (const { offsetMib, diskMib } of gapsOf(volume)) {
-    const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
-    await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]).catch(() => undefined);
+/** Makes what has arrived so far durable. Returns the free space beside it. */
+export async function syncArrivingVolume(dir: RunDir): Promise<number> {
+  const file = await open(join(dir.path, arrivingVolume), "r+");
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
   }
+  const { bavail, bsize } = await statfs(dir.path);
+  return bavail * bsize;
+}
+
+/** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
+export async function placeArrivedVolume(dir: RunDir): Promise<void> {
+  await rename(join(dir.path, arrivingVolume), volumePath(dir));
+  await syncDirectory(dir.path);
+}
+
+export async function removeArrivingVolume(dir: RunDir): Promise<void> {
+  await rm(join(dir.path, arrivingVolume), { force: true });
+}
+
+/**
+ * Creates the sparse volume unless it exists, and gives it the disks of the specification. The file and its directory
+ * entry are synced, so that data that the guest flushes survives a power failure.
+ */
+export async function ensureVolume(dir: RunDir, volume: Volume): Promise<void> {
+  if (volume.diskMib === 0) return;
+  const file = await open(volumePath(dir), constants.O_RDWR | constants.O_CREAT, 0o600);
+  try {
+    await fitVolume(file, volume);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
+  await freeGaps(volumePath(dir), volume);
 }

@@ -6,13 +6,13 @@
 import { describe, expect, test } from "vitest";
 import { present } from "../../src/assert.ts";
 import { checkedRun, failureOf, findingsText } from "../../src/checks/simulated-run.ts";
-import { diskWait } from "../../src/machine/decisions/local-disk.ts";
+import { volumeWait } from "../../src/machine/decisions/local-volume.ts";
 import { volumeLevel } from "../../src/machine/model/level.ts";
 import type { Name } from "../../src/machine/model/records.ts";
 import { getVm } from "../../src/machine/state/query.ts";
 import type { FaultKind } from "../../src/sim/faults/fault-kinds.ts";
 import type { PlantedBug } from "../../src/sim/planted/planted-bug.ts";
-import { diskAdvice } from "../../src/node/services/disk-advice.ts";
+import { volumeAdvice } from "../../src/node/services/volume-advice.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { movingDisks } from "./moving-disks.ts";
@@ -57,7 +57,7 @@ function returningWorkers(order: readonly ["n4" | "n5", "n4" | "n5"]) {
     at(16_000, () => byName(order[0]).start());
     at(22_000, () => {
       const { machine } = present(byName("n1").replica, "n1 runs");
-      [waits, advice] = [diskWait(machine, vm()), diskAdvice(machine, vm())];
+      [waits, advice] = [volumeWait(machine, vm()), volumeAdvice(machine, vm())];
     });
     at(23_000, () => byName(order[1]).start());
   };

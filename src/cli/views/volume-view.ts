@@ -1,4 +1,4 @@
-/** Disks of VMs and their copies, as answers. */
+/** Volumes of VMs and their copies, as answers. */
 
 import type { VolumeChangeResponse, VolumeListResponse, VolumeView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -29,7 +29,7 @@ export function volumeList({ volumes, freshness }: VolumeListResponse, choice: C
 }
 
 /** The answer of `volume attach`, `detach` and `delete`. */
-export function volumeChanged(
+export function diskChanged(
   vm: string,
   disk: string,
   verb: "attached" | "detached" | "deleted",

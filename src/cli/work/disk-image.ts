@@ -55,7 +55,7 @@ export async function withRawDisk<T>(
  * Calls `use` with a raw disk, which may have no boot loader, and with the firmware that can start it. With `isRaw` the
  * file is used as it is: a guest may have written the mark of another format.
  */
-export async function withRawVolume<T>(
+export async function withRawData<T>(
   path: string,
   isRaw: boolean,
   use: (disk: { readonly path: string; readonly firmware: DiskBoot["firmware"] | null }) => Promise<T>,

@@ -11,8 +11,8 @@ import type { VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
 import { pieceBytes, sha256Of } from "./archive-format.ts";
-import { machine, withRawVolume } from "./disk-image.ts";
-import { createVmWithDisk, renamed } from "./disk-sending.ts";
+import { machine, withRawData } from "./disk-image.ts";
+import { createVmWithVolume, renamed } from "./volume-sending.ts";
 import { type Mapped, specFrom } from "./foreign-spec.ts";
 import type { ForeignDisk, ForeignVm } from "./foreign-vm.ts";
 import { libvirtVm } from "./libvirt-domain.ts";
@@ -173,7 +173,7 @@ async function withDisks<T>(
     const { size: bytes } = await stat(raw);
     return withDisks(others, signal, use, [...ready, { path: raw, bytes }], ready.length === 0 ? firmware : boot);
   };
-  return withRawVolume(path, isRaw, useRaw, signal);
+  return withRawData(path, isRaw, useRaw, signal);
 }
 
 /** Creates the VM, and sends its disks, one behind the other. */
@@ -188,7 +188,7 @@ export async function sendForeign(
   const dataBytes = allocated.reduce((sum, bytes) => sum + bytes, 0);
   const wanted = { spec, bytes: spec.diskMib * pieceBytes, dataBytes, node, start };
   const limit = daemon.timeLimit();
-  return createVmWithDisk(daemon, wanted, async (send) => {
+  return createVmWithVolume(daemon, wanted, async (send) => {
     let first = 0;
     for (const { path, bytes } of disks) {
       const file = await open(path, "r");

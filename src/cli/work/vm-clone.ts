@@ -6,7 +6,7 @@ import type { HeldDisk, VmResponse } from "../../transport/messages.generated.ts
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
-import { createVmWithDisk, renamed, type SendPiece } from "./disk-sending.ts";
+import { createVmWithVolume, renamed, type SendPiece } from "./volume-sending.ts";
 
 const sectionPieces = 64;
 const copyingStep = "copying the disk";
@@ -34,7 +34,7 @@ export async function cloneVm(daemon: DaemonSession, options: CloneOptions, prog
     const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
     const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, like: held, onCopied };
     try {
-      const created = await createVmWithDisk(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
+      const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
       return { created, warning: held.warning };
     } finally {
       progress.end();

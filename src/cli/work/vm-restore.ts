@@ -5,7 +5,7 @@ import type { VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
 import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
-import { createVmWithDisk, renamed } from "./disk-sending.ts";
+import { createVmWithVolume, renamed } from "./volume-sending.ts";
 import { checkMs, uploadFile } from "./image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "./vm-wait.ts";
@@ -69,7 +69,7 @@ async function restoreVm(
     node: options.node,
     start: options.start,
   };
-  return createVmWithDisk(daemon, wanted, async (send) => {
+  return createVmWithVolume(daemon, wanted, async (send) => {
     for (const [done, place] of places.entries()) {
       progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
       const data = await archive.read("disk", place);

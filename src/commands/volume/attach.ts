@@ -1,6 +1,6 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { volumeChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/volume-view.ts";
 
 export default class VolumeAttach extends DaemonCommand {
   static override summary = "Give a VM back a disk that was detached.";
@@ -15,6 +15,6 @@ export default class VolumeAttach extends DaemonCommand {
     const changed = await this.daemon(flags).write((daemon, request, options) =>
       daemon.vm.attachVolume({ request, vm, disk }, options),
     );
-    await this.print(flags, volumeChanged(vm, disk, "attached", changed));
+    await this.print(flags, diskChanged(vm, disk, "attached", changed));
   }
 }

@@ -1,7 +1,7 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { volumeChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/volume-view.ts";
 
 export default class VolumeDelete extends DaemonCommand {
   static override summary = "Delete a detached disk of a VM.";
@@ -18,6 +18,6 @@ export default class VolumeDelete extends DaemonCommand {
     const changed = await this.daemon(flags).write((daemon, request, options) =>
       daemon.vm.deleteVolume({ request, vm, disk }, options),
     );
-    await this.print(flags, volumeChanged(vm, disk, "deleted", changed));
+    await this.print(flags, diskChanged(vm, disk, "deleted", changed));
   }
 }

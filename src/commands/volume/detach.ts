@@ -1,6 +1,6 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { volumeChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/volume-view.ts";
 
 export default class VolumeDetach extends DaemonCommand {
   static override summary = "Take a disk away from a VM, and keep its content.";
@@ -15,6 +15,6 @@ export default class VolumeDetach extends DaemonCommand {
     const changed = await this.daemon(flags).write((daemon, request, options) =>
       daemon.vm.detachVolume({ request, vm, disk }, options),
     );
-    await this.print(flags, volumeChanged(vm, disk, "detached", changed));
+    await this.print(flags, diskChanged(vm, disk, "detached", changed));
   }
 }

@@ -9,7 +9,7 @@ import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
 import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
-import { diskWait, mayHaveData } from "./local-disk.ts";
+import { volumeWait, mayHaveData } from "./local-volume.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
 
 export interface DrainObstacle {
@@ -37,14 +37,14 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const level = levelOf(state);
   const bond = bondProblem(state, vm);
   if (bond !== null) return textOf(bond.message, level);
-  const wait = diskWait(state, vm);
+  const wait = volumeWait(state, vm);
   if (wait !== null) return `${title} waits for ${wait}`;
   if (isExpired(state, vm.owner) && (vm.desired === "deleted" || mayHaveData(vm)))
     return `${title} waits for its worker, which has its files and does not answer`;
   if (isTask(vm)) return `${title} is not moved; the drain waits until it ends or is cancelled`;
   if (vm.desired === "deleted") return null;
   if (vm.waiting !== undefined) return `${title} ${textOf(vm.waiting.reason, level)}`;
-  // The leader tries again and again to move a VM whose disk did not arrive.
+  // The leader tries again and again to move a VM whose volume did not arrive.
   if (vm.failure?.[0] === "disk-not-moved") return `${title}: ${textOf(vm.failure, level)}`;
   if (vm.migration !== undefined) return null;
   const decision = decideMigrate(state, { kind: "vm-migrate", name }, vm.changedIndex);

@@ -15,7 +15,7 @@ import { continuationProblem } from "./processor.ts";
 import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "./schedule.ts";
 import { usesWorker } from "../model/worker-resources.ts";
 import type { MachineState } from "../state/state.ts";
-import { diskMove } from "./migration.ts";
+import { volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -75,7 +75,7 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
   const placed = placeGuest(state, vm, command);
   if ("accepted" in placed) return placed;
   const { placement, writes } = placed;
-  const disk = command.disk === true ? diskMove(state, vm, placement.node) : null;
+  const disk = command.disk === true ? volumeTransfer(state, vm, placement.node) : null;
   if (disk !== null && "accepted" in disk) return disk;
   const migration: Migration = {
     ...{ to: placement.node, restart: true, sinceIndex: index, live: true, placement },
@@ -123,8 +123,8 @@ function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "v
 }
 
 /**
- * Decides that the target, which has received all of the memory, becomes the owner. If the VM has a disk, the target
- * must have reported that its copy is complete (`disk-laws.ts`).
+ * Decides that the target, which has received all of the memory, becomes the owner. If the VM has a volume, the target
+ * must have reported that its copy is complete (`volume-laws.ts`).
  */
 function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, index: number): Decision {
   const vm = migratingVmOf(state, command);

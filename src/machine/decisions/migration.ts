@@ -8,9 +8,9 @@
 import type { VmCommand, WorkerCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { isExpired } from "./lease.ts";
-import { isGivingWay, mayHaveData, staysAtWorker } from "./local-disk.ts";
+import { isGivingWay, mayHaveData, staysAtWorker } from "./local-volume.ts";
 import { levelOf, volumeLevel } from "../model/level.ts";
-import { copyKey, hasVolume, type DiskMove } from "../model/volume-record.ts";
+import { copyKey, hasVolume, type VolumeTransfer } from "../model/volume-record.ts";
 import { listVms } from "../state/query.ts";
 import type { Migration, NodeId, VmRecord } from "../model/records.ts";
 import { rollbackLimit } from "./rollback.ts";
@@ -42,7 +42,7 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
   const placed = placeElsewhere(state, vm, to);
   if ("accepted" in placed) return placed;
   const runs = vm.desired === "running";
-  const disk = levelOf(state) < volumeLevel ? null : diskMove(state, vm, placed.placement.node);
+  const disk = levelOf(state) < volumeLevel ? null : volumeTransfer(state, vm, placed.placement.node);
   if (disk !== null && "accepted" in disk) return disk;
   const migration: Migration = {
     to: to ?? null,
@@ -57,10 +57,10 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
 }
 
 /**
- * Returns the copying of the disk that must precede the change of owner, or null if there is no disk. Refuses a target
- * with a copy that must not be overwritten.
+ * Returns the copying of the volume that must precede the change of owner, or null if there is no volume. Refuses a
+ * target with a copy that must not be overwritten.
  */
-export function diskMove(state: MachineState, vm: VmRecord, to: NodeId): DiskMove | Refused | null {
+export function volumeTransfer(state: MachineState, vm: VmRecord, to: NodeId): VolumeTransfer | Refused | null {
   const { name } = vm.spec;
   if (!hasVolume(vm.spec) || !mayHaveData(vm)) return null;
   if (vm.disk === undefined)
@@ -72,18 +72,18 @@ export function diskMove(state: MachineState, vm: VmRecord, to: NodeId): DiskMov
 }
 
 /**
- * Adds the copying of a disk to a move that began before the disk was created. If no other worker has room, the VM
+ * Adds the copying of a volume to a move that began before the volume was created. If no other worker has room, the VM
  * stays when it has ended.
  */
-export function withDiskMove(state: MachineState, vm: VmRecord): VmRecord {
+export function withVolumeTransfer(state: MachineState, vm: VmRecord): VmRecord {
   if (!lacksCopy(vm)) return vm;
   const { migration } = vm;
   const placed = placeElsewhere(state, vm, migration.to ?? undefined);
-  const disk = "accepted" in placed ? null : diskMove(state, vm, placed.placement.node);
+  const disk = "accepted" in placed ? null : volumeTransfer(state, vm, placed.placement.node);
   return disk === null || "accepted" in disk ? vm : { ...vm, migration: { ...migration, disk } };
 }
 
-/** Returns whether the VM will change its owner although its disk is not being copied. */
+/** Returns whether the VM will change its owner although its volume is not being copied. */
 function lacksCopy(vm: VmRecord): vm is VmRecord & { readonly migration: Migration } {
   const { migration, disk } = vm;
   if (migration === undefined || migration.live === true || migration.disk !== undefined) return false;
@@ -139,20 +139,20 @@ export function decideSwitch(
 }
 
 /**
- * Places the VM on the requested worker, or on another one if that is impossible. A VM with a disk can only go to the
- * worker with the copy of its disk; otherwise it stays.
+ * Places the VM on the requested worker, or on another one if that is impossible. A VM with a volume can only go to the
+ * worker with the copy of its volume; otherwise it stays.
  */
 function placeToSwitch(state: MachineState, vm: VmRecord, { to, disk }: Migration): Placed {
-  if (disk !== undefined) return placeAtDisk(state, vm, disk);
+  if (disk !== undefined) return placeAtVolume(state, vm, disk);
   if (lacksCopy(vm)) return refuse("WRONG_STATE", "disk-elsewhere", vm.spec.name, vm.owner);
   const wanted = placeElsewhere(state, vm, to ?? undefined);
   return "accepted" in wanted && to !== null ? placeElsewhere(state, vm) : wanted;
 }
 
-function placeAtDisk(state: MachineState, vm: VmRecord, disk: DiskMove): Placed {
+function placeAtVolume(state: MachineState, vm: VmRecord, disk: VolumeTransfer): Placed {
   const worker = state.workers.get(disk.to)?.name ?? disk.to;
   if (disk.state === "failed") return refuse("WRONG_STATE", "disk-not-moved", worker, disk.failure ?? "");
-  // The room for the disk is reserved already.
+  // The room for the volume is reserved already.
   if (disk.state === "complete") return placeElsewhere(state, { ...vm, spec: { ...vm.spec, diskMib: 0 } }, disk.to);
   return isLost(state, disk.to)
     ? refuse("WRONG_STATE", "disk-not-moved", worker, phrase("worker-lost", worker))
@@ -224,8 +224,8 @@ export function pendingMigrations(state: MachineState, turn = 0): readonly Migra
 }
 
 /**
- * Returns the command that continues a move after the VM has ended. A preempted VM with a disk starts again on its own
- * worker as soon as there is room. Other VMs change their owner.
+ * Returns the command that continues a move after the VM has ended. A preempted VM with a volume starts again on its
+ * own worker as soon as there is room. Other VMs change their owner.
  */
 function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCommand[] {
   const {
@@ -246,7 +246,7 @@ const drainMigrationsAtOnce = 16;
 function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) return [{ kind: "worker-admin", node, admin: "drained" }];
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
-  // disk cannot move.
+  // volume cannot move.
   const movable = (vm: VmRecord): boolean =>
     vm.migration === undefined &&
     vm.waiting === undefined &&

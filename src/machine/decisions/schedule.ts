@@ -127,7 +127,7 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
 }
 
 /**
- * Places a VM that has lost its disk on a worker with an older copy, preferably the latest. Returns null if there is
+ * Places a VM that has lost its volume on a worker with an older copy, preferably the latest. Returns null if there is
  * none.
  */
 export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
@@ -140,7 +140,7 @@ export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
   return null;
 }
 
-/** Returns what a VM needs on a worker. A VM that is not to run needs only its disk. */
+/** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
 function needOf(vm: VmRecord): VmSpec {
   const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
   // On another worker, it has another process.

@@ -25,7 +25,7 @@ import { isLabels } from "../model/labels.ts";
 import { copyOfPlacement, isPlacementPolicy, listed, placementProblem } from "../model/placement-policy.ts";
 import { isProgram, kindProblem, programCopy } from "../model/program.ts";
 import type { VmSpec } from "../model/records.ts";
-import { diskCopy, disksProblem, isVmDisks } from "../model/vm-disks.ts";
+import { copyOfDisk, disksProblem, isVmDisks } from "../model/vm-disks.ts";
 import { areNics, isNetwork, networkCopy, networkProblem, nicCopy } from "../model/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../model/worker-resources.ts";
 import { collidesWithin } from "../state/ports.ts";
@@ -138,7 +138,7 @@ const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Fi
   network: networkCopy,
   nics: (nics) => nics.map(nicCopy),
   cloudInit: copyOfCloudInit,
-  disks: (disks) => disks.map(diskCopy),
+  disks: (disks) => disks.map(copyOfDisk),
   boot: copyOfBoot,
   folders: (folders) => folders.map(({ name, path }) => ({ name, path })),
   devices: (devices) => [...devices],

@@ -4,14 +4,14 @@
  * (row S5, `vm-report.ts`).
  *
  * The entry that requests a start reserves room for the VM, and the room is released when the VM has ended
- * (`reservation.ts`). A stopped VM keeps its worker and its disk, and can start there if there is room.
+ * (`reservation.ts`). A stopped VM keeps its worker and its volume, and can start there if there is room.
  */
 
 import { present } from "../../assert.ts";
 import type { VmCommand, VmCreated } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { pinImage } from "./image.ts";
-import { withVolumes } from "./volume-addition.ts";
+import { withNewDisks } from "./disk-addition.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
@@ -32,7 +32,7 @@ type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 export function decideCreate(state: MachineState, command: Command<"vm-create">, index: number): Decision {
   const { uuid, start, node } = command;
   const pinned = pinImage(state, copyOfSpec(command.spec));
-  const spec = "accepted" in pinned ? pinned : withVolumes(pinned, command.volumes ?? []);
+  const spec = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
   if ("accepted" in spec) return spec;
   const existing = state.vms.get(spec.name);
   if (existing !== undefined) {

@@ -1,4 +1,4 @@
-/** Decisions about disks of VMs and their copies; see `volume-record.ts`. */
+/** Decisions about volumes of VMs and their copies; see `volume-record.ts`. */
 
 import { unreachable } from "../../assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
@@ -6,16 +6,16 @@ import { accept, refuse, type Decision, type Refused } from "../model/decision.t
 import { recordVmEvent } from "../state/events.ts";
 import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
-import { hasRun, mayHaveData } from "./local-disk.ts";
+import { hasRun, mayHaveData } from "./local-volume.ts";
 import { isMigratingLive } from "./live-migration.ts";
-import { isFree, withDiskMove } from "./migration.ts";
-import { decideAddition } from "./volume-addition.ts";
-import { decideAttachment, decideDeletion } from "./volume-attachment.ts";
-import { withLargerDisk } from "./volume-growth.ts";
+import { isFree, withVolumeTransfer } from "./migration.ts";
+import { decideAddition } from "./disk-addition.ts";
+import { decideAttachment, decideDeletion } from "./disk-attachment.ts";
+import { withLargerDisk } from "./disk-growth.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
-import { copyKey, hasVolume, type CopyRecord, type DiskState } from "../model/volume-record.ts";
+import { copyKey, hasVolume, type CopyRecord, type VolumeState } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../../volume-layout.ts";
 
@@ -48,7 +48,7 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
   }
 }
 
-/** Returns the VM to which a worker's report refers, which must have a disk. */
+/** Returns the VM to which a worker's report refers, which must have a volume. */
 function vmOf(state: MachineState, { name, uuid }: Pick<Of<"volume-made">, "name" | "uuid">): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -62,8 +62,8 @@ function write(vm: VmRecord, index: number): Decision {
 }
 
 /**
- * Decides a report on whether the disk exists. A disk that was created once is never created again. If a VM ran before
- * level 4, its disk counts as created, even if it is missing.
+ * Decides a report on whether the volume exists. A volume that was created once is never created again. If a VM ran
+ * before level 4, its volume counts as created, even if it is missing.
  */
 function decideMade(state: MachineState, command: Of<"volume-made">, index: number): Decision {
   const vm = vmOf(state, command);
@@ -71,14 +71,14 @@ function decideMade(state: MachineState, command: Of<"volume-made">, index: numb
   if (vm.owner !== command.node)
     return refuse("CONFLICT", "report-owner-differs", command.name, vm.owner, command.node);
   const wasMade = command.made || (vm.disk === undefined && hasRun(vm));
-  const disk: DiskState = wasMade ? "made" : (vm.disk ?? "absent");
-  return disk === vm.disk ? accept(answerFor(vm, false)) : write(withDiskMove(state, { ...vm, disk }), index);
+  const disk: VolumeState = wasMade ? "made" : (vm.disk ?? "absent");
+  return disk === vm.disk ? accept(answerFor(vm, false)) : write(withVolumeTransfer(state, { ...vm, disk }), index);
 }
 
 /**
- * Decides the report that a copy is complete or has failed. The copy is equal to the disk only if the guest was stopped
- * when the copy was completed, during the present move. For a live migration, the target knows that the guest is
- * suspended, because it has received all of the memory.
+ * Decides the report that a copy is complete or has failed. The copy is equal to the primary one only if the guest was
+ * stopped when the copy was completed, during the present move. For a live migration, the target knows that the guest
+ * is suspended, because it has received all of the memory.
  */
 function decideCopied(state: MachineState, command: Of<"volume-copied">, index: number): Decision {
   const vm = vmOf(state, command);
@@ -95,8 +95,8 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
 }
 
 /**
- * Gives up the disk of a VM. The leader then assigns the VM to another worker as if it had no disk. The disk is kept on
- * its worker.
+ * Gives up the volume of a VM. The leader then assigns the VM to another worker as if it had no volume. The volume is
+ * kept on its worker.
  */
 function decideGiveUp(state: MachineState, { name }: Of<"volume-give-up">, index: number): Decision {
   const vm = state.vms.get(name);

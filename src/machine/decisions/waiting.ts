@@ -7,7 +7,7 @@
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision } from "../model/decision.ts";
 import { isBound } from "../model/bond.ts";
-import { hasRun, mayHaveData } from "./local-disk.ts";
+import { hasRun, mayHaveData } from "./local-volume.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
 import type { VmRecord } from "../model/records.ts";
 import { placeNew, type Placed } from "./schedule.ts";

@@ -104,7 +104,7 @@ function decideRemove(state: MachineState, node: string): Decision {
   if (vms > 0) {
     return refuse("WRONG_STATE", "worker-in-use", worker.name, node, held(state, node));
   }
-  // Delete the records of the node's copies of disks: only a worker can use or delete such copies.
+  // Delete the records of the node's copies of volumes: only a worker can use or delete such copies.
   const copies = listCopies(state).filter((copy) => copy.node === node);
   const writes = copies.map(({ uuid }): Write => ({ table: "copy", key: copyKey(uuid, node), record: null }));
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record: null }, ...writes);

@@ -32,7 +32,7 @@ export type VmCommand =
       readonly uuid: string;
       readonly start: boolean;
       readonly node?: NodeId;
-      /** The disk exists on `node`, with data. Otherwise it is created before the first start. */
+      /** The volume exists on `node`, with data. Otherwise it is created before the first start. */
       readonly hasDisk?: boolean;
       /** Further disks. */
       readonly volumes?: readonly NewDisk[];
@@ -64,7 +64,7 @@ export type VmCommand =
       readonly kind: "vm-carry";
       readonly name: Name;
       readonly to?: NodeId;
-      /** The disk of the VM moves as well. Without this field, a VM with a disk is refused. */
+      /** The volume of the VM moves as well. Without this field, a VM with a volume is refused. */
       readonly disk?: true;
       /** What the owner has said about the process of this generation; null: nothing. Absent before level 5. */
       readonly guest?: (GuestMachine & { readonly generation: number }) | null;
@@ -177,9 +177,12 @@ export interface AddressReport {
   readonly addresses: readonly string[];
 }
 
-/** Commands about disks of VMs; see `volume-record.ts`. They change nothing that the specification of VMs tracks. */
+/**
+ * Commands about volumes of VMs and their disks; see `volume-record.ts`. They change nothing that the specification of
+ * VMs tracks.
+ */
 export type VolumeCommand =
-  /** Reports that the owner has created the disk, or whether a disk from before level 4 exists. */
+  /** Reports that the owner has created the volume, or whether a volume from before level 4 exists. */
   | {
       readonly kind: "volume-made";
       readonly name: Name;
@@ -196,7 +199,7 @@ export type VolumeCommand =
       readonly move: number;
       readonly failure: string | null;
     }
-  /** Allows the VM to start without its disk, which is on a worker that does not answer. */
+  /** Allows the VM to start without its volume, which is on a worker that does not answer. */
   | { readonly kind: "volume-give-up"; readonly name: Name }
   /** Creates another disk. */
   | { readonly kind: "volume-add"; readonly name: Name; readonly disk: NewDisk }

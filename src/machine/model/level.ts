@@ -114,7 +114,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
 };
 
-/** From this level on, the state records which copy of a disk is the disk of its VM (`volume-record.ts`). */
+/** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
 export const volumeLevel = 4;
 
 /** From this level on, an address on a bridge belongs to one VM, and VMs on bridges can move live. */

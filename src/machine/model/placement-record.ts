@@ -2,7 +2,7 @@
 
 import type { Phrase, Text } from "../texts/phrase.ts";
 import type { Name, NodeId, PlacementPolicy } from "./records.ts";
-import type { DiskMove } from "./volume-record.ts";
+import type { VolumeTransfer } from "./volume-record.ts";
 
 /** A worker that was not chosen, and the reason. */
 export interface Rejection {
@@ -46,8 +46,8 @@ export interface Migration {
   readonly placement?: Placement;
   /** For a live migration: the processor model that the guest has. Default: `host`. */
   readonly model?: string;
-  /** The copying of the VM's disk, which takes place before the VM changes its owner. */
-  readonly disk?: DiskMove;
+  /** The copying of the VM's volume, which takes place before the VM changes its owner. */
+  readonly disk?: VolumeTransfer;
   /** The VM for which this one makes room. The room is free as soon as this VM has ended. */
   readonly preemptedBy?: Name;
   /** Set when the start was not confirmed in time. The text says on which worker, and after how long. */

@@ -6,7 +6,7 @@ import type { DiskBoot } from "./image-record.ts";
 import type { Migration, Placement } from "./placement-record.ts";
 import type { WorkerQemu } from "./qemu-record.ts";
 import type { VmDisk } from "./vm-disks.ts";
-import type { DiskState } from "./volume-record.ts";
+import type { VolumeState } from "./volume-record.ts";
 import type { SharedFolder } from "./worker-resources.ts";
 import type { SpecPatch } from "../../vm-settings.ts";
 
@@ -235,8 +235,10 @@ export interface VmRecord {
   readonly carriedTo?: number;
   /** Set while the VM should run but has no room. It is not started until an entry gives it a place (`waiting.ts`). */
   readonly waiting?: { readonly sinceIndex: number; readonly reason: Text };
-  /** Absent if the VM has no disk, or if its owner has not reported yet whether a disk from before level 4 exists. */
-  readonly disk?: DiskState;
+  /**
+   * Absent if the VM has no volume, or if its owner has not reported yet whether a volume from before level 4 exists.
+   */
+  readonly disk?: VolumeState;
   /**
    * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.
    * `settings` has the other fields that differ from `spec`.

@@ -51,7 +51,8 @@ export function startWithinMs({ startWithinMs: asked, bootDeadlineMs = 0 }: VmSp
 }
 
 /**
- * Returns the state of the VM's reservation, or null if it needs none. A stopped VM takes no room except for its disk.
+ * Returns the state of the VM's reservation, or null if it needs none. A stopped VM takes no room except for its
+ * volume.
  */
 function reservationState(vm: VmRecord): ReservationState | null {
   if (vm.waiting !== undefined || vm.owner === "") return null;

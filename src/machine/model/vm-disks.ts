@@ -64,7 +64,7 @@ export const isVmDisks: Check = isListOf(
 );
 
 /** Copies a disk with its fields in a fixed order. An import may leave out the port. */
-export function diskCopy(disk: VmDisk, place: number): VmDisk {
+export function copyOfDisk(disk: VmDisk, place: number): VmDisk {
   const { name, port = place, offsetMib, diskMib, isDetached, former } = disk as Partial<VmDisk> & NewDisk;
   return {
     ...{ name, port, offsetMib: offsetMib ?? 0, diskMib },

@@ -1,35 +1,35 @@
 /**
- * Copies of the disk of a VM (`spec/Volumes.tla`). The copy on the owner's worker is the disk; the entry that changes
- * the owner changes this as well. The disk is created once. All other copies have rows of their own, and are kept until
- * an entry allows their deletion.
+ * Copies of the volume of a VM (`spec/Volumes.tla`). The owner has the primary copy; the entry that
+ * changes the owner changes this as well. The volume is created once. All other copies have rows of their own, and are
+ * kept until an entry allows their deletion.
  */
 
 import type { Name, NodeId, VmSpec } from "./records.ts";
 
 /**
- * `absent`: the disk was never created, so the owner creates it before the first start. `made`: the disk was created,
- * and the VM can only start from it. `given-up`: the disk is on a worker that does not answer, and a user wants the VM
- * to start without it.
+ * `absent`: the volume was never created, so the owner creates it before the first start. `made`: the volume was
+ * created, and the VM can only start from it. `given-up`: the volume is on a worker that does not answer, and a user
+ * wants the VM to start without it.
  */
-export type DiskState = "absent" | "made" | "given-up";
+export type VolumeState = "absent" | "made" | "given-up";
 
-/** The copying of a VM's disk to worker `to`, as part of a move. */
-export interface DiskMove {
+/** The copying of a VM's volume to worker `to`, as part of a move. */
+export interface VolumeTransfer {
   readonly to: NodeId;
-  /** `complete` means that the copy is equal to the disk, and stays so until the VM starts. */
+  /** `complete` means that the copy is equal to the primary one, and stays so until the VM starts. */
   readonly state: "copying" | "complete" | "failed";
   /** For people: why the copy failed. */
   readonly failure?: string;
 }
 
-/** A copy that is not the disk of the VM. */
+/** A copy that is not the primary one. */
 export interface CopyRecord {
   readonly vm: Name;
   /** UUID of the VM. */
   readonly uuid: string;
   readonly node: NodeId;
   readonly diskMib: number;
-  /** Index of the entry since which this copy is not the disk. */
+  /** Index of the entry since which this copy is not the primary one. */
   readonly sinceIndex: number;
   /** Set if the VM has started without this copy. It may have data that no other copy has. */
   readonly isOnly?: true;
@@ -38,7 +38,7 @@ export interface CopyRecord {
 }
 
 /**
- * Returns whether the state records the location of the VM's disk. It does not do so for runners, which manage their
+ * Returns whether the state records the location of the VM's volume. It does not do so for runners, which manage their
  * own files.
  */
 export function hasVolume({ diskMib, driver }: Pick<VmSpec, "diskMib" | "driver">): boolean {

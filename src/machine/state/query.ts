@@ -139,7 +139,7 @@ export function listCheckpoints(state: MachineState): readonly (CheckpointRecord
   });
 }
 
-/** Returns the copies of disks that are not the disk of their VM, for all VMs or for one. */
+/** Returns the copies of volumes other than the primary ones, for all VMs or for one. */
 export function listCopies(state: MachineState, uuid?: string): readonly CopyRecord[] {
   if (state.copies.size === 0) return [];
   const copies = recordsOf(state.copies);

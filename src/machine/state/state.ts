@@ -59,7 +59,7 @@ export interface MachineState {
   readonly reservations: ReadableTable<ReservationRecord>;
   readonly tokens: ReadableTable<TokenRecord>;
   readonly images: ReadableTable<ImageRecord>;
-  /** Copies of disks that are not the disk of their VM, by `copyKey`. */
+  /** Copies of volumes other than the primary ones, by `copyKey`. */
   readonly copies: ReadableTable<CopyRecord>;
   /** By subject, such as `node/UUID`. */
   readonly credentials: ReadableTable<CredentialRecord>;

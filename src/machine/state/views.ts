@@ -71,7 +71,7 @@ export function viewCopy(
   if (after !== undefined) addUsage(usage, after.node, { ...noUsage, diskMib: after.diskMib });
 }
 
-/** Updates the usage for a disk that moves: it needs room on both workers. `countVm` counts live migrations. */
+/** Updates the usage for a volume that moves: it needs room on both workers. `countVm` counts live migrations. */
 function viewArrival({ usage }: VmViews, { migration, spec }: VmRecord, sign: 1 | -1): void {
   if (migration?.disk !== undefined && migration.live !== true)
     addUsage(usage, migration.disk.to, { ...noUsage, diskMib: sign * usedMib(spec) });
@@ -115,10 +115,10 @@ function viewClaims({ publishing, connected }: VmViews, vm: VmRecord, change: ty
   }
 }
 
-/** Returns whether the VM is stopped as it should be, does not move, and the state knows where its disk is. */
+/** Returns whether the VM is stopped as it should be, does not move, and the state knows where its volume is. */
 function isAtRest({ desired, generation, observedGeneration, migration, disk, spec }: VmRecord): boolean {
-  const isDiskKnown = disk !== undefined || !hasVolume(spec);
-  return desired === "stopped" && observedGeneration === generation && migration === undefined && isDiskKnown;
+  const isVolumeKnown = disk !== undefined || !hasVolume(spec);
+  return desired === "stopped" && observedGeneration === generation && migration === undefined && isVolumeKnown;
 }
 
 function put(names: Map<string, Set<string>>, key: string, name: string): void {

@@ -1,4 +1,4 @@
-/** Texts about disks of VMs and their copies, from level 4 on; see `wording.ts`. */
+/** Texts about volumes of VMs and their copies, from level 4 on; see `wording.ts`. */
 
 import { titleOf } from "../../workload-name.ts";
 import type { Wording } from "./phrase.ts";

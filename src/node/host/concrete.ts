@@ -50,20 +50,20 @@ import { findProgramUser } from "../../vm/program-user.ts";
 import { qemuDriver } from "../../vm/qemu/qemu-driver.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
-import { readSection, receiveDisk, sectionOf } from "../../vm/disk-copy.ts";
+import { readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
 import {
-  diskPath,
-  hadDisk,
+  volumePath,
+  hadVolume,
   holdsData,
-  placeArrivedDisk,
-  removeArrivingDisk,
-  requireDisk,
-  syncArrivingDisk,
-} from "../../vm/disk-file.ts";
-import { createSnapshot, listSnapshots, removeSnapshot, revertDisk } from "../../vm/disk-snapshots.ts";
-import { holdStillDisk } from "../../vm/held-disk.ts";
+  placeArrivedVolume,
+  removeArrivingVolume,
+  requireVolume,
+  syncArrivingVolume,
+} from "../../vm/volume-file.ts";
+import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../vm/volume-snapshots.ts";
+import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
-import { IncomingDisk, removeIncomingDisks } from "../../vm/incoming-disk.ts";
+import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
 import { connectBoth } from "../../vm/qemu/disk-mirror.ts";
 import {
   isUp,
@@ -216,13 +216,13 @@ export interface RunDirectories {
   readonly uuidOf: (dir: RunDir) => string;
   /** Returns true if the directory contains data that the VM has written. */
   readonly holdsData: (dir: RunDir, spec: VmSpec) => boolean;
-  /** Returns true if the VM has a disk here, or ran here and therefore had one. */
-  readonly hadDisk: (dir: RunDir) => Promise<boolean>;
-  /** Path of the disk of a VM. */
-  readonly diskOf: (dir: RunDir) => string;
-  /** Creates the directory for a new disk, and returns the path of the disk. */
-  readonly newDisk: (dir: RunDir) => Promise<string>;
-  /** The disk that comes with a live migration, until it is in its place. */
+  /** Returns true if the VM has a volume here, or ran here and therefore had one. */
+  readonly hadVolume: (dir: RunDir) => Promise<boolean>;
+  /** Path of the volume of a VM. */
+  readonly volumeOf: (dir: RunDir) => string;
+  /** Creates the directory for a new volume, and returns the path of the volume. */
+  readonly newVolume: (dir: RunDir) => Promise<string>;
+  /** The volume that comes with a live migration, until it is in its place. */
   readonly arriving: {
     /** Makes durable what has come so far. Returns the free space beside it. */
     readonly sync: (dir: RunDir) => Promise<number>;
@@ -235,10 +235,10 @@ export interface RunDirectories {
   readonly isFree: (dir: RunDir) => Promise<boolean>;
   /** Returns why the guest reaches no other machine, or null. */
   readonly isolation: (dir: RunDir) => string | null;
-  /** Deletes the disks that clients sent to an earlier daemon for VMs that were not created. */
+  /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
   /** Prepares the disks of a VM for its start. Throws if they are missing and the VM has run before. */
-  readonly requireDisk: (dir: RunDir, spec: VmSpec, hasRun: boolean) => Promise<void>;
+  readonly requireVolume: (dir: RunDir, spec: VmSpec, hasRun: boolean) => Promise<void>;
 }
 
 export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDirectories {
@@ -248,18 +248,18 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     list: () => listRunDirectories(parent),
     uuidOf,
     holdsData,
-    hadDisk,
-    diskOf: diskPath,
-    newDisk: async (dir) => {
+    hadVolume,
+    volumeOf: volumePath,
+    newVolume: async (dir) => {
       await makeRunDirectory(dir);
-      return diskPath(dir);
+      return volumePath(dir);
     },
-    arriving: { sync: syncArrivingDisk, place: placeArrivedDisk, remove: removeArrivingDisk },
+    arriving: { sync: syncArrivingVolume, place: placeArrivedVolume, remove: removeArrivingVolume },
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,
-    removeIncoming: () => removeIncomingDisks(parent),
-    requireDisk,
+    removeIncoming: () => removeIncomingVolumes(parent),
+    requireVolume,
   };
 }
 
@@ -310,14 +310,14 @@ export async function endOfConsole(dir: RunDir, characters: number): Promise<str
   return text.slice(-characters).replace(/^[\udc00-\udfff]/, "");
 }
 
-/** Opens a disk that a client sends for a VM that is to be created. */
-export const openIncomingDisk = IncomingDisk.open;
+/** Opens a volume that a client sends for a VM that is to be created. */
+export const openIncomingVolume = IncomingVolume.open;
 
 /** Snapshots in the run directory of a VM. */
 export const snapshotFiles = {
   list: listSnapshots,
   create: createSnapshot,
-  revert: revertDisk,
+  revert: revertVolume,
   remove: removeSnapshot,
 };
 
@@ -337,8 +337,8 @@ export { identify as identifyCertificate } from "../../transport/tls/identify.ts
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
-export type { DiskSnapshot } from "../../vm/disk-snapshots.ts";
-export type { DiskPiece, DiskProgress } from "../../vm/disk-copy.ts";
+export type { VolumeSnapshot } from "../../vm/volume-snapshots.ts";
+export type { VolumePiece, VolumeProgress } from "../../vm/volume-transfer.ts";
 export {
   bridgesHere,
   builtInMemoryMib,
@@ -351,9 +351,9 @@ export {
   maxMessageBytes,
   inspectRun,
   probeOf,
-  holdStillDisk,
+  holdStillVolume,
   readSection,
-  receiveDisk,
+  receiveVolume,
   sectionOf,
   startedMs,
 };

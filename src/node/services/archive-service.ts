@@ -1,6 +1,6 @@
 /**
- * Disks of VMs for archives: `vm backup` reads them as they are at one point in time, and `vm restore` sends them for
- * new VMs. Any node accepts these requests and forwards them to the worker that has or gets the disk.
+ * Volumes of VMs for archives: `vm backup` reads them as they are at one point in time, and `vm restore` sends them for
+ * new VMs. Any node accepts these requests and forwards them to the worker that has or gets the volume.
  */
 
 import { randomUUID } from "node:crypto";
@@ -24,7 +24,7 @@ import type { Connection } from "../../transport/client.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, titleOf } from "../../workload-name.ts";
-import { withBoundDisk } from "./bound-vms.ts";
+import { withBoundVolume } from "./bound-vms.ts";
 import { recordAccess } from "./access-record.ts";
 import { growthHandlers } from "./disk-growth.ts";
 import { requireResources } from "./host-access.ts";
@@ -32,7 +32,7 @@ import { readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import { snapshotHandlers } from "./snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
-import { requireVolumes } from "./volume-service.ts";
+import { requireVolumeLevel } from "./volume-service.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
@@ -55,7 +55,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
     holdDisk: (request, context) => holdDisk(parts, request, context),
     async *readHeldDisk(request, context) {
       requireCluster(parts);
-      if (request.nodeId === parts.self) return yield* parts.heldDisks.read(request);
+      if (request.nodeId === parts.self) return yield* parts.heldVolumes.read(request);
       const worker = dialWorker(parts, request.nodeId, context);
       try {
         yield* worker.vm.readHeldDisk(request);
@@ -66,7 +66,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
     receiveDisk: (request, context) => receiveDisk(parts, request, context),
     async writeDisk(chunk, context) {
       requireCluster(parts);
-      if (chunk.nodeId === parts.self) await parts.incomingDisks.write(chunk);
+      if (chunk.nodeId === parts.self) await parts.incomingVolumes.write(chunk);
       else await atWorker(parts, chunk.nodeId, context, (worker) => worker.vm.writeDisk(chunk));
       return {};
     },
@@ -85,7 +85,7 @@ async function* holdDisk(
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    yield* parts.heldDisks.hold(vm, context.signal);
+    yield* parts.heldVolumes.hold(vm, context.signal);
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
@@ -104,7 +104,7 @@ async function* holdCopy(
     });
   if (node === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", name);
-    return yield* parts.heldDisks.holdCopy(vm, context.signal);
+    return yield* parts.heldVolumes.holdCopy(vm, context.signal);
   }
   const worker = dialWorker(parts, node, context);
   try {
@@ -121,11 +121,11 @@ async function* receiveDisk(
 ): AsyncGenerator<Init<IncomingDisk>> {
   await readAs(parts, { consistent: true }, context);
   const { bytes } = request;
-  if (bytes > 0) requireVolumes(parts);
+  if (bytes > 0) requireVolumeLevel(parts);
   const node = placeFor(parts, request);
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
   if (node === parts.self)
-    return yield* parts.incomingDisks.receive({ ...request, uuid: randomUUID() }, context.signal);
+    return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID() }, context.signal);
   const worker = dialWorker(parts, node, context);
   try {
     yield* worker.vm.receiveDisk({ ...request, node });
@@ -135,8 +135,8 @@ async function* receiveDisk(
 }
 
 /**
- * Chooses the worker as `vm create` would, but prefers that of a disk with the same content, which can share its blocks
- * or is copied fastest there. Throws if the VM cannot be created now.
+ * Chooses the worker as `vm create` would, but prefers that of a volume with the same content, which can share its
+ * blocks or is copied fastest there. Throws if the VM cannot be created now.
  */
 function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
   const spec = specOf(parts, text);
@@ -165,7 +165,7 @@ function specOf(parts: VmServiceParts, text: string): VmSpec {
   return valid;
 }
 
-/** Creates the VM on the worker that has received its disk. */
+/** Creates the VM on the worker that has received its volume. */
 async function createWithDisk(
   parts: VmServiceParts,
   request: VmRestoreRequest,
@@ -179,14 +179,14 @@ async function createWithDisk(
   if (node !== parts.self)
     return atWorker(parts, node, context, (worker, timeoutMs) => worker.vm.createWithDisk(request, { timeoutMs }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
-  const command = request.bindsDisk ? withBoundDisk(parts.replica.machine, asked) : asked;
+  const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, asked) : asked;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {
     await readAs(parts, { consistent: true }, context);
     return parts.replica.machine.vmUuids.has(uuid);
   };
-  return parts.incomingDisks.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
+  return parts.incomingVolumes.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
 }
 
 async function atWorker<T>(

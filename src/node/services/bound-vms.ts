@@ -20,8 +20,8 @@ type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
 const knockMs = 1_500;
 
-/** Binds a new VM that has a disk, unless its `failover` is given: no other worker could start it anyway. */
-export function withBoundDisk(state: MachineState, command: Create): Create {
+/** Binds a new VM that has a volume, unless its `failover` is given: no other worker could start it anyway. */
+export function withBoundVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
   if (spec.failover !== undefined || levelOf(state) < bondLevel) return command;
   const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;

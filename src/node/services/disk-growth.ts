@@ -9,7 +9,7 @@ import { disksOf } from "../../volume-layout.ts";
 import { hashedEnvelope, readAs, timeoutOf } from "./service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { fitDisks, fitHere } from "./guest-disks.ts";
-import { requireVolumes } from "./volume-service.ts";
+import { requireVolumeLevel } from "./volume-service.ts";
 
 export function growthHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], "growDisk" | "extendDisk"> {
   return {
@@ -27,7 +27,7 @@ async function growDisk(
   request: GrowDiskRequest,
   context: CallContext,
 ): Promise<Init<GrowDiskResponse>> {
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const name = parseWorkload("vm", request.name);
   const disk = request.disk === "" ? {} : { disk: request.disk };
   const command = { kind: "volume-grow", name, diskMib: request.diskMib, ...disk } as const;

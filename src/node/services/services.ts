@@ -20,8 +20,8 @@ import type { BuiltInImage, DialNode } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { Levels } from "../membership/levels.ts";
-import type { HeldDisks } from "../worker/held-disks.ts";
-import type { IncomingDisks } from "../worker/incoming-disks.ts";
+import type { HeldVolumes } from "../worker/held-volumes.ts";
+import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { LocalImages } from "../worker/local-images.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
@@ -53,12 +53,12 @@ export interface DaemonParts extends BackupParts {
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
-  /** Accepts the connection over which the disk of a VM leaves for the target of its live migration. */
+  /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
   readonly mirrorDisk: (move: VmCarryRequest, disk: Duplex) => void;
-  /** A section of the disk of a VM that moves from here. */
-  readonly sendDisk: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
-  readonly heldDisks: HeldDisks;
-  readonly incomingDisks: IncomingDisks;
+  /** A section of the volume of a VM that moves from here. */
+  readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
+  readonly heldVolumes: HeldVolumes;
+  readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;

@@ -13,7 +13,7 @@ import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../workload-name.ts";
 import { reportUntil } from "../worker/heartbeat.ts";
-import { hasDisk } from "../worker/held-disks.ts";
+import { hasVolumeHere } from "../worker/held-volumes.ts";
 import { recordAccess } from "./access-record.ts";
 import { readAs } from "./service-parts.ts";
 import { workerNames } from "./views.ts";
@@ -65,7 +65,7 @@ async function change(
 ): Promise<Init<SnapshotProgress>> {
   const name = parseName(snapshot, "snapshot name");
   const title = titleOf(vm.spec.name);
-  if (!hasDisk(vm)) throw new UserError("WRONG_STATE", `${title} has no disk yet`);
+  if (!hasVolumeHere(vm)) throw new UserError("WRONG_STATE", `${title} has no disk yet`);
   switch (action) {
     case "create": {
       const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, signal);

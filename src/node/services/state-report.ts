@@ -105,7 +105,7 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   reportRoom(listWorkers(machine), report);
 }
 
-/** Counts the copies of disks that are not the disk of their VM. */
+/** Counts the copies of volumes other than the primary ones. */
 function copyStates(machine: MachineState, vms: readonly VmRecord[]): Readonly<Record<string, number>> {
   const states = { copying: 0, complete: 0, failed: 0, kept: 0, only: 0 };
   for (const { isOnly } of listCopies(machine)) states[isOnly === true ? "only" : "kept"] += 1;

@@ -6,7 +6,7 @@ import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/lease.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
-import { diskWait } from "../../machine/decisions/local-disk.ts";
+import { volumeWait } from "../../machine/decisions/local-volume.ts";
 import { serviceState } from "../../machine/model/service-state.ts";
 import { taskState } from "../../machine/model/task-state.ts";
 import { listWorkers } from "../../machine/state/query.ts";
@@ -111,7 +111,7 @@ export function vmView(
   const { spec, uuid, owner, desired, generation, failure, exit, placement, changedIndex } = vm;
   const { name, driver, cpus, memoryMib } = spec;
   const image = spec.boot === undefined ? spec.image : "";
-  const wait = diskWait(machine, vm) ?? workerWait(machine, vm);
+  const wait = volumeWait(machine, vm) ?? workerWait(machine, vm);
   const unseen = unseenText(machine, vm);
   const reported = unseen === null ? observedState(vm, wait, blocked) : "unreachable";
   const doubt =
@@ -143,7 +143,7 @@ export function vmView(
 /** Returns the state of a VM as users see it, without what only its worker knows. */
 export function stateInWords(machine: MachineState, vm: VmRecord): string {
   if (unseenText(machine, vm) !== null) return "unreachable";
-  return observedState(vm, diskWait(machine, vm) ?? workerWait(machine, vm), undefined);
+  return observedState(vm, volumeWait(machine, vm) ?? workerWait(machine, vm), undefined);
 }
 
 /** Says why nobody knows the state of a bound VM, or returns null. One that was reported to have ended stays so. */

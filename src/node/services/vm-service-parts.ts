@@ -9,8 +9,8 @@ import type { Init } from "../../transport/wire.ts";
 import type { RunDir, VmHandle } from "../../vm/driver.ts";
 import { kindOf, titleOf } from "../../workload-name.ts";
 import type { VmHere } from "../peers.ts";
-import type { HeldDisks } from "../worker/held-disks.ts";
-import type { IncomingDisks } from "../worker/incoming-disks.ts";
+import type { HeldVolumes } from "../worker/held-volumes.ts";
+import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import type { HealthParts } from "./worker-health.ts";
@@ -25,12 +25,12 @@ export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly localPid: (uuid: string) => number;
   /** Sends the memory of a VM that moves to another worker. */
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
-  /** Accepts the connection over which the disk of a VM leaves for the target of its live migration. */
+  /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
   readonly mirrorDisk: (move: VmCarryRequest, disk: Duplex) => void;
-  /** A section of the disk of a VM that moves from here. */
-  readonly sendDisk: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
-  readonly heldDisks: HeldDisks;
-  readonly incomingDisks: IncomingDisks;
+  /** A section of the volume of a VM that moves from here. */
+  readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
+  readonly heldVolumes: HeldVolumes;
+  readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;

@@ -29,9 +29,9 @@ import { consoleOf } from "./console-stream.ts";
 import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../machine/model/image-record.ts";
-import { withBoundDisk } from "./bound-vms.ts";
-import { diskAdvice } from "./disk-advice.ts";
-import { refuseMoveFromDisk } from "./disk-moves.ts";
+import { withBoundVolume } from "./bound-vms.ts";
+import { volumeAdvice } from "./volume-advice.ts";
+import { refuseMigrationFromVolume } from "./volume-refusals.ts";
 import { ExecInputs } from "./exec-input.ts";
 import { guestField } from "./guest-machine.ts";
 import { requireResources } from "./host-access.ts";
@@ -43,7 +43,7 @@ import { freshness, type Silence, vmView, workerNames } from "./views.ts";
 import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
-import { giveUpDisk, volumeHandlers } from "./volume-service.ts";
+import { giveUpVolume, volumeHandlers } from "./volume-service.ts";
 import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "./vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
@@ -151,7 +151,7 @@ async function migrateVm(
   await readAs(parts, { consistent: true }, context);
   const place = placeAskedFor(parts, "to", request.to);
   const name = parseWorkload("vm", request.name);
-  await refuseMoveFromDisk(parts, name, place.to);
+  await refuseMigrationFromVolume(parts, name, place.to);
   const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
     ? { kind: "vm-carry", name, ...place, ...disk, ...(await guestField(parts, name)) }
@@ -176,7 +176,7 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
   return {
     create: (request, context) => createVm(parts, request, context),
     async start(request, context) {
-      if (request.acceptDataLoss) await giveUpDisk(parts, request, context);
+      if (request.acceptDataLoss) await giveUpVolume(parts, request, context);
       return changeVm(parts, request, { kind: "vm-start", name: nameOf(request.name) }, context);
     },
     stop: (request, context) => changeVm(parts, request, { kind: "vm-stop", ...stopOf("vm", request) }, context),
@@ -194,7 +194,7 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
     },
     async *readDisk(request) {
       requireCluster(parts);
-      yield* parts.sendDisk(request);
+      yield* parts.sendVolume(request);
     },
     ...archiveHandlers(parts, (asked, command, context) => changeVm(parts, asked, command, context)),
     ...volumeHandlers(parts),
@@ -240,7 +240,7 @@ async function createVm(
   if (takesMemoryOfImage(request) || (bindsDisk && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
   const command = createCommand(parts, request);
-  return changeVm(parts, request, bindsDisk ? withBoundDisk(parts.replica.machine, command) : command, context);
+  return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
 }
 
 /**
@@ -281,6 +281,6 @@ function respond(
   const view = vmView(replica.machine, vm, owner, here);
   // When a worker has lost a VM and restarts it, the record still says `running`.
   const observed = here.isUp === false && ranUnderFormerLease(replica.machine, vm) ? "pending" : view.observed;
-  const advice = diskAdvice(replica.machine, vm);
+  const advice = volumeAdvice(replica.machine, vm);
   return { index, freshness: fresh, vm: { ...view, observed, doing: here.doing, advice } };
 }

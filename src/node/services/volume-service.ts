@@ -1,4 +1,4 @@
-/** Shows the disks of VMs and their copies, and allows the deletion of copies. */
+/** Shows the volumes of VMs and their copies, and allows the deletion of copies. */
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../errors.ts";
@@ -24,7 +24,7 @@ import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { disksOf, usedMib } from "../../volume-layout.ts";
 import { fitDisks } from "./guest-disks.ts";
-import { refuseLastCopy } from "./disk-moves.ts";
+import { refuseLastCopy } from "./volume-refusals.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "./service-parts.ts";
 import { slicesOf } from "./slices.ts";
 import { workerNames } from "./views.ts";
@@ -81,7 +81,7 @@ async function forgetVolume(
   context: CallContext,
 ): Promise<Init<VolumeForgetResponse>> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const vm = parseWorkload("vm", request.vm);
   const node = parts.resolveNode(request.node);
   const copies = listCopies(parts.replica.machine).filter((copy) => copy.vm === vm && copy.node === node);
@@ -101,7 +101,7 @@ async function createVolume(
   request: VolumeCreateRequest,
   context: CallContext,
 ): Promise<Init<VolumeCreateResponse>> {
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const name = parseWorkload("vm", request.vm);
   const { name: disk = "", diskMib = 0 } = request.disk ?? {};
   const { index } = await execute(parts, request, { kind: "volume-add", name, disk: { name: disk, diskMib } }, context);
@@ -116,7 +116,7 @@ async function attachVolume(
   isAttached: boolean,
   context: CallContext,
 ): Promise<Init<VolumeChangeResponse>> {
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const name = parseWorkload("vm", request.vm);
   const command = { kind: "volume-attach", name, disk: request.disk, isAttached } as const;
   const { index, value } = await execute(parts, request, command, context);
@@ -134,7 +134,7 @@ async function deleteVolume(
   context: CallContext,
 ): Promise<Init<VolumeChangeResponse>> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const name = parseWorkload("vm", request.vm);
   const { disk } = request;
   const vm = vmNamed(parts, name);
@@ -150,10 +150,14 @@ async function deleteVolume(
   return { index, changed: value.changed };
 }
 
-/** Allows a VM to start without its disk, which is on a worker that does not answer. */
-export async function giveUpDisk(parts: VmServiceParts, { name }: VmNameRequest, context: CallContext): Promise<void> {
+/** Allows a VM to start without its volume, which is on a worker that does not answer. */
+export async function giveUpVolume(
+  parts: VmServiceParts,
+  { name }: VmNameRequest,
+  context: CallContext,
+): Promise<void> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumes(parts);
+  requireVolumeLevel(parts);
   const vm = getVm(parts.replica.machine, parseWorkload("vm", name));
   if (vm === undefined || vm.disk !== "made") return;
   const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
@@ -169,7 +173,7 @@ async function execute(
   return parts.requests.execute<VmAnswered>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
 }
 
-/** Throws if the state of this cluster does not record where disks are. */
-export function requireVolumes(parts: VmServiceParts): void {
+/** Throws if the state of this cluster does not record where volumes are. */
+export function requireVolumeLevel(parts: VmServiceParts): void {
   requireLevel(parts, volumeLevel, "disks can be moved, restored and enlarged");
 }

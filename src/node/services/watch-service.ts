@@ -4,7 +4,7 @@ import { UserError } from "../../errors.ts";
 import { eventFloor, eventsAfter, type ShownEvent } from "../../machine/state/events.ts";
 import { keyEventsOf } from "../../machine/key-requests.ts";
 import type { KeyChange } from "../../machine/state/history.ts";
-import { waitingForDisksOf } from "../../machine/decisions/local-disk.ts";
+import { waitingForVolumesOf } from "../../machine/decisions/local-volume.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type {
@@ -123,7 +123,7 @@ function withWaiting(machine: MachineState, event: ShownEvent): ShownEvent {
   if (event.kind !== "worker" || event.what !== "failed" || event.node === null) return event;
   // The epoch of a lease is the index of its log entry, so an earlier event concerns an earlier lease.
   if (event.index < (machine.leases.get(event.node)?.epoch ?? 0)) return event;
-  const names = waitingForDisksOf(machine, event.node);
+  const names = waitingForVolumesOf(machine, event.node);
   if (names.length === 0) return event;
   const wait =
     names.length === 1

@@ -22,7 +22,7 @@ import { isDeviceName } from "../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
 import { releaseBoundVms } from "./bound-vms.ts";
-import { refuseDrainFromDisks } from "./disk-moves.ts";
+import { refuseDrainFromVolumes } from "./volume-refusals.ts";
 import { refuseOccupied } from "../membership/occupied-worker.ts";
 import type { VmHere } from "../peers.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
@@ -60,7 +60,7 @@ export function workerService(parts: WorkerServiceParts): ServiceHandlers["worke
         throw new UserError("INVALID_ARGUMENT", `a worker cannot be made ${JSON.stringify(admin)}`);
       await readAs(parts, { consistent: true }, context);
       const worker = workerNamed(parts, node);
-      if (admin === "draining") await refuseDrainFromDisks(parts, worker);
+      if (admin === "draining") await refuseDrainFromVolumes(parts, worker);
       return changed(parts, asked, { kind: "worker-admin", node: worker, admin }, context);
     },
     async remove(asked, context) {

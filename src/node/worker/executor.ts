@@ -14,9 +14,9 @@ import { leaseClock } from "../host/concrete.ts";
 import type { LeasedVms } from "../leases/lease-loop.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { DiskTransfers } from "./disk-transfers.ts";
-import { HeldDisks } from "./held-disks.ts";
-import { IncomingDisks } from "./incoming-disks.ts";
+import { VolumeTransfers } from "./volume-transfers.ts";
+import { HeldVolumes } from "./held-volumes.ts";
+import { IncomingVolumes } from "./incoming-volumes.ts";
 import { LocalVms } from "./local-vms.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -40,9 +40,9 @@ export class Executor {
   readonly #images: VmImages;
   readonly #commands: VmCommands;
   readonly memory: MemoryTransfers;
-  readonly disks: DiskTransfers;
-  readonly heldDisks: HeldDisks;
-  readonly incomingDisks: IncomingDisks;
+  readonly disks: VolumeTransfers;
+  readonly heldVolumes: HeldVolumes;
+  readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   /** Requests in progress, by id. */
   readonly #open = new Map<number, AbortController>();
@@ -59,10 +59,10 @@ export class Executor {
     this.#vms = new LocalVms(options, (event) => this.#handle(event));
     this.#images = new VmImages(options.images);
     this.#commands = new VmCommands(requests, log);
-    this.disks = new DiskTransfers(options, this.#vms);
-    this.heldDisks = new HeldDisks(options, this.#vms);
-    this.snapshots = new Snapshots(options, this.#vms, this.heldDisks);
-    this.incomingDisks = new IncomingDisks(options, this.heldDisks);
+    this.disks = new VolumeTransfers(options, this.#vms);
+    this.heldVolumes = new HeldVolumes(options, this.#vms);
+    this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
+    this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.disks, (event) => this.#handle(event));
     const limits = { bootDeadlineMs, stopGraceMs, moves };
     // The leases of this node are created after the executor, so `mayRun` cannot be called yet.

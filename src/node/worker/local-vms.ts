@@ -24,7 +24,7 @@ export class LocalVms {
   readonly #options: Pick<ExecutorOptions, "runs" | "drivers" | "machine" | "log">;
   readonly #report: (event: VmEvent) => void;
   readonly #handles = new Map<string, VmHandle>();
-  /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its disk, or its deletion. */
+  /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its volume, or its deletion. */
   readonly #exclusive = new Map<string, Promise<unknown>>();
   /** Processes that the worker does not know yet. */
   #new: VmHandle[] = [];
@@ -85,12 +85,12 @@ export class LocalVms {
         return this.#launch(request);
       case "check-disk":
         return void (await this.#afterOthers(request.uuid, () =>
-          runs.requireDisk(runs.of(request.uuid), request.spec, request.hasRun),
+          runs.requireVolume(runs.of(request.uuid), request.spec, request.hasRun),
         ));
       case "make-disk":
-        return void (await this.#driver(request.spec.driver).makeDisk(request.spec, runs.of(request.uuid)));
+        return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
       case "find-disk":
-        return runs.hadDisk(runs.of(request.uuid));
+        return runs.hadVolume(runs.of(request.uuid));
       case "delete-copy":
         // The driver that ran the VM here is unknown, so all of them are asked. Each refuses while its process runs.
         return void (await this.#afterOthers(request.uuid, async () => {
@@ -174,7 +174,7 @@ export class LocalVms {
     throw new UserError("WRONG_STATE", "the VM runs, or its disk is being changed", { next: "Stop the VM first." });
   }
 
-  /** True if the VM runs here, is being started, or its disk is being changed. */
+  /** True if the VM runs here, is being started, or its volume is being changed. */
   isInUse(uuid: string): boolean {
     return this.#handles.has(uuid) || this.#exclusive.has(uuid);
   }

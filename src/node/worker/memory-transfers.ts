@@ -1,6 +1,6 @@
 /**
- * Transfers the memory of VMs between two workers, as a stream of bytes over gRPC. For a VM with a disk, the target
- * first opens a second stream, over which the disk comes (`disk-arrival.ts`).
+ * Transfers the memory of VMs between two workers, as a stream of bytes over gRPC. For a VM with a volume, the target
+ * first opens a second stream, over which the volume comes (`volume-arrival.ts`).
  */
 
 import type { Duplex } from "node:stream";
@@ -11,15 +11,15 @@ import type { VmCarryChunk, VmCarryRequest } from "../../transport/messages.gene
 import type { Init } from "../../transport/wire.ts";
 import type { MemoryQuestion, Request, ResultOf, VmEffect, VmEvent } from "../../worker/vms/event.ts";
 import { monotonicClock } from "../host/concrete.ts";
-import { DiskArrival } from "./disk-arrival.ts";
-import type { DiskTransfers } from "./disk-transfers.ts";
+import { VolumeArrival } from "./volume-arrival.ts";
+import type { VolumeTransfers } from "./volume-transfers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 
 const dialMs = 5_000;
 
-/** Time within which the target must open the connection for the disk. */
-const diskWithinMs = 10_000;
+/** Time within which the target must open the connection for the volume. */
+const volumeWithinMs = 10_000;
 
 /** Time within which the end of a process is noticed after its connections have broken. */
 const endWithinMs = 1_000;
@@ -52,17 +52,17 @@ interface Transfer {
 export class MemoryTransfers {
   readonly #options: Pick<ExecutorOptions, "trace" | "dialNode" | "self" | "runs">;
   readonly #vms: LocalVms;
-  readonly #progress: Pick<DiskTransfers, "show" | "hide">;
+  readonly #progress: Pick<VolumeTransfers, "show" | "hide">;
   readonly #report: (event: VmEvent) => void;
-  /** Connections for disks, by uuid and move, until the disks are sent. */
-  readonly #disks = new Map<string, Signal<Duplex>>();
+  /** Connections for volumes, by uuid and move, until the volumes are sent. */
+  readonly #connections = new Map<string, Signal<Duplex>>();
   readonly #transfers = new Map<number, Transfer>();
   #lastId = 0;
 
   constructor(
     options: Pick<ExecutorOptions, "trace" | "dialNode" | "self" | "runs">,
     vms: LocalVms,
-    progress: Pick<DiskTransfers, "show" | "hide">,
+    progress: Pick<VolumeTransfers, "show" | "hide">,
     report: (event: VmEvent) => void,
   ) {
     this.#options = options;
@@ -71,7 +71,7 @@ export class MemoryTransfers {
     this.#report = report;
   }
 
-  /** At the target: receives the disk, if there is one, and all of the memory into the process that waits for it. */
+  /** At the target: receives the volume, if there is one, and all of the memory into the process that waits for it. */
   async fetch(
     { from, question, diskMib }: Extract<Request, { kind: "fetch-memory" }>,
     signal: AbortSignal,
@@ -95,15 +95,15 @@ export class MemoryTransfers {
       }
     };
     const openDisk = (): Duplex => source.openDisk({ ...question, clock: trace.clock });
-    let disk: DiskArrival | null = null;
+    let arrival: VolumeArrival | null = null;
     try {
-      if (diskMib > 0) disk = await DiskArrival.begin(runs, question.uuid, memory, openDisk);
+      if (diskMib > 0) arrival = await VolumeArrival.begin(runs, question.uuid, memory, openDisk);
       await memory.receive(pieces());
       if (stillSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
-      await disk?.complete(signal);
+      await arrival?.complete(signal);
       return { stillMs: monotonicClock() - stillSinceMs, bytes };
     } catch (error) {
-      const failure = await disk?.abandon();
+      const failure = await arrival?.abandon();
       // If the process has ended, its last words are the reason. The worker reads them when it learns of the end.
       if (failure == null) await Promise.race([handle?.ended, delay(endWithinMs, null, { ref: false })]);
       throw failure ?? error;
@@ -138,32 +138,32 @@ export class MemoryTransfers {
     }
   }
 
-  /** At the source: the target has opened the connection for the disk of a VM. */
-  connectDisk({ uuid, move }: VmCarryRequest, disk: Duplex): void {
+  /** At the source: the target has opened the connection for the volume of a VM. */
+  connectVolume({ uuid, move }: VmCarryRequest, connection: Duplex): void {
     const key = `${uuid}/${move}`;
-    this.#connectionOf(key).resolve(disk);
-    disk.once("close", () => this.#disks.delete(key));
+    this.#connectionOf(key).resolve(connection);
+    connection.once("close", () => this.#connections.delete(key));
   }
 
   #connectionOf(key: string): Signal<Duplex> {
-    const connection = this.#disks.get(key) ?? new Signal<Duplex>();
-    this.#disks.set(key, connection);
+    const connection = this.#connections.get(key) ?? new Signal<Duplex>();
+    this.#connections.set(key, connection);
     return connection;
   }
 
-  /** Sends the disk. Resolves when the target has all of it, apart from what the guest writes from then on. */
+  /** Sends the volume. Resolves when the target has all of it, apart from what the guest writes from then on. */
   async mirror({ id, uuid, move }: MemoryQuestion, signal: AbortSignal): Promise<void> {
     const memory = this.#vms.handleOf(uuid)?.memory;
     if (memory === undefined || !this.#transfers.has(id)) throw new UserError("UNREACHABLE", "the target has hung up");
     const key = `${uuid}/${move}`;
-    const late = delay(diskWithinMs, null, { ref: false });
-    const disk = await Promise.race([this.#connectionOf(key).promise, late]);
-    if (disk === null) {
-      this.#disks.delete(key);
+    const late = delay(volumeWithinMs, null, { ref: false });
+    const connection = await Promise.race([this.#connectionOf(key).promise, late]);
+    if (connection === null) {
+      this.#connections.delete(key);
       throw new UserError("UNREACHABLE", "the target has opened no connection for the disk");
     }
     try {
-      await memory.mirrorDisk(disk, signal, (progress) => this.#progress.show(uuid, progress));
+      await memory.mirrorDisk(connection, signal, (progress) => this.#progress.show(uuid, progress));
     } finally {
       this.#progress.hide(uuid);
     }

@@ -1,11 +1,13 @@
-/** Snapshots of the disks of VMs on this worker. They are files beside the disk, which the replicated state omits. */
+/**
+ * Snapshots of the volumes of VMs on this worker. They are files beside the volume, which the replicated state omits.
+ */
 
 import { atNode, UserError } from "../../errors.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import { type DiskSnapshot, snapshotFiles } from "../host/concrete.ts";
+import { type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import type { HeldDisks } from "./held-disks.ts";
+import type { HeldVolumes } from "./held-volumes.ts";
 import type { LocalVms } from "./local-vms.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
@@ -14,35 +16,35 @@ export class Snapshots {
   readonly #self: ExecutorOptions["self"];
   readonly #runs: ExecutorOptions["runs"];
   readonly #vms: LocalVms;
-  readonly #held: HeldDisks;
-  /** VMs whose disk is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
+  readonly #held: HeldVolumes;
+  /** VMs whose volume is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
   readonly #copying = new Map<string, { readonly signal: AbortSignal | undefined; readonly done: Promise<unknown> }>();
 
-  constructor({ self, runs }: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms, held: HeldDisks) {
+  constructor({ self, runs }: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms, held: HeldVolumes) {
     this.#self = self;
     this.#runs = runs;
     this.#vms = vms;
     this.#held = held;
   }
 
-  list(uuid: string): Promise<readonly DiskSnapshot[]> {
+  list(uuid: string): Promise<readonly VolumeSnapshot[]> {
     return snapshotFiles.list(this.#runs.of(uuid));
   }
 
   /** Also while the VM runs. `signal` ends the copy. */
   create(vm: VmRecord, name: string, onBytes: OnBytes, signal?: AbortSignal): Promise<Partial<Freeze>> {
     return this.#alone(vm.uuid, signal, async () => {
-      const disk = await this.#held.open(vm);
+      const volume = await this.#held.open(vm);
       try {
-        await snapshotFiles.create(this.#runs.of(vm.uuid), name, disk, onBytes, signal);
-        return disk;
+        await snapshotFiles.create(this.#runs.of(vm.uuid), name, volume, onBytes, signal);
+        return volume;
       } finally {
-        await disk.release();
+        await volume.release();
       }
     });
   }
 
-  /** The VM must not run. Its present disk becomes the snapshot `former`. */
+  /** The VM must not run. Its present volume becomes the snapshot `former`. */
   revert({ uuid }: VmRecord, name: string, former: string, onBytes: OnBytes, signal?: AbortSignal): Promise<void> {
     return this.#alone(uuid, signal, () =>
       this.#vms.whileStopped(uuid, () => snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal)),

@@ -2,7 +2,7 @@
 
 import { isFree } from "../../machine/decisions/migration.ts";
 import { getVm } from "../../machine/state/query.ts";
-import type { DiskReceived, Request } from "../../worker/vms/event.ts";
+import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
 import type { Waiting } from "./executor.ts";
 import type { SimulatedNode } from "./node.ts";
 
@@ -16,7 +16,7 @@ type CopyRequest = Extract<Request, { kind: "copy-disk" }>;
 export function fetchDisk(node: SimulatedNode, request: CopyRequest, waiting: Waiting): void {
   const { network, nodes } = node.world;
   const { incarnation, chance } = node;
-  const done = (received: DiskReceived): void => {
+  const done = (received: VolumeReceived): void => {
     if (waiting.isOpen()) waiting.done(received);
   };
   node.later(answerWithinMs, () => done({ kind: "interrupted", reason: "no answer", hasAdvanced: false }));

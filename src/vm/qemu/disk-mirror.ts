@@ -15,7 +15,7 @@ import type { OnProgress, RunDir } from "../driver.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { JoinedConnections } from "./joined-connections.ts";
-import { diskNode, rangePrefix } from "./qemu-arguments.ts";
+import { volumeNode, rangePrefix } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
 
 const mirrorSocket = "mirror.sock";
@@ -118,7 +118,7 @@ export class DiskMirror {
   async accept(): Promise<Duplex> {
     await rm(join(this.#dir.path, mirrorSocket), { force: true });
     await this.#must("nbd-server-start", { addr: { type: "unix", data: { path: mirrorSocket } } });
-    this.#exported = rangesIn(await blockNodes(this.#ask)) ?? [diskNode];
+    this.#exported = rangesIn(await blockNodes(this.#ask)) ?? [volumeNode];
     for (const node of this.#exported) {
       const options = { id: node, name: exportOf(node), "node-name": node, writable: true };
       await this.#must("block-export-add", { type: "nbd", ...options });
@@ -183,12 +183,12 @@ export class DiskMirror {
     return (await this.#devices()).length > 0;
   }
 
-  /** Returns the names of the disks. That of a single one is not `diskNode` if an older version has started QEMU. */
+  /** Returns the names of the disks. That of a single one is not `volumeNode` if an older version has started QEMU. */
   async #devices(): Promise<readonly string[]> {
     const nodes = await blockNodes(this.#ask);
     const ranges = rangesIn(nodes);
     if (ranges !== null) return ranges;
-    if (nodes.has(diskNode)) return [diskNode];
+    if (nodes.has(volumeNode)) return [volumeNode];
     type Device = { readonly device: string; readonly inserted?: object };
     const devices = await this.#ask("query-block", {}, answerMs);
     if (devices === null) throw failed("QEMU did not carry out query-block");
@@ -203,7 +203,7 @@ export class DiskMirror {
 
 /** Both sides have the same names for ranges. A single disk may have another one at the source. */
 function exportOf(node: string): string {
-  return node.startsWith(rangePrefix) ? node : diskNode;
+  return node.startsWith(rangePrefix) ? node : volumeNode;
 }
 
 function sum(numbers: readonly number[]): number {

@@ -15,7 +15,7 @@ const replyMagic = 0x67446698;
 const handshakeFlags = 3;
 const exportNameOption = 1;
 const headerBytes = 16;
-/** Maximum time for one read. Nobody can release the disk while a read is in progress. */
+/** Maximum time for one read. Nobody can release the volume while a read is in progress. */
 const answerMs = 60_000;
 
 export class NbdReader {

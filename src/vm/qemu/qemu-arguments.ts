@@ -9,7 +9,7 @@ import type { PublishedPort } from "../../machine/model/records.ts";
 import type { VmDisk } from "../../machine/model/vm-disks.ts";
 import { macOf, userAddress } from "../../nic.ts";
 import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../volume-layout.ts";
-import { arrivingDisk, diskFile } from "../disk-file.ts";
+import { arrivingVolume, volumeFile } from "../volume-file.ts";
 import { hostModel, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./qemu-guest-agent.ts";
 import { seedFile } from "./seed.ts";
@@ -109,7 +109,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
     ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, place) => nicArguments(bus, nic, place)),
-    ...(volume === undefined ? [] : volumeArguments(bus, machine.waits === true ? arrivingDisk : diskFile, volume)),
+    ...(volume === undefined ? [] : volumeArguments(bus, machine.waits === true ? arrivingVolume : volumeFile, volume)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort),
     ...(machine.waits === true ? ["-incoming", `unix:${memorySocket}`, "-S"] : []),
@@ -218,7 +218,7 @@ function forward({ protocol, address, port, guestPort }: PublishedPort): string 
 }
 
 /** Name of the block node of the volume. QMP commands about the disk refer to it. */
-export const diskNode = "top";
+export const volumeNode = "top";
 /** Block node between several disks and the volume. A filter is inserted below it, for all of them at once. */
 export const frontNode = "front";
 /** Names of the block nodes of several disks begin with this; their places in the volume follow. */
@@ -233,12 +233,12 @@ export const rangePrefix = "range-";
  *     device ── range-100 ──┘
  */
 function volumeArguments(bus: Bus, filename: string, volume: Volume): readonly string[] {
-  const top = ["-blockdev", JSON.stringify(volumeNode(diskNode, filename))];
+  const top = ["-blockdev", JSON.stringify(volumeBlockdev(volumeNode, filename))];
   if (bus === "device" && volume.disks === undefined)
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];
   return [
     ...top,
-    ...["-blockdev", JSON.stringify(frontOf(diskNode))],
+    ...["-blockdev", JSON.stringify(frontOf(volumeNode))],
     ...(bus === "pci" ? diskPorts : []),
     // A live migration also takes along disks that the guest does not have.
     ...disksOf(volume).flatMap((disk) => ["-blockdev", JSON.stringify(rangeOf(disk))]),
@@ -248,7 +248,7 @@ function volumeArguments(bus: Bus, filename: string, volume: Volume): readonly s
 }
 
 /** The file of the volume, with this name for its node. */
-export function volumeNode(node: string, filename: string): object {
+export function volumeBlockdev(node: string, filename: string): object {
   const file = { driver: "file", "node-name": `${node}-file`, filename, discard: "unmap" };
   return { driver: "raw", "node-name": node, discard: "unmap", file };
 }
@@ -269,7 +269,7 @@ export function rangeOf({ offsetMib, diskMib }: Range): object {
 }
 
 /** The device of a disk that is the volume itself. */
-const singleDisk = { id: "disk", drive: diskNode, serial: rootDisk } as const;
+const singleDisk = { id: "disk", drive: volumeNode, serial: rootDisk } as const;
 
 /** The device of a range, apart from `share-rw`. The guest sees the name of the disk as its serial number. */
 export function diskDevice(bus: Bus, disk: VmDisk): Readonly<Record<string, string>> {

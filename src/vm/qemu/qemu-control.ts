@@ -9,12 +9,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { Volume } from "../../volume-layout.ts";
 import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
-import type { HeldDisk } from "../held-disk.ts";
+import type { HeldVolume } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import { connectIn } from "../run-directory.ts";
 import { screenSocket } from "./qemu-arguments.ts";
-import { holdRunningDisk, releaseFormerHold } from "./qemu-hold.ts";
+import { holdRunningVolume, releaseFormerHold } from "./qemu-hold.ts";
 import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
@@ -57,12 +57,12 @@ export class QemuControl implements VmControl {
     this.memory = new QemuMemory(dir, ask);
     this.#disks = new QemuDisks(dir, ask);
     this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending);
-    this.memory.isDiskHeld = true; // until the opposite is known
+    this.memory.isVolumeHeld = true; // until the opposite is known
     this.#released = this.#connect(firstConnectMs)
       .then(() => releaseFormerHold(dir, ask))
       .then(() => this.#disks.finishFormer())
       .catch(() => undefined) // the next command tries again
-      .finally(() => (this.memory.isDiskHeld = false));
+      .finally(() => (this.memory.isVolumeHeld = false));
     this.#describe();
   }
 
@@ -117,10 +117,10 @@ export class QemuControl implements VmControl {
     await this.#try("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
   }
 
-  async holdDisk(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldDisk> {
+  async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
     const ask: AskQemu = (command, args, deadlineMs) => this.#try(command, args, deadlineMs);
-    return this.memory.holdDisk(() => holdRunningDisk(this.#dir, ask, atPoint));
+    return this.memory.holdVolume(() => holdRunningVolume(this.#dir, ask, atPoint));
   }
 
   async fitDisks(volume: Volume): Promise<WaitingDisks | null> {

@@ -12,20 +12,20 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../errors.ts";
 import type { VmDisk } from "../../machine/model/vm-disks.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume } from "../../volume-layout.ts";
-import { diskFile, diskPath } from "../disk-file.ts";
+import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
-import { freeGaps } from "../volume-file.ts";
+import { freeGaps } from "../volume-fitting.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import {
   devicePrefix,
   diskDevice,
-  diskNode,
   frontNode,
   frontOf,
   portPrefix,
   rangeNode,
   rangeOf,
   rangePrefix,
+  volumeBlockdev,
   volumeNode,
 } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
@@ -87,12 +87,12 @@ export class QemuDisks {
   async #fitSingle(volume: Volume): Promise<WaitingDisks | null> {
     if (volume.disks !== undefined) return { names: volume.disks.map(({ name }) => name), reason: reasons.noPorts };
     const size = volume.diskMib * mebibyte;
-    if ((await this.#size()) < size) await this.#must("block_resize", { "node-name": diskNode, size });
+    if ((await this.#size()) < size) await this.#must("block_resize", { "node-name": volumeNode, size });
     return null;
   }
 
   async #size(): Promise<number> {
-    return (await stat(diskPath(this.#dir))).size;
+    return (await stat(volumePath(this.#dir))).size;
   }
 
   async #devices(): Promise<ReadonlySet<string>> {
@@ -142,7 +142,7 @@ export class QemuDisks {
       if ((disk.offsetMib + disk.diskMib) * mebibyte >= (await this.#size())) await this.#grow(disk);
     }
     const bytes = volume.diskMib * mebibyte;
-    if ((await this.#size()) < bytes) await truncate(diskPath(this.#dir), bytes);
+    if ((await this.#size()) < bytes) await truncate(volumePath(this.#dir), bytes);
     if (((await blockNodes(this.#ask)).get(frontNode) ?? 0) < bytes) await this.#openAgain();
     for (const disk of disksOf(volume))
       if (!nodes.has(rangeNode(disk))) await this.#must("blockdev-add", rangeOf(disk));
@@ -153,7 +153,7 @@ export class QemuDisks {
    * only if no other disk is above the same node. So the disk gets a node of its own meanwhile.
    */
   async #grow(disk: VmDisk): Promise<void> {
-    const own = volumeNode(growingNode, diskFile) as { readonly file: object };
+    const own = volumeBlockdev(growingNode, volumeFile) as { readonly file: object };
     await this.#must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
     await this.#must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
@@ -175,12 +175,12 @@ export class QemuDisks {
   async #openAgain(): Promise<void> {
     await this.#ask("blockdev-del", { "node-name": nextNode }, answerMs); // refused if `front` uses it
     if (!(await blockNodes(this.#ask)).has(nextNode)) {
-      await this.#must("blockdev-add", volumeNode(nextNode, diskFile));
+      await this.#must("blockdev-add", volumeBlockdev(nextNode, volumeFile));
       await this.#must("blockdev-reopen", { options: [frontOf(nextNode)] });
     }
-    await this.#ask("blockdev-del", { "node-name": diskNode }, answerMs);
-    await this.#must("blockdev-add", volumeNode(diskNode, diskFile));
-    await this.#must("blockdev-reopen", { options: [frontOf(diskNode)] });
+    await this.#ask("blockdev-del", { "node-name": volumeNode }, answerMs);
+    await this.#must("blockdev-add", volumeBlockdev(volumeNode, volumeFile));
+    await this.#must("blockdev-reopen", { options: [frontOf(volumeNode)] });
     await this.#must("blockdev-del", { "node-name": nextNode });
   }
 
@@ -189,7 +189,7 @@ export class QemuDisks {
     const kept = new Set(disksOf(volume).map(rangeNode));
     for (const node of rangesIn(await blockNodes(this.#ask)) ?? [])
       if (!kept.has(node)) await this.#must("blockdev-del", { "node-name": node });
-    await freeGaps(diskPath(this.#dir), volume);
+    await freeGaps(volumePath(this.#dir), volume);
   }
 
   async #must(command: string, args: object): Promise<unknown> {

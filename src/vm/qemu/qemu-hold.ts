@@ -1,12 +1,12 @@
 /**
- * Holds the disk of a running VM at one point in time, by a filter between the device and the disk: before the guest
- * overwrites something, the filter copies it to a temporary file. The guest continues, and `disk.raw` always has all
- * that it writes. If the worker gets too little room for the temporary file, the held disk is given up: the log of the
- * daemon needs room, too.
+ * Holds the volume of a running VM at one point in time, by a filter between the device and the volume: before the
+ * guest overwrites something, the filter copies it to a temporary file. The guest continues, and `disk.raw` always has
+ * all that it writes. If the worker gets too little room for the temporary file, the held volume is given up: the log
+ * of the daemon needs room, too.
  *
  *     device ── filter (copy-before-write) ── top (disk.raw)
  *                  │                            │
- *               held.raw ◄── held disk (snapshot-access) ── NBD
+ *               held.raw ◄── held volume (snapshot-access) ── NBD
  */
 
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
@@ -15,18 +15,18 @@ import { join } from "node:path";
 import { UserError } from "../../errors.ts";
 import { commonHoles, findHoles, type FoundHoles, Holes } from "../../holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
-import { freeAt, sparedBytes } from "../disk-copy.ts";
-import { diskPath } from "../disk-file.ts";
+import { freeAt, sparedBytes } from "../volume-transfer.ts";
+import { volumePath } from "../volume-file.ts";
 import type { RunDir } from "../driver.ts";
-import type { HeldDisk } from "../held-disk.ts";
+import type { HeldVolume } from "../held-volume.ts";
 import { connectIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { NbdReader } from "./nbd-reader.ts";
-import { diskNode, frontOf } from "./qemu-arguments.ts";
+import { volumeNode, frontOf } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
 
-/** Names of the block nodes. The disk and the device are on the command line. */
-const nodes = { disk: diskNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
+/** Names of the block nodes. The volume and the device are on the command line. */
+const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
 const device = "/machine/peripheral/disk";
 const files = { copies: "held.raw", socket: "held.sock" } as const;
 const answerMs = 5_000;
@@ -38,11 +38,11 @@ const roomCheckMs = 100;
 const clusterBytes = 64 * 1024;
 
 /** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
-export async function holdRunningDisk(
+export async function holdRunningVolume(
   dir: RunDir,
   ask: AskQemu,
   atPoint: (hold: () => Promise<void>) => Promise<void>,
-): Promise<HeldDisk> {
+): Promise<HeldVolume> {
   const hold = new QemuHold(dir, ask);
   await hold.release(); // an attempt that failed may have left something
   try {
@@ -55,7 +55,7 @@ export async function holdRunningDisk(
   }
 }
 
-/** Releases a disk that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
+/** Releases a volume that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
 export async function releaseFormerHold(dir: RunDir, ask: AskQemu): Promise<void> {
   if ((await blockNodes(ask)).has(nodes.filter)) await new QemuHold(dir, ask).release();
 }
@@ -63,7 +63,7 @@ export async function releaseFormerHold(dir: RunDir, ask: AskQemu): Promise<void
 class QemuHold {
   readonly #dir: RunDir;
   readonly #ask: AskQemu;
-  /** The disk and the temporary file, in this order. They are open only for the search for holes. */
+  /** The volume and the temporary file, in this order. They are open only for the search for holes. */
   #files: FileHandle[] = [];
 
   constructor(dir: RunDir, ask: AskQemu) {
@@ -71,12 +71,12 @@ class QemuHold {
     this.#ask = ask;
   }
 
-  /** Adds the filter beside the disk. */
+  /** Adds the filter beside the volume. */
   async prepare(): Promise<void> {
     if (!(await this.#hasRoom())) throw noRoom();
-    const { size } = await stat(diskPath(this.#dir));
+    const { size } = await stat(volumePath(this.#dir));
     const path = join(this.#dir.path, files.copies);
-    this.#files.push(await open(diskPath(this.#dir), "r"));
+    this.#files.push(await open(volumePath(this.#dir), "r"));
     const file = await open(path, "w+", 0o600);
     this.#files.push(file);
     try {
@@ -89,7 +89,7 @@ class QemuHold {
     await this.#must("blockdev-add", {
       driver: "copy-before-write",
       "node-name": nodes.filter,
-      file: nodes.disk,
+      file: nodes.volume,
       target: nodes.copies,
       "on-cbw-error": "break-snapshot",
     });
@@ -100,7 +100,7 @@ class QemuHold {
     await this.#attach(nodes.filter);
   }
 
-  async open(): Promise<HeldDisk> {
+  async open(): Promise<HeldVolume> {
     await this.#must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
     await this.#must("nbd-server-start", { addr: { type: "unix", data: { path: files.socket } } });
     await this.#must("block-export-add", { type: "nbd", id: nodes.held, "node-name": nodes.held, name: nodes.held });
@@ -118,7 +118,7 @@ class QemuHold {
       isGivenUp = true;
       await release();
     };
-    // If this fails, the reader learns it when it releases the disk.
+    // If this fails, the reader learns it when it releases the volume.
     const timer = setInterval(() => void checkRoom().catch(() => undefined), roomCheckMs);
     const holes = new Holes((from) => this.#findHoles(reader, from));
     return {
@@ -138,8 +138,8 @@ class QemuHold {
   }
 
   /**
-   * Returns holes of the held content. A hole of the disk may be younger than the point in time, but then the filter
-   * has copied the former data before. So a range counts if it is a hole of the disk, and after that one of the
+   * Returns holes of the held content. A hole of the volume may be younger than the point in time, but then the filter
+   * has copied the former data before. So a range counts if it is a hole of the volume, and after that one of the
    * temporary file, and the filter has not failed until then.
    */
   async #findHoles(reader: NbdReader, from: number): Promise<FoundHoles> {
@@ -157,7 +157,7 @@ class QemuHold {
     await this.#ask("block-export-del", { id: nodes.held, mode: "hard" }, answerMs);
     await this.#ask("nbd-server-stop", {}, answerMs);
     await this.#ask("blockdev-del", { "node-name": nodes.held }, answerMs);
-    await this.#attach(nodes.disk).catch(() => undefined); // the VM may have ended
+    await this.#attach(nodes.volume).catch(() => undefined); // the VM may have ended
     await this.#ask("blockdev-del", { "node-name": nodes.filter }, answerMs);
     await this.#ask("blockdev-del", { "node-name": nodes.copies }, answerMs);
     await rm(join(this.#dir.path, files.socket), { force: true });

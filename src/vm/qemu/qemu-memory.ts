@@ -13,7 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../errors.ts";
 import type { OnProgress, RunDir, VmMemory } from "../driver.ts";
-import type { HeldDisk } from "../held-disk.ts";
+import type { HeldVolume } from "../held-volume.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disk-mirror.ts";
 import { memorySocket } from "./qemu-arguments.ts";
@@ -44,12 +44,12 @@ export class QemuMemory implements VmMemory {
    * guest may run elsewhere.
    */
   isSending = false;
-  /** Whether a backup or a snapshot reads the disk, or the guest gets others. */
-  isDiskHeld = false;
+  /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. */
+  isVolumeHeld = false;
   /** Resolves when the disks of the guest do not change. */
   #changing: Promise<unknown> = Promise.resolve();
   readonly #disk: DiskMirror;
-  #acceptsDisk = false;
+  #acceptsVolume = false;
 
   constructor(dir: RunDir, ask: AskQemu) {
     this.#dir = dir;
@@ -58,28 +58,28 @@ export class QemuMemory implements VmMemory {
   }
 
   /**
-   * Calls `hold`, unless the VM moves. The VM cannot move until the disk is released: what holds the disk is between it
-   * and the guest, so a mirror of the disk would miss data, and the other way round.
+   * Calls `hold`, unless the VM moves. The VM cannot move until the volume is released: what holds the volume is
+   * between it and the guest, so a mirror of the volume would miss data, and the other way round.
    */
-  async holdDisk(hold: () => Promise<HeldDisk>): Promise<HeldDisk> {
+  async holdVolume(hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
     await this.#changing;
     if (this.#disk.isActive || this.isSending)
       throw new UserError("CONFLICT", "the VM moves to another worker with its disk", {
         next: "Give the command again when it has moved.",
       });
-    this.isDiskHeld = true;
+    this.isVolumeHeld = true;
     try {
       const held = await hold();
-      return { ...held, release: () => held.release().finally(() => (this.isDiskHeld = false)) };
+      return { ...held, release: () => held.release().finally(() => (this.isVolumeHeld = false)) };
     } catch (error) {
-      this.isDiskHeld = false;
+      this.isVolumeHeld = false;
       throw error;
     }
   }
 
   /**
-   * Calls `change` after the former changes, unless the VM moves or its disk is held. Neither begins before the change
-   * has ended.
+   * Calls `change` after the former changes, unless the VM moves or its volume is held. Neither begins before the
+   * change has ended.
    */
   changeDisks<T>(change: () => Promise<T>): Promise<T> {
     const changing = this.#changing.then(() => this.#changeNow(change));
@@ -88,22 +88,22 @@ export class QemuMemory implements VmMemory {
   }
 
   async #changeNow<T>(change: () => Promise<T>): Promise<T> {
-    if (this.#disk.isActive || this.isSending || this.isDiskHeld)
+    if (this.#disk.isActive || this.isSending || this.isVolumeHeld)
       throw new UserError("CONFLICT", "a backup, a snapshot or a move of the VM uses its disks", {
         next: "The VM gets its disks as soon as that has ended.",
       });
-    this.isDiskHeld = true;
-    return change().finally(() => (this.isDiskHeld = false));
+    this.isVolumeHeld = true;
+    return change().finally(() => (this.isVolumeHeld = false));
   }
 
   async mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
     await this.#changing;
-    if (this.isDiskHeld) throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
+    if (this.isVolumeHeld) throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
     await this.#disk.begin(target, signal, onProgress);
   }
 
-  acceptDisk(): Promise<Duplex> {
-    this.#acceptsDisk = true;
+  acceptVolume(): Promise<Duplex> {
+    this.#acceptsVolume = true;
     return this.#disk.accept();
   }
 
@@ -119,11 +119,11 @@ export class QemuMemory implements VmMemory {
       connected.catch(() => undefined); // it is awaited below
       const downtimeLimit = downtimeLimitMs[(await this.#missesChanges()) ? "lossy" : "default"];
       await this.#must("migrate-set-parameters", { "downtime-limit": downtimeLimit, "max-bandwidth": bandwidth });
-      await this.#prepareDisk();
+      await this.#prepareVolume();
       await this.#must("migrate", { uri: `unix:${memorySocket}` });
       const [socket] = (await connected) as [Socket];
       signal.addEventListener("abort", () => socket.destroy(), { once: true });
-      if (this.#disk.isActive) this.#finishDisk().catch((error: Error) => socket.destroy(error));
+      if (this.#disk.isActive) this.#finishVolume().catch((error: Error) => socket.destroy(error));
       for await (const piece of socket) yield piece as Buffer;
       await this.#settled("query-migrate", "completed");
       sent = true;
@@ -145,15 +145,17 @@ export class QemuMemory implements VmMemory {
     return accelerator?.enabled !== true && (version?.qemu.major ?? 0) < firstWithoutLoss;
   }
 
-  /** With a disk, QEMU suspends the guest before the last part of the memory, and waits until the disks are equal. */
-  async #prepareDisk(): Promise<void> {
+  /**
+   * With a volume, QEMU suspends the guest before the last part of the memory, and waits until the volumes are equal.
+   */
+  async #prepareVolume(): Promise<void> {
     if (!(await this.#disk.exists())) return;
     if (!this.#disk.isActive) throw new UserError("DRIVER_FAILED", "the disk of the VM was not sent");
     const capabilities = [{ capability: "pause-before-switchover", state: true }];
     await this.#must("migrate-set-capabilities", { capabilities });
   }
 
-  async #finishDisk(): Promise<void> {
+  async #finishVolume(): Promise<void> {
     await this.#settled("query-migrate", "pre-switchover", Infinity);
     await this.#disk.finish();
     await this.#must("migrate-continue", { state: "pre-switchover" });
@@ -169,7 +171,7 @@ export class QemuMemory implements VmMemory {
       }
       socket.end();
       await this.#settled("query-status", "paused");
-      if (this.#acceptsDisk) await this.#disk.seal();
+      if (this.#acceptsVolume) await this.#disk.seal();
     } catch (error) {
       throw error instanceof UserError
         ? error

@@ -8,7 +8,7 @@ import { present } from "../../assert.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { Pace } from "./pace.ts";
-import { mayHaveData } from "../../machine/decisions/local-disk.ts";
+import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { LeaseRecord, NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -164,7 +164,7 @@ export class LeaseBook {
 
   /**
    * Returns the VMs that must leave workers without a lease, up to the number that may move now. Each counts as moved.
-   * A VM with a disk on such a worker stays and waits for it, and so does a bound one.
+   * A VM with a volume on such a worker stays and waits for it, and so does a bound one.
    */
   moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));

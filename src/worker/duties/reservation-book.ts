@@ -3,7 +3,7 @@
  * one that was paused, does not know the earlier time and gives every start its full time again.
  */
 
-import { staysAtWorker } from "../../machine/decisions/local-disk.ts";
+import { staysAtWorker } from "../../machine/decisions/local-volume.ts";
 import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -33,7 +33,7 @@ export class ReservationBook {
 
   /**
    * Returns the starts that must be rolled back now. `isRenewing` tells whether a worker renews its lease. A silent
-   * worker loses its lease first, because a rollback would not free its room any sooner. A VM that may have a disk on
+   * worker loses its lease first, because a rollback would not free its room any sooner. A VM that may have a volume on
    * its worker, or is bound to it, is not rolled back, because no other worker could start it.
    */
   lapsed(

@@ -33,7 +33,7 @@ export interface ProcessEnd {
 }
 
 /**
- * The request of a target for the memory of a VM, and for its disk if it has one. `id` identifies the request for the
+ * The request of a target for the memory of a VM, and for its volume if it has one. `id` identifies the request for the
  * answer.
  */
 export interface MemoryQuestion {
@@ -69,11 +69,11 @@ export type Request =
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
   /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */
   | { readonly kind: "check-disk"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
-  /** Create and sync the disk of a VM. An existing disk is not changed. */
+  /** Create and sync the volume of a VM. An existing volume is not changed. */
   | { readonly kind: "make-disk"; readonly uuid: string; readonly spec: VmSpec }
-  /** Returns whether a VM has a disk here, or ran here and therefore had one. */
+  /** Returns whether a VM has a volume here, or ran here and therefore had one. */
   | { readonly kind: "find-disk"; readonly uuid: string }
-  /** Copy the disk of a VM from its owner, for the move that began at entry `move`. */
+  /** Copy the volume of a VM from its owner, for the move that began at entry `move`. */
   | {
       readonly kind: "copy-disk";
       readonly from: NodeId;
@@ -81,7 +81,7 @@ export type Request =
       readonly uuid: string;
       readonly move: number;
     }
-  /** Delete the data of a VM whose disk is elsewhere. */
+  /** Delete the data of a VM whose volume is elsewhere. */
   | { readonly kind: "delete-copy"; readonly uuid: string }
   /** Start a process. With `waits`, it runs nothing until it has received its memory. */
   | {
@@ -133,8 +133,8 @@ export type Request =
   /** Ask the guest for its network addresses. */
   | { readonly kind: "find-addresses"; readonly uuid: string; readonly spec: VmSpec }
   /**
-   * Receive the memory of a VM from its owner into the process that waits for it. With `diskMib`, the disk comes first;
-   * at the end it is equal to that of the owner, durable, and in its place.
+   * Receive the memory of a VM from its owner into the process that waits for it. With `diskMib`, the volume comes
+   * first; at the end it is equal to that of the owner, durable, and in its place.
    */
   | {
       readonly kind: "fetch-memory";
@@ -143,14 +143,14 @@ export type Request =
       readonly diskMib: number;
     }
   /**
-   * Send the disk to the target that asked for the memory. Done when all of it was sent. From then on, what the guest
+   * Send the volume to the target that asked for the memory. Done when all of it was sent. From then on, what the guest
    * writes is sent as well, until the guest is suspended for the last part of its memory.
    */
   | { readonly kind: "mirror-disk"; readonly question: MemoryQuestion }
   /** Send the memory to the target that asked for it. Done when all of it is sent and the guest is suspended. */
   | { readonly kind: "send-memory"; readonly question: MemoryQuestion };
 
-export type DiskReceived =
+export type VolumeReceived =
   /** The copy is verified and durable. */
   | { readonly kind: "complete" }
   /** Another attempt continues the copy. `hasAdvanced`: this one has received data. */
@@ -164,7 +164,7 @@ interface Results {
   readonly launch: { readonly launchedMs: number };
   readonly "ask-guest": boolean;
   readonly "find-disk": boolean;
-  readonly "copy-disk": DiskReceived;
+  readonly "copy-disk": VolumeReceived;
   readonly "list-directories": readonly string[];
   readonly "check-data": boolean;
   readonly "read-end-reason": string | null;

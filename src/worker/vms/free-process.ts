@@ -40,7 +40,7 @@ export function checkBonds(worker: Worker): void {
   }
 }
 
-/** Ends a free process that does not belong here. Its disk stays. An assertion that let its VM leave was wrong. */
+/** Ends a free process that does not belong here. Its volume stays. An assertion that let its VM leave was wrong. */
 function* endSurvivor(worker: Worker, running: Process): Steps {
   const { name: vm, uuid } = running;
   const { self: node } = worker.options;

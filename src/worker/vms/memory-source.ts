@@ -48,7 +48,7 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
   worker.effects.push({ kind: "confirm-memory", question });
 }
 
-/** Sends the disk, which may take hours. The time limit for the memory begins after it. */
+/** Sends the volume, which may take hours. The time limit for the memory begins after it. */
 function* mirrorDisk(worker: Worker, question: MemoryQuestion, leaving: LeavingVm, isOver: () => boolean): Steps {
   leaving.isMirroring = true;
   try {

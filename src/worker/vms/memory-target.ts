@@ -56,13 +56,13 @@ function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   if (disk !== undefined)
     yield* submitStep(worker, vm, { kind: "volume-copied", name, uuid, node, move, failure: null });
   if (isOver()) return;
-  // It may have ended while the disk was reported. The source still has the guest.
+  // It may have ended while the volume was reported. The source still has the guest.
   if (worker.processes.get(uuid) !== running) throw new RequestFailed("the process that has received it has ended");
   trace(worker, { event: "AskHandOver", vm: name, uuid, generation, move });
   yield* submitStep(worker, vm, { kind: "vm-hand-over", name, uuid, node, generation, move });
 }
 
-/** Gives the process its disk and its memory. If it ends instead, the failure says why, such as a taken port. */
+/** Gives the process its volume and its memory. If it ends instead, the failure says why, such as a taken port. */
 function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<ResultOf<"fetch-memory">> {
   const { uuid, owner: from, spec, migration } = vm;
   const question = { name: spec.name, uuid, move: migration.sinceIndex };

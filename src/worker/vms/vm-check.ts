@@ -8,7 +8,7 @@ import { getVm, getVmByUuid } from "../../machine/state/query.ts";
 import type { WorkerAction, VmRecord } from "../../machine/model/records.ts";
 import { watchAddresses } from "./addresses.ts";
 import { checkHealth } from "./health.ts";
-import { checkDisks } from "./disk.ts";
+import { checkVolumes } from "./volume.ts";
 import { checkBonds } from "./free-process.ts";
 import { watchDisks } from "./guest-disks.ts";
 import { continueVm } from "./live-migration.ts";
@@ -36,7 +36,7 @@ export function checkVms(worker: Worker): void {
   watchDisks(worker, own);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
-  checkDisks(worker, own);
+  checkVolumes(worker, own);
   for (const vm of own) {
     const runs = worker.processes.has(vm.uuid);
     if (hasUnreportedEnd(vm, runs) && mayRun) workOn(worker, vm.spec.name, () => handleOwnEnd(worker, vm));

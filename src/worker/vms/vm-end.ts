@@ -1,6 +1,6 @@
 /** Stops VMs: on request, by force, or because the lease of this worker has expired. */
 
-import { hasRun } from "../../machine/decisions/local-disk.ts";
+import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { WorkerAction, VmExit, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -39,7 +39,7 @@ export function* endVm(worker: Worker, vm: VmRecord, force: boolean): Steps<VmEx
 
 /**
  * Returns how the VM last ended. Without this information, the record would say that the VM never ran, and the next
- * start would make a new disk.
+ * start would make a new volume.
  */
 function lastExit(worker: Worker, vm: VmRecord): VmExit | null {
   const unknown: VmExit = { how: "unknown", code: null, signal: null };

@@ -8,7 +8,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../workload-name.ts";
-import { prepareDisk } from "./disk.ts";
+import { prepareVolume } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
@@ -16,14 +16,14 @@ import type { Process, Steps, Worker } from "./worker.ts";
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
 
-/** Starts a new process for the VM, from its image and its disk. */
+/** Starts a new process for the VM, from its image and its volume. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
   const { uuid, generation, spec } = vm;
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
-  yield* prepareDisk(worker, vm);
-  // The VM may have been stopped while its image was fetched or its disk was checked.
+  yield* prepareVolume(worker, vm);
+  // The VM may have been stopped while its image was fetched or its volume was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
   if (isUsedUp(worker, vm)) throw new StartUsedUp(`${titleOf(spec.name)} was started before; it needs a new entry`);

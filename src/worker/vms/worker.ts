@@ -143,7 +143,7 @@ export interface LeavingVm {
   readonly move: number;
   /** Since when the memory can be sent. */
   sinceMs: number;
-  /** Whether the disk is being sent, which has no time limit as long as it advances. */
+  /** Whether the volume is being sent, which has no time limit as long as it advances. */
   isMirroring: boolean;
   isSending: boolean;
   /** Since when the guest is suspended. */

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { ensureDisk } from "../../../src/vm/disk-file.ts";
+import { ensureVolume } from "../../../src/vm/volume-file.ts";
 import { qemuArguments, rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
 import { type AskQemu, QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
@@ -27,7 +27,7 @@ async function startMachine(spec: VmSpec): Promise<{ dir: { path: string }; ask:
   const dir = { path: join(parent, uuid) };
   mkdirSync(dir.path);
   for (const name of ["seed.iso", "events.in", "events.out"]) writeFileSync(join(dir.path, name), "");
-  await ensureDisk(dir, spec);
+  await ensureVolume(dir, spec);
   const boot = { firmware: "bios", machine: "pc-q35-7.2" } as const;
   const machine = { name: "db", uuid, accel: "tcg", cpus: 1, memoryMib: 32, volume: spec, boot, seed: false } as const;
   const child = spawn("qemu-system-x86_64", qemuArguments(machine), { cwd: dir.path, stdio: "ignore" });

@@ -21,8 +21,8 @@ import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import { UserError } from "../../../../src/errors.ts";
-import { HeldDisks } from "../../../../src/node/worker/held-disks.ts";
-import { IncomingDisks } from "../../../../src/node/worker/incoming-disks.ts";
+import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
+import { IncomingVolumes } from "../../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import type { VmRestoreRequest } from "../../../../src/transport/messages.generated.ts";
@@ -69,10 +69,10 @@ beforeEach(async () => {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
   };
-  const held = new HeldDisks(options, { handleOf: () => undefined, isInUse: () => isRunning } as unknown as LocalVms);
-  const here = new IncomingDisks(options, held);
-  const elsewhere = new IncomingDisks({ ...options, self: "n2" }, new HeldDisks(options, {} as LocalVms));
-  const incoming = (): IncomingDisks => (isElsewhere ? elsewhere : here);
+  const held = new HeldVolumes(options, { handleOf: () => undefined, isInUse: () => isRunning } as unknown as LocalVms);
+  const here = new IncomingVolumes(options, held);
+  const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new HeldVolumes(options, {} as LocalVms));
+  const incoming = (): IncomingVolumes => (isElsewhere ? elsewhere : here);
   const vm = { spec, uuid, owner: "n1", disk: "made" } as unknown as VmRecord;
   const handlers = handlersOf({
     vm: {

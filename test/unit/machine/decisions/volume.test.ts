@@ -5,7 +5,7 @@
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { LeaseBook } from "../../../../src/worker/duties/lease-book.ts";
-import { diskWait } from "../../../../src/machine/decisions/local-disk.ts";
+import { volumeWait } from "../../../../src/machine/decisions/local-volume.ts";
 import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { volumeLevel } from "../../../../src/machine/model/level.ts";
@@ -69,7 +69,7 @@ test("a VM that is created with its disk keeps it: it starts only there, and no 
   expect(vm("restored")).toMatchObject({ disk: "made", owner: "n2", desired: "stopped" });
   loseWorker("n2");
   log.accept({ kind: "vm-start", name: name("restored") });
-  expect(diskWait(log.state, vm("restored"))).toContain("worker n2");
+  expect(volumeWait(log.state, vm("restored"))).toContain("worker n2");
   const refusal = log.run({
     ...restored,
     spec: { ...vm("restored").spec, name: name("other"), diskMib: 0 },
@@ -126,7 +126,7 @@ describe("a move", () => {
 
   test("waits for the source until the copy is complete", () => {
     loseWorker("n1");
-    expect(diskWait(log.state, vm())).toBe("worker n1, which holds its disk and does not answer");
+    expect(volumeWait(log.state, vm())).toBe("worker n1, which holds its disk and does not answer");
     expect(leaves()).toEqual([]);
     expect(log.refuse(reassign())).toContain("the disk of VM db is on node n1");
     reportVm("stopped");

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
-import { HeldDisks } from "../../../../src/node/worker/held-disks.ts";
+import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
 import { Snapshots } from "../../../../src/node/worker/snapshots.ts";
 
@@ -17,7 +17,7 @@ test("of two snapshots at the same time, one is refused and the other is complet
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
   const vms = { handleOf: () => undefined, isInUse: () => false } as unknown as LocalVms;
-  const snapshots = new Snapshots({ self: "n1", runs }, vms, new HeldDisks({ self: "n1", runs }, vms));
+  const snapshots = new Snapshots({ self: "n1", runs }, vms, new HeldVolumes({ self: "n1", runs }, vms));
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   const { path } = runs.of(vm.uuid);
   const content = randomBytes(3 * 1024 * 1024);

@@ -5,15 +5,15 @@ import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type * as diskCopy from "../../../../src/vm/disk-copy.ts";
-import { sparedBytes } from "../../../../src/vm/disk-copy.ts";
-import { holdRunningDisk } from "../../../../src/vm/qemu/qemu-hold.ts";
+import type * as copyOfDisk from "../../../../src/vm/volume-transfer.ts";
+import { sparedBytes } from "../../../../src/vm/volume-transfer.ts";
+import { holdRunningVolume } from "../../../../src/vm/qemu/qemu-hold.ts";
 
 const bytes = 4 * 1024 * 1024;
 const room = vi.hoisted(() => ({ bytes: Infinity }));
 
-vi.mock("../../../../src/vm/disk-copy.ts", async (original) => ({
-  ...(await original<typeof diskCopy>()),
+vi.mock("../../../../src/vm/volume-transfer.ts", async (original) => ({
+  ...(await original<typeof copyOfDisk>()),
   freeAt: async () => room.bytes,
 }));
 
@@ -72,7 +72,7 @@ function serveZeros(socket: Socket, hangs: () => boolean): void {
 
 test("a held disk is released before the log of the daemon runs out of space", async () => {
   const vm = runningVm();
-  const disk = await holdRunningDisk(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
   expect(await disk.read(0, bytes)).toHaveLength(1024 * 1024);
   expect(vm.drive()).toBe("held-filter");
   room.bytes = sparedBytes - 1;
@@ -87,7 +87,7 @@ test("a held disk is released before the log of the daemon runs out of space", a
 
 test("several disks are held at once, by the node between them and their volume", async () => {
   const vm = runningVm("range-0", ["top", "front", "range-0"]);
-  const disk = await holdRunningDisk(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
   expect(vm.files).toEqual(["top", "held-filter"]);
   await disk.release();
   expect(vm.files.at(-1)).toBe("top");
@@ -98,7 +98,7 @@ test("the disk of a running VM is not held if there is too little space", async 
   const vm = runningVm();
   room.bytes = sparedBytes - 1;
   const hold = vi.fn<(take: () => Promise<void>) => Promise<void>>();
-  await expect(holdRunningDisk(vm, vm.ask, hold)).rejects.toThrow("no room for what the VM overwrites");
+  await expect(holdRunningVolume(vm, vm.ask, hold)).rejects.toThrow("no room for what the VM overwrites");
   expect(hold).not.toHaveBeenCalled();
   expect(existsSync(join(vm.path, "held.raw"))).toBe(false);
   expect(readdirSync(vm.path)).toEqual(["disk.raw"]);
@@ -106,7 +106,7 @@ test("the disk of a running VM is not held if there is too little space", async 
 
 test("a QEMU that hangs does not block the release of a disk", async () => {
   const vm = runningVm();
-  const disk = await holdRunningDisk(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
   onTestFinished(() => void vi.useRealTimers());
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const ignored = vm.hang();

@@ -5,7 +5,7 @@ import { PassThrough } from "node:stream";
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-import type { HeldDisk } from "../../../../src/vm/held-disk.ts";
+import type { HeldVolume } from "../../../../src/vm/held-volume.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
 import type { AskQemu } from "../../../../src/vm/qemu/qmp-client.ts";
 
@@ -45,8 +45,8 @@ test.each([
 
 test("a VM does not move while a backup or a snapshot reads its disk", async () => {
   const { memory, asked } = simulated({});
-  const disk = { release: () => Promise.resolve() } as HeldDisk;
-  const held = await memory.holdDisk(() => Promise.resolve(disk));
+  const disk = { release: () => Promise.resolve() } as HeldVolume;
+  const held = await memory.holdVolume(() => Promise.resolve(disk));
   const move = (): Promise<void> => memory.mirrorDisk(new PassThrough(), signal, () => undefined);
   await expect(move()).rejects.toMatchObject({ code: "CONFLICT" });
   expect(asked.size).toBe(0);
@@ -57,5 +57,5 @@ test("a VM does not move while a backup or a snapshot reads its disk", async () 
 test("no backup and no snapshot begins while a VM moves", async () => {
   const { memory } = simulated({});
   memory.isSending = true;
-  await expect(memory.holdDisk(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
+  await expect(memory.holdVolume(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
 });

@@ -9,13 +9,13 @@ import { fc, test as property } from "@fast-check/vitest";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { chunkBytes } from "../../../src/vm/chunk-reader.ts";
 import {
-  type DiskPiece,
-  type DiskProgress,
+  type VolumePiece,
+  type VolumeProgress,
   readSection,
-  receiveDisk,
+  receiveVolume,
   sectionOf,
   type SectionRequest,
-} from "../../../src/vm/disk-copy.ts";
+} from "../../../src/vm/volume-transfer.ts";
 
 let root: string;
 let source: string;
@@ -28,10 +28,10 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const ask = (request: SectionRequest) => readSection(source, request);
-const receive = (from = ask): Promise<DiskProgress> => receiveDisk({ path: target, ask: from });
+const receive = (from = ask): Promise<VolumeProgress> => receiveVolume({ path: target, ask: from });
 
 /** Makes a sparse disk of `mib` MiB with data at some places. */
-async function makeDisk(path: string, mib: number, data: Readonly<Record<number, Buffer>>): Promise<void> {
+async function makeVolume(path: string, mib: number, data: Readonly<Record<number, Buffer>>): Promise<void> {
   const file = await open(path, "w");
   await file.truncate(mib * chunkBytes);
   for (const [place, bytes] of Object.entries(data))
@@ -51,7 +51,7 @@ function breaksAfter(chunks: number): typeof ask {
 }
 
 /** Changes or drops pieces in transit. */
-function changed(change: (piece: DiskPiece) => DiskPiece | null): typeof ask {
+function changed(change: (piece: VolumePiece) => VolumePiece | null): typeof ask {
   return async function* (request) {
     for await (const piece of readSection(source, request)) {
       const other = change(piece);
@@ -61,9 +61,9 @@ function changed(change: (piece: DiskPiece) => DiskPiece | null): typeof ask {
 }
 
 test("a copied disk equals its source, and chunks of zeros are neither sent nor stored", async () => {
-  await makeDisk(source, 280, { 1: randomBytes(chunkBytes), 257: randomBytes(5_000), 279: randomBytes(chunkBytes) });
-  const progress: DiskProgress[] = [];
-  const done = await receiveDisk({ path: target, ask, onProgress: (it) => progress.push(it) });
+  await makeVolume(source, 280, { 1: randomBytes(chunkBytes), 257: randomBytes(5_000), 279: randomBytes(chunkBytes) });
+  const progress: VolumeProgress[] = [];
+  const done = await receiveVolume({ path: target, ask, onProgress: (it) => progress.push(it) });
   expect(done).toEqual({ bytes: 280 * chunkBytes, total: 280 * chunkBytes, sent: 3 * chunkBytes });
   expect(progress.map(({ bytes }) => bytes / chunkBytes)).toEqual([256, 280]);
   expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
@@ -72,7 +72,7 @@ test("a copied disk equals its source, and chunks of zeros are neither sent nor 
 });
 
 test("an interrupted copy does not count as a disk, and continues later", async () => {
-  await makeDisk(source, 10, { 0: randomBytes(10 * chunkBytes) });
+  await makeVolume(source, 10, { 0: randomBytes(10 * chunkBytes) });
   await expect(receive(breaksAfter(6))).rejects.toThrow("the connection is lost");
   expect(existsSync(target)).toBe(false);
   expect(await receive()).toMatchObject({ sent: 4 * chunkBytes });
@@ -80,7 +80,7 @@ test("an interrupted copy does not count as a disk, and continues later", async 
 });
 
 test("damaged chunks of an interrupted copy are sent again", async () => {
-  await makeDisk(source, 4, { 0: randomBytes(4 * chunkBytes) });
+  await makeVolume(source, 4, { 0: randomBytes(4 * chunkBytes) });
   await expect(receive(breaksAfter(3))).rejects.toThrow();
   const part = await open(`${target}.part`, "r+");
   await part.write(Buffer.from("damage"), 0, 6, chunkBytes + 17);
@@ -91,8 +91,8 @@ test("damaged chunks of an interrupted copy are sent again", async () => {
 
 test("a copy over an older disk needs only the changed chunks, and the older disk stays until the copy is complete", async () => {
   const data = randomBytes(8 * chunkBytes);
-  await makeDisk(target, 8, { 0: data });
-  await makeDisk(source, 8, { 0: data, 3: randomBytes(10), 5: Buffer.alloc(chunkBytes) });
+  await makeVolume(target, 8, { 0: data });
+  await makeVolume(source, 8, { 0: data, 3: randomBytes(10), 5: Buffer.alloc(chunkBytes) });
   await expect(receive(breaksAfter(1))).rejects.toThrow();
   expect(readFileSync(target).equals(data)).toBe(true);
   expect(await receive()).toMatchObject({ sent: 0 });
@@ -100,8 +100,8 @@ test("a copy over an older disk needs only the changed chunks, and the older dis
 });
 
 test("chunks that are damaged, missing or misplaced in transit are detected", async () => {
-  await makeDisk(source, 3, { 0: randomBytes(3 * chunkBytes) });
-  const damage: ((piece: DiskPiece) => DiskPiece | null)[] = [
+  await makeVolume(source, 3, { 0: randomBytes(3 * chunkBytes) });
+  const damage: ((piece: VolumePiece) => VolumePiece | null)[] = [
     (piece) => (piece.kind === "chunk" ? { ...piece, data: Buffer.from(piece.data).fill(1, 9, 10) } : piece),
     (piece) => (piece.kind === "chunk" ? { ...piece, data: piece.data.subarray(1) } : piece),
     (piece) => (piece.kind === "chunk" && piece.place === 1 ? null : piece),
@@ -117,12 +117,12 @@ test("chunks that are damaged, missing or misplaced in transit are detected", as
 });
 
 test("a copy that fails repeatedly at the same place reports no progress, and its error says where the intact disk is", async () => {
-  await makeDisk(source, 260, { 0: randomBytes(2 * chunkBytes), 257: randomBytes(3 * chunkBytes) });
+  await makeVolume(source, 260, { 0: randomBytes(2 * chunkBytes), 257: randomBytes(3 * chunkBytes) });
   const damages = changed((piece) =>
     piece.kind === "chunk" && piece.place === 258 ? { ...piece, data: Buffer.alloc(chunkBytes, 1) } : piece,
   );
-  const seen: DiskProgress[] = [];
-  const attempt = () => receiveDisk({ path: target, ask: damages, onProgress: (progress) => seen.push(progress) });
+  const seen: VolumeProgress[] = [];
+  const attempt = () => receiveVolume({ path: target, ask: damages, onProgress: (progress) => seen.push(progress) });
   const refusal = {
     message: "the disk arrived damaged at 258 MiB",
     place: { next: expect.stringContaining("The disk itself is unchanged") },
@@ -148,17 +148,17 @@ test("a read error of the source is reported as DISK_FAILED with its place", asy
 
 test("a copy without enough free space leaves no file, and does not change the source", async () => {
   const data = randomBytes(3 * chunkBytes);
-  await makeDisk(source, 300, { 0: data, 299: data.subarray(0, 10) });
+  await makeVolume(source, 300, { 0: data, 299: data.subarray(0, 10) });
   let free = 70 * chunkBytes;
   const freeBytes = async (): Promise<number> => (free -= 5 * chunkBytes);
-  await expect(receiveDisk({ path: target, ask, freeBytes })).rejects.toMatchObject({ code: "DISK_FULL" });
+  await expect(receiveVolume({ path: target, ask, freeBytes })).rejects.toMatchObject({ code: "DISK_FULL" });
   expect([target, `${target}.part`].filter((file) => existsSync(file))).toEqual([]);
   expect(readFileSync(source).subarray(0, data.length).equals(data)).toBe(true);
 });
 
 test("if the file system of the copy fails, the error says where, and that the disk itself is unchanged", async () => {
   const data = randomBytes(2 * chunkBytes);
-  await makeDisk(source, 2, { 0: data });
+  await makeVolume(source, 2, { 0: data });
   const handle = await open(source);
   const broken = vi.spyOn(Object.getPrototypeOf(handle) as typeof handle, "write").mockImplementation(() => {
     throw Object.assign(new Error("EIO: i/o error, write"), { code: "EIO", syscall: "write" });
@@ -175,8 +175,8 @@ test("if the file system of the copy fails, the error says where, and that the d
 
 test("a copy does not replace an older one if the source has come into use meanwhile", async () => {
   const older = randomBytes(chunkBytes);
-  await makeDisk(target, 1, { 0: older });
-  await makeDisk(source, 2, { 0: randomBytes(2 * chunkBytes) });
+  await makeVolume(target, 1, { 0: older });
+  await makeVolume(source, 2, { 0: randomBytes(2 * chunkBytes) });
   let asked = 0;
   const from: typeof ask = (request) => {
     if (++asked > 2) throw new Error("the VM has started again");

@@ -1,24 +1,24 @@
 /**
- * Disks that clients send to this worker for VMs that are to be created. What has arrived is deleted when the client
+ * Volumes that clients send to this worker for VMs that are to be created. What has arrived is deleted when the client
  * ends its stream without having created the VM.
  */
 
 import { atNode, UserError } from "../../errors.ts";
-import type { DiskChunk, IncomingDisk as IncomingDiskMessage } from "../../transport/messages.generated.ts";
+import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { IncomingDisk, NewDisk } from "../../vm/incoming-disk.ts";
-import { openIncomingDisk } from "../host/concrete.ts";
-import { diskPieces } from "./disk-pieces.ts";
+import type { IncomingVolume, NewVolume } from "../../vm/incoming-volume.ts";
+import { openIncomingVolume } from "../host/concrete.ts";
+import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat, reportUntil } from "./heartbeat.ts";
-import type { HeldDisks } from "./held-disks.ts";
+import type { HeldVolumes } from "./held-volumes.ts";
 
-export interface AwaitedDisk {
+export interface AwaitedVolume {
   readonly uuid: string;
   readonly bytes: number;
-  /** Size of the data on the disk, without holes. */
+  /** Size of the data in the volume, without holes. */
   readonly dataBytes: number;
-  /** Id of a held disk with this content, or "". */
+  /** Id of a held volume with this content, or "". */
   readonly like: string;
   /** The worker that holds it. */
   readonly likeNodeId: string;
@@ -31,22 +31,22 @@ type Options = Pick<ExecutorOptions, "self" | "runs" | "dialNode">;
 
 const dialMs = 5_000;
 
-export class IncomingDisks {
+export class IncomingVolumes {
   readonly #options: Options;
-  readonly #held: HeldDisks;
-  readonly #disks = new Map<string, IncomingDisk>();
+  readonly #held: HeldVolumes;
+  readonly #volumes = new Map<string, IncomingVolume>();
 
-  constructor(options: Options, held: HeldDisks) {
+  constructor(options: Options, held: HeldVolumes) {
     this.#options = options;
     this.#held = held;
   }
 
   /**
-   * Takes chunks for the VM `uuid` until `signal` aborts. If a disk with the same content is held here, the new one
-   * shares its blocks or, with `copies`, is copied from it, and needs no chunks. With `copies`, the content of a disk
+   * Takes chunks for the VM `uuid` until `signal` aborts. If a volume with the same content is held here, the new one
+   * shares its blocks or, with `copies`, is copied from it, and needs no chunks. With `copies`, the content of a volume
    * that another worker holds is fetched from there.
    */
-  async *receive(awaited: AwaitedDisk, signal: AbortSignal): AsyncGenerator<Init<IncomingDiskMessage>> {
+  async *receive(awaited: AwaitedVolume, signal: AbortSignal): AsyncGenerator<Init<IncomingDisk>> {
     const { uuid, copies } = awaited;
     const { self: nodeId } = this.#options;
     let copied = 0;
@@ -55,40 +55,42 @@ export class IncomingDisks {
     });
     try {
       if (copies) yield* reportUntil(opening, () => ({ copied }));
-      const disk = await opening;
-      this.#disks.set(uuid, disk);
-      yield { uuid, nodeId, shared: disk.isFilled };
+      const volume = await opening;
+      this.#volumes.set(uuid, volume);
+      yield { uuid, nodeId, shared: volume.isFilled };
       yield* heartbeat(signal);
     } finally {
-      this.#disks.delete(uuid);
+      this.#volumes.delete(uuid);
       await opening.then(
-        (disk) => disk.close(),
+        (volume) => volume.close(),
         () => undefined,
       );
     }
   }
 
-  #open(awaited: AwaitedDisk, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingDisk> {
+  #open(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingVolume> {
     const { uuid, bytes, dataBytes, like, likeNodeId, copies } = awaited;
     const { self, runs } = this.#options;
     if (copies && like !== "" && likeNodeId !== self) return this.#fetch(awaited, onBytes, signal);
     const copying = copies ? { signal, onBytes } : undefined;
-    return this.#held.use(like, (disk) => openIncomingDisk(runs.of(uuid), { bytes, dataBytes, like: disk, copying }));
+    return this.#held.use(like, (volume) =>
+      openIncomingVolume(runs.of(uuid), { bytes, dataBytes, like: volume, copying }),
+    );
   }
 
-  /** Copies the disk as a move does. The source holds it, so it does not change meanwhile. */
-  async #fetch(awaited: AwaitedDisk, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingDisk> {
+  /** Copies the volume as a move does. The source holds it, so it does not change meanwhile. */
+  async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingVolume> {
     const { uuid, bytes, dataBytes, like: id, likeNodeId: nodeId } = awaited;
     const { dialNode, runs } = this.#options;
     const source = dialNode(nodeId, dialMs);
     if (source === null) throw new UserError("UNREACHABLE", `the address of node ${nodeId} is not known`);
-    const fetching: NewDisk["fetching"] = {
+    const fetching: NewVolume["fetching"] = {
       ask: ({ first, hashes }) =>
-        diskPieces(source.vm.readHeldDisk({ id, nodeId, first, hashes: Buffer.from(hashes) }), signal),
+        volumePieces(source.vm.readHeldDisk({ id, nodeId, first, hashes: Buffer.from(hashes) }), signal),
       onProgress: (progress) => onBytes(progress.bytes),
     };
     try {
-      return await openIncomingDisk(runs.of(uuid), { bytes, dataBytes, fetching });
+      return await openIncomingVolume(runs.of(uuid), { bytes, dataBytes, fetching });
     } catch (error) {
       if (!(error instanceof UserError) || error.code !== "UNREACHABLE") throw error;
       throw new UserError(error.code, `the copy of the disk was interrupted: ${error.message}`, {
@@ -108,8 +110,8 @@ export class IncomingDisks {
   }
 
   /**
-   * Makes the disk that of the VM, and calls `create`. Deletes the disk if the cluster refuses to create the VM, unless
-   * an earlier request has created it. If the outcome is not known, the disk stays, because the VM may exist.
+   * Makes the volume that of the VM, and calls `create`. Deletes the volume if the cluster refuses to create the VM,
+   * unless an earlier request has created it. If the outcome is not known, the volume stays, because the VM may exist.
    */
   async completeFor<T>(
     uuid: string,
@@ -117,8 +119,8 @@ export class IncomingDisks {
     create: () => Promise<T>,
     exists: () => Promise<boolean>,
   ): Promise<T> {
-    const disk = this.#of(uuid);
-    const sentMib = Math.ceil(disk.bytes / 2 ** 20);
+    const volume = this.#of(uuid);
+    const sentMib = Math.ceil(volume.bytes / 2 ** 20);
     if (sentMib > diskMib)
       throw new UserError(
         "INVALID_ARGUMENT",
@@ -128,19 +130,19 @@ export class IncomingDisks {
           next: "Send a specification with the size of the disk.",
         },
       );
-    await disk.complete(chunks);
+    await volume.complete(chunks);
     try {
       return await create();
     } catch (error) {
       const isRefused = error instanceof UserError && refusals.has(error.code);
-      if (isRefused && !(await exists().catch(() => true))) await disk.withdraw();
+      if (isRefused && !(await exists().catch(() => true))) await volume.withdraw();
       throw error;
     }
   }
 
-  #of(uuid: string): IncomingDisk {
-    const disk = this.#disks.get(uuid);
-    if (disk !== undefined) return disk;
+  #of(uuid: string): IncomingVolume {
+    const volume = this.#volumes.get(uuid);
+    if (volume !== undefined) return volume;
     throw new UserError("CONFLICT", "this worker does not expect the disk any more", {
       node: this.#options.self,
       next: "Run the command again.",

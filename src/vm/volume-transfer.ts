@@ -1,7 +1,7 @@
 /**
- * Copies a disk from one worker to another, in chunks of 1 MiB. For each section of the disk, the receiver sends the
- * hashes of the chunks that it has, and the sender answers with the chunks that differ. So an interrupted copy can be
- * resumed, and if the receiver has an older copy, only the changes are sent.
+ * Copies a volume from one worker to another, in chunks of 1 MiB. For each section of the volume, the receiver sends
+ * the hashes of the chunks that it has, and the sender answers with the chunks that differ. So an interrupted copy can
+ * be resumed, and if the receiver has an older copy, only the changes are sent.
  *
  *     disk.raw.part    the incomplete copy; no VM starts from it
  *     disk.raw         the complete copy: verified, synced, then renamed
@@ -36,7 +36,7 @@ export interface SectionRequest {
 }
 
 /** Part of the answer to a `SectionRequest`. */
-export type DiskPiece =
+export type VolumePiece =
   /** Always the first part. */
   | { readonly kind: "size"; readonly bytes: number }
   /** A chunk that differs. `data` is empty if the chunk contains only zeros. */
@@ -44,17 +44,17 @@ export type DiskPiece =
   /** Always the last part. `sha256` is the hash of the hashes of all chunks in the section. */
   | { readonly kind: "end"; readonly sha256: Uint8Array };
 
-export interface DiskProgress {
+export interface VolumeProgress {
   readonly bytes: number;
   readonly total: number;
   /** Number of bytes that the sender had to send. */
   readonly sent: number;
 }
 
-/** Answers a request for a section. No VM may be using the disk. */
-export async function* readSection(path: string, request: SectionRequest): AsyncGenerator<DiskPiece> {
+/** Answers a request for a section. No VM may be using the volume. */
+export async function* readSection(path: string, request: SectionRequest): AsyncGenerator<VolumePiece> {
   // The data must be durable here as well; otherwise a power failure could make the two copies differ.
-  await syncDisk(path);
+  await syncVolume(path);
   const { size } = await stat(path);
   if (request.hashes.length === 0) return yield { kind: "size", bytes: size };
   const reader = await ChunkReader.open(path);
@@ -65,8 +65,8 @@ export async function* readSection(path: string, request: SectionRequest): Async
   }
 }
 
-/** Makes the data of a disk durable before it is copied. */
-export async function syncDisk(path: string): Promise<void> {
+/** Makes the data of a volume durable before it is copied. */
+export async function syncVolume(path: string): Promise<void> {
   const file = await open(path, "r").catch((error: NodeJS.ErrnoException) => {
     throw error.code === "ENOENT" ? new UserError("NOT_FOUND", `the disk ${path} is missing`) : unreadable("", error);
   });
@@ -79,10 +79,10 @@ export async function syncDisk(path: string): Promise<void> {
   }
 }
 
-/** Source of the chunks of a disk. The result of `read` is valid until the next call. */
+/** Source of the chunks of a volume. The result of `read` is valid until the next call. */
 export type ChunkSource = Pick<ChunkReader, "read">;
 
-/** Reads a chunk. If the disk cannot be read, the error says where it is damaged. */
+/** Reads a chunk. If the volume cannot be read, the error says where it is damaged. */
 export async function readChunk(source: ChunkSource, place: number, size: number): Promise<Buffer> {
   try {
     return await source.read(place, size);
@@ -96,7 +96,7 @@ export async function* sectionOf(
   source: ChunkSource,
   size: number,
   { first, hashes }: SectionRequest,
-): AsyncGenerator<DiskPiece> {
+): AsyncGenerator<VolumePiece> {
   yield { kind: "size", bytes: size };
   if (hashes.length === 0) return;
   const own = new Uint8Array(hashes.length);
@@ -109,7 +109,7 @@ export async function* sectionOf(
   yield { kind: "end", sha256: await digest(own) };
 }
 
-type Chunk = Extract<DiskPiece, { kind: "chunk" }>;
+type Chunk = Extract<VolumePiece, { kind: "chunk" }>;
 
 /** Reads and hashes chunks. While one is hashed, the next one is read. */
 async function* hashedChunks(source: ChunkSource, size: number, first: number, count: number): AsyncGenerator<Chunk> {
@@ -134,23 +134,23 @@ function copyOf(chunk: Buffer): Buffer {
 export interface ReceiveOptions {
   /** Path of the complete copy. An older copy at this path is replaced when the new one is complete. */
   readonly path: string;
-  readonly ask: (request: SectionRequest) => AsyncIterable<DiskPiece>;
-  readonly onProgress?: ((progress: DiskProgress) => void) | undefined;
-  /** How a user can use another worker if this one cannot store the disk. Default: move the VM. */
+  readonly ask: (request: SectionRequest) => AsyncIterable<VolumePiece>;
+  readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
+  /** How a user can use another worker if this one cannot store the volume. Default: move the VM. */
   readonly other?: string;
   /** Returns the free disk space at `path`. For tests. */
   readonly freeBytes?: () => Promise<number>;
 }
 
 /**
- * Receives a disk. Resolves when it is complete and durable. An interrupted copy is kept, so that it can be resumed,
+ * Receives a volume. Resolves when it is complete and durable. An interrupted copy is kept, so that it can be resumed,
  * unless the disk of this worker is full.
  */
-export async function receiveDisk(options: ReceiveOptions): Promise<DiskProgress> {
+export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProgress> {
   const { path, other = "move the VM to another worker" } = options;
   const part = `${path}.part`;
-  const copy = await DiskCopy.open(options, part);
-  let progress: DiskProgress;
+  const copy = await IncompleteCopy.open(options, part);
+  let progress: VolumeProgress;
   try {
     progress = await copy.run();
   } catch (error) {
@@ -172,7 +172,7 @@ export async function receiveDisk(options: ReceiveOptions): Promise<DiskProgress
   return progress;
 }
 
-class DiskCopy {
+class IncompleteCopy {
   readonly #options: ReceiveOptions;
   readonly #file: FileHandle;
   /** Reads the chunks that an earlier attempt has received. */
@@ -193,13 +193,13 @@ class DiskCopy {
     this.#older = older;
   }
 
-  static async open(options: ReceiveOptions, part: string): Promise<DiskCopy> {
+  static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
     const older = await ChunkReader.open(options.path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === "ENOENT") return null;
       throw error;
     });
     const file = await open(part, constants.O_RDWR | constants.O_CREAT, 0o600);
-    return new DiskCopy(options, file, await ChunkReader.open(part), older);
+    return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
   }
 
   async close(): Promise<void> {
@@ -208,7 +208,7 @@ class DiskCopy {
     await this.#older?.close();
   }
 
-  async run(): Promise<DiskProgress> {
+  async run(): Promise<VolumeProgress> {
     this.#total = await this.#askSize();
     const { size } = await this.#file.stat();
     if (size !== this.#total) await this.#file.truncate(this.#total);
@@ -221,13 +221,13 @@ class DiskCopy {
     }
     await this.#syncing;
     await this.#file.sync();
-    // The sender answers only while the disk is not in use. If it still answers, no section was read from a disk that
-    // changed.
+    // The sender answers only while the volume is not in use. If it still answers, no section was read from a volume
+    // that changed.
     if ((await this.#askSize()) !== this.#total) throw sizeChanged();
     return this.progress;
   }
 
-  get progress(): DiskProgress {
+  get progress(): VolumeProgress {
     return { bytes: Math.min(this.#total, this.#done * chunkBytes), total: this.#total, sent: this.#sent };
   }
 
@@ -352,10 +352,10 @@ export async function freeAt(directory: string): Promise<number> {
   return bavail * bsize;
 }
 
-async function hashesOf(disk: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
+async function hashesOf(reader: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
   const hashes = new Uint8Array(count * hashBytes);
   for (let slot = 0; slot < count; slot += 1)
-    hashes.set(await hashOf(await disk.read(first + slot, total)), slot * hashBytes);
+    hashes.set(await hashOf(await reader.read(first + slot, total)), slot * hashBytes);
   return hashes;
 }
 

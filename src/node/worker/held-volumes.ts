@@ -1,40 +1,40 @@
 /**
- * Disks of VMs that clients read as they are at one point in time. A disk is held for as long as the client keeps its
- * stream open, so nothing is left behind when the client ends in any way.
+ * Volumes of VMs that clients read as they are at one point in time. A volume is held for as long as the client keeps
+ * its stream open, so nothing is left behind when the client ends in any way.
  */
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { atNode, UserError } from "../../errors.ts";
-import { mayHaveData } from "../../machine/decisions/local-disk.ts";
+import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
-import type { HeldDisk as HeldDiskMessage, HeldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
+import type { HeldDisk, HeldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import type { HeldDisk } from "../../vm/held-disk.ts";
+import type { HeldVolume } from "../../vm/held-volume.ts";
 import { titleOf } from "../../workload-name.ts";
-import { canShare, holdStillDisk, monotonicClock, sectionOf } from "../host/concrete.ts";
+import { canShare, holdStillVolume, monotonicClock, sectionOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 
-/** How long to wait until a disk that is held for another client is released. */
+/** How long to wait until a volume that is held for another client is released. */
 const releaseMs = 5_000;
 const pollMs = 50;
 
 interface Held {
-  readonly disk: HeldDisk;
-  /** The last read. A disk has one buffer, so reads run one after another. */
+  readonly volume: HeldVolume;
+  /** The last read. A volume has one buffer, so reads run one after another. */
   turn: Promise<unknown>;
 }
 
-export class HeldDisks {
+export class HeldVolumes {
   readonly #options: Pick<ExecutorOptions, "self" | "runs">;
   readonly #vms: LocalVms;
   readonly #held = new Map<string, Held>();
-  /** Running VMs whose disk is held. QEMU holds one point in time. */
+  /** Running VMs whose volume is held. QEMU holds one point in time. */
   readonly #running = new Set<string>();
 
   constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
@@ -42,74 +42,80 @@ export class HeldDisks {
     this.#vms = vms;
   }
 
-  /** Holds the disk of a VM whose owner is this worker, until `signal` aborts. */
-  async *hold(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDiskMessage>> {
+  /** Holds the volume of a VM whose owner is this worker, until `signal` aborts. */
+  async *hold(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
-    if (!hasDisk(vm)) return yield { ...described, bytes: 0 };
+    if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
     yield* this.#serve(id, await this.open(vm), described, signal);
   }
 
-  /** Holds the copy of the disk of a VM that this worker keeps, while the VM is elsewhere. */
-  async *holdCopy(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDiskMessage>> {
+  /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
+  async *holdCopy(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     yield* this.#serve(id, await this.#openFile(vm.uuid), described, signal);
   }
 
-  #openFile(uuid: string): Promise<HeldDisk> {
+  #openFile(uuid: string): Promise<HeldVolume> {
     const { runs } = this.#options;
-    return holdStillDisk(runs.diskOf(runs.of(uuid)), () => this.#vms.isInUse(uuid));
+    return holdStillVolume(runs.volumeOf(runs.of(uuid)), () => this.#vms.isInUse(uuid));
   }
 
   async *#serve(
     id: string,
-    disk: HeldDisk & Partial<Freeze>,
-    described: Init<HeldDiskMessage> & { readonly uuid: string },
+    volume: HeldVolume & Partial<Freeze>,
+    described: Init<HeldDisk> & { readonly uuid: string },
     signal: AbortSignal,
-  ): AsyncGenerator<Init<HeldDiskMessage>> {
-    const { frozen = false, warning = "" } = disk;
-    this.#held.set(id, { disk, turn: Promise.resolve() });
+  ): AsyncGenerator<Init<HeldDisk>> {
+    const { frozen = false, warning = "" } = volume;
+    this.#held.set(id, { volume, turn: Promise.resolve() });
     try {
-      yield { ...described, bytes: disk.bytes, frozen, warning, shares: await this.#canShare(described.uuid, disk) };
+      yield {
+        ...described,
+        bytes: volume.bytes,
+        frozen,
+        warning,
+        shares: await this.#canShare(described.uuid, volume),
+      };
       yield* heartbeat(signal);
     } finally {
       const held = this.#held.get(id);
       this.#held.delete(id);
       await held?.turn.catch(() => undefined);
-      await disk.release();
+      await volume.release();
     }
   }
 
-  async #canShare(uuid: string, disk: HeldDisk): Promise<boolean> {
+  async #canShare(uuid: string, volume: HeldVolume): Promise<boolean> {
     const { runs } = this.#options;
-    return disk.shareTo !== undefined && canShare(runs.of(uuid).path);
+    return volume.shareTo !== undefined && canShare(runs.of(uuid).path);
   }
 
   /**
-   * Runs `work` with the disk that is held as `id`, or with undefined if there is none. The disk is not released
+   * Runs `work` with the volume that is held as `id`, or with undefined if there is none. The volume is not released
    * before `work` has ended.
    */
-  async use<T>(id: string, work: (disk: HeldDisk | undefined) => Promise<T>): Promise<T> {
+  async use<T>(id: string, work: (volume: HeldVolume | undefined) => Promise<T>): Promise<T> {
     const held = this.#held.get(id);
     if (held === undefined) return work(undefined);
     const end = await takeTurn(held);
     try {
-      return await work(held.disk);
+      return await work(held.volume);
     } finally {
       end();
     }
   }
 
-  /** Holds the disk of a VM until the result is released. */
-  async open(vm: VmRecord): Promise<HeldDisk & Partial<Freeze>> {
+  /** Holds the volume of a VM until the result is released. */
+  async open(vm: VmRecord): Promise<HeldVolume & Partial<Freeze>> {
     const { self } = this.#options;
     const { uuid, spec } = vm;
     const handle = this.#vms.handleOf(uuid);
     if (handle === undefined) return this.#openFile(uuid);
-    if (handle.holdDisk === undefined)
+    if (handle.holdVolume === undefined)
       throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
         node: self,
         next: `Stop it first: \`blixard vm stop ${spec.name}\`.`,
@@ -122,9 +128,9 @@ export class HeldDisks {
       });
     this.#running.add(uuid);
     try {
-      const disk = await handle.holdDisk();
-      const release = (): Promise<void> => disk.release().finally(() => this.#running.delete(uuid));
-      return { ...disk, release };
+      const volume = await handle.holdVolume();
+      const release = (): Promise<void> => volume.release().finally(() => this.#running.delete(uuid));
+      return { ...volume, release };
     } catch (error) {
       this.#running.delete(uuid);
       throw error;
@@ -147,8 +153,8 @@ export class HeldDisks {
       });
     const end = await takeTurn(held);
     try {
-      for await (const piece of sectionOf(held.disk, held.disk.bytes, { first, hashes })) {
-        if (piece.kind === "end") await held.disk.check();
+      for await (const piece of sectionOf(held.volume, held.volume.bytes, { first, hashes })) {
+        if (piece.kind === "end") await held.volume.check();
         yield piece;
       }
     } catch (error) {
@@ -168,8 +174,8 @@ async function takeTurn(held: Held): Promise<() => void> {
   return end;
 }
 
-/** False if the VM has no disk, or did not need it yet. Throws if its disk cannot be read here. */
-export function hasDisk(vm: VmRecord): boolean {
+/** False if the VM has no volume, or did not need it yet. Throws if its volume cannot be read here. */
+export function hasVolumeHere(vm: VmRecord): boolean {
   const { spec, disk, owner } = vm;
   if (spec.driver === "runner")
     throw new UserError(

@@ -1,4 +1,4 @@
-/** Copies disks of VMs between two workers. The target requests one section after the other. */
+/** Copies volumes of VMs between two workers. The target requests one section after the other. */
 
 import { UserError, withAdvice } from "../../errors.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
@@ -6,9 +6,9 @@ import { getVm } from "../../machine/state/query.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../workload-name.ts";
-import type { DiskReceived, Request } from "../../worker/vms/event.ts";
-import { monotonicClock, readSection, receiveDisk, type DiskProgress } from "../host/concrete.ts";
-import { diskPieces, silenceMs } from "./disk-pieces.ts";
+import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
+import { monotonicClock, readSection, receiveVolume, type VolumeProgress } from "../host/concrete.ts";
+import { volumePieces, silenceMs } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 
@@ -16,7 +16,7 @@ const dialMs = 5_000;
 /** Errors that a further attempt would repeat. */
 const finalCodes: ReadonlySet<string> = new Set(["DISK_FULL", "DISK_FAILED", "NOT_FOUND"]);
 
-export class DiskTransfers {
+export class VolumeTransfers {
   readonly #options: Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "log">;
   readonly #vms: LocalVms;
   readonly #doing = new Map<string, { readonly text: string; readonly untilMs: number }>();
@@ -31,13 +31,13 @@ export class DiskTransfers {
     this.#vms = vms;
   }
 
-  /** Returns the progress of a disk that moves from or to this worker, for people. Empty if none does. */
+  /** Returns the progress of a volume that moves from or to this worker, for people. Empty if none does. */
   doingFor(uuid: string): string {
     const shown = this.#doing.get(uuid);
     return shown === undefined || monotonicClock() > shown.untilMs ? "" : shown.text;
   }
 
-  show(uuid: string, { bytes, total }: Pick<DiskProgress, "bytes" | "total">): void {
+  show(uuid: string, { bytes, total }: Pick<VolumeProgress, "bytes" | "total">): void {
     const text = `copying its disk, ${Math.floor((bytes / Math.max(1, total)) * 100)} % of ${(total / 2 ** 20).toFixed(1)} MiB`;
     this.#doing.set(uuid, { text, untilMs: monotonicClock() + silenceMs });
   }
@@ -46,8 +46,8 @@ export class DiskTransfers {
     this.#doing.delete(uuid);
   }
 
-  /** Copies the disk to this worker. */
-  async fetch(request: Extract<Request, { kind: "copy-disk" }>, signal: AbortSignal): Promise<DiskReceived> {
+  /** Copies the volume to this worker. */
+  async fetch(request: Extract<Request, { kind: "copy-disk" }>, signal: AbortSignal): Promise<VolumeReceived> {
     const { from, name, uuid, move } = request;
     const { dialNode, runs, log } = this.#options;
     const source = dialNode(from, dialMs);
@@ -57,7 +57,7 @@ export class DiskTransfers {
     const reached = { move, bytes: before?.move === move ? before.bytes : 0 };
     this.#reached.set(uuid, reached);
     let hasAdvanced = false;
-    const onProgress = (progress: DiskProgress): void => {
+    const onProgress = (progress: VolumeProgress): void => {
       hasAdvanced ||= progress.sent > 0 || progress.bytes > reached.bytes;
       reached.bytes = Math.max(reached.bytes, progress.bytes);
       this.show(uuid, progress);
@@ -65,10 +65,10 @@ export class DiskTransfers {
     const ask = async function* (section: Pick<VmDiskRequest, "first"> & { readonly hashes: Uint8Array }) {
       signal.throwIfAborted();
       const request = { name, uuid, move, first: section.first, hashes: Buffer.from(section.hashes) };
-      yield* diskPieces(source.vm.readDisk(request), signal);
+      yield* volumePieces(source.vm.readDisk(request), signal);
     };
     try {
-      const { sent, total } = await receiveDisk({ path: await runs.newDisk(runs.of(uuid)), ask, onProgress });
+      const { sent, total } = await receiveVolume({ path: await runs.newVolume(runs.of(uuid)), ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });
       return { kind: "complete" };
@@ -82,14 +82,16 @@ export class DiskTransfers {
     }
   }
 
-  /** Sends a section of the disk from this worker. Refuses if the guest might run, because it would change the disk. */
+  /**
+   * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume.
+   */
   async *serve({ name, uuid, move, first, hashes }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const { self, machine, runs } = this.#options;
     const vm = getVm(machine(), name);
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
     if (!isOpen || this.#vms.isInUse(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
-    for await (const piece of readSection(runs.diskOf(runs.of(uuid)), { first, hashes })) {
+    for await (const piece of readSection(runs.volumeOf(runs.of(uuid)), { first, hashes })) {
       // `vm status` requests the progress from the owner.
       if (piece.kind === "size") this.show(uuid, { bytes: first * 2 ** 20, total: piece.bytes });
       yield piece;

@@ -1,5 +1,5 @@
 /**
- * `Vm.ReadDisk` and `Vm.ReadHeldDisk`: sections of a disk, from one worker to another. They are sent and received
+ * `Vm.ReadDisk` and `Vm.ReadHeldDisk`: sections of a volume, from one worker to another. They are sent and received
  * directly on HTTP/2 frames. With grpc-js, most of the time of a move would be spent on copies of the data.
  */
 

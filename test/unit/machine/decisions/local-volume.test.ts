@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { LeaseBook } from "../../../../src/worker/duties/lease-book.ts";
-import { diskWait, waitingForDisksOf } from "../../../../src/machine/decisions/local-disk.ts";
+import { volumeWait, waitingForVolumesOf } from "../../../../src/machine/decisions/local-volume.ts";
 import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { Pace } from "../../../../src/worker/duties/pace.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
@@ -37,12 +37,12 @@ test("only VMs without data on their disks leave a lost worker", () => {
   log.accept({ kind: "vm-delete", name: name("old") });
   log.accept(create("booting", { node: "n1", diskMib: 8 }));
   log.accept(create("new", { node: "n1", diskMib: 8, memoryMib: 100, start: false }));
-  expect([diskWait(log.state, vm("db")), waitingForDisksOf(log.state, "n1")]).toEqual([null, []]);
+  expect([volumeWait(log.state, vm("db")), waitingForVolumesOf(log.state, "n1")]).toEqual([null, []]);
   loseWorker();
   expect(moves()).toEqual(["new", "old", "plain"]);
-  expect(waitingForDisksOf(log.state, "n1")).toEqual(["booting", "db"]);
-  expect(diskWait(log.state, vm("db"))).toBe("worker n1, which holds its disk and does not answer");
-  expect(diskWait(log.state, vm("new"))).toBeNull();
+  expect(waitingForVolumesOf(log.state, "n1")).toEqual(["booting", "db"]);
+  expect(volumeWait(log.state, vm("db"))).toBe("worker n1, which holds its disk and does not answer");
+  expect(volumeWait(log.state, vm("new"))).toBeNull();
 });
 
 test("a drain moves no VM with a disk", () => {
@@ -61,7 +61,7 @@ describe("a preempted VM with a disk", () => {
     ended("db");
     submitPendingMigrations();
     expect([vm("urgent").waiting, vm("db").owner, vm("db").desired]).toEqual([undefined, "n1", "stopped"]);
-    expect([pendingMigrations(log.state), diskWait(log.state, vm("db"))]).toEqual([
+    expect([pendingMigrations(log.state), volumeWait(log.state, vm("db"))]).toEqual([
       [],
       "room on worker n1, which holds its disk",
     ]);

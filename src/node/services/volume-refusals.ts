@@ -1,7 +1,7 @@
-/** Refuses requests that would separate a VM from its disk, or delete the last copy of the disk. */
+/** Refuses requests that would separate a VM from its volume, or delete the last copy of the volume. */
 
 import { UserError } from "../../errors.ts";
-import { mayHaveData } from "../../machine/decisions/local-disk.ts";
+import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -11,13 +11,13 @@ import { kindOf } from "../../workload-name.ts";
 import type { VmHere } from "../peers.ts";
 import { slicesOf } from "./slices.ts";
 
-export interface DiskMoveParts {
+export interface RefusalParts {
   readonly replica: { readonly machine: MachineState };
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
 }
 
-/** Throws if VM `name` has a disk on its worker. A move to the same worker is allowed, since it changes nothing. */
-export async function refuseMoveFromDisk(parts: DiskMoveParts, name: string, to?: NodeId): Promise<void> {
+/** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
+export async function refuseMigrationFromVolume(parts: RefusalParts, name: string, to?: NodeId): Promise<void> {
   const { machine } = parts.replica;
   const vm = getVm(machine, name);
   if (vm === undefined || to === vm.owner || !(await hasDataAtOwner(parts, vm))) return;
@@ -32,8 +32,8 @@ export async function refuseMoveFromDisk(parts: DiskMoveParts, name: string, to?
   );
 }
 
-/** Throws if worker `node` has VMs with disks, because they could not leave it. */
-export async function refuseDrainFromDisks(parts: DiskMoveParts, node: NodeId): Promise<void> {
+/** Throws if worker `node` has VMs with volumes, because they could not leave it. */
+export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId): Promise<void> {
   const { machine } = parts.replica;
   const worker = machine.workers.get(node);
   if (worker?.admin !== "active") return;
@@ -55,10 +55,10 @@ export async function refuseDrainFromDisks(parts: DiskMoveParts, node: NodeId): 
 }
 
 /**
- * Throws if the worker of the VM does not confirm that it has the disk. This copy may then be the best one that is
+ * Throws if the worker of the VM does not confirm that it has the volume. This copy may then be the best one that is
  * left.
  */
-export async function refuseLastCopy(parts: DiskMoveParts, copy: CopyRecord): Promise<void> {
+export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Promise<void> {
   const { machine } = parts.replica;
   const vm = getVm(machine, copy.vm);
   if (vm?.uuid !== copy.uuid || vm.disk !== "made" || (await parts.askOwner(vm)).hasData === true) return;
@@ -74,13 +74,13 @@ export async function refuseLastCopy(parts: DiskMoveParts, copy: CopyRecord): Pr
 }
 
 /**
- * Asks the worker whether the VM has data, since the disk may be lost. If the worker does not answer, a VM that has
+ * Asks the worker whether the VM has data, since the volume may be lost. If the worker does not answer, a VM that has
  * ever been started counts as one with data.
  */
-async function hasDataAtOwner(parts: DiskMoveParts, vm: VmRecord): Promise<boolean> {
+async function hasDataAtOwner(parts: RefusalParts, vm: VmRecord): Promise<boolean> {
   const { name, driver, diskMib } = vm.spec;
   if (kindOf(name) !== "vm" || (diskMib === 0 && driver !== "runner")) return false;
-  // The disk moves with its VM.
+  // The volume moves with its VM.
   if (levelOf(parts.replica.machine) >= volumeLevel && hasVolume(vm.spec)) return false;
   return (await parts.askOwner(vm)).hasData ?? mayHaveData(vm);
 }

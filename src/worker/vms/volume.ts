@@ -1,15 +1,15 @@
 /**
- * Disks of VMs on one worker (`spec/Volumes.tla`). The applied state determines which copy is the disk, and which
- * copies may be deleted. The existence of a file decides nothing. Before level 4 the state does not record disks, and
+ * Volumes of VMs on one worker (`spec/Volumes.tla`). The applied state determines which copy is primary, and which
+ * copies may be deleted. The existence of a file decides nothing. Before level 4 the state does not record volumes, and
  * they stay on their workers.
  */
 
 import { isExpired } from "../../machine/decisions/lease.ts";
-import { hasRun } from "../../machine/decisions/local-disk.ts";
+import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
-import { copyKey, hasVolume, type CopyRecord, type DiskMove } from "../../machine/model/volume-record.ts";
+import { copyKey, hasVolume, type CopyRecord, type VolumeTransfer } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies } from "../../machine/state/query.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
@@ -22,29 +22,29 @@ const sourceSilentMs = 60_000;
 const retryPauseMs = 1_000;
 
 interface Moving extends VmRecord {
-  readonly migration: Migration & { readonly disk: DiskMove };
+  readonly migration: Migration & { readonly disk: VolumeTransfer };
 }
 
-/** Returns whether the state records where the disk of this VM is. */
+/** Returns whether the state records where the volume of this VM is. */
 export function isTracked(machine: MachineState, { spec }: VmRecord): boolean {
   return levelOf(machine) >= volumeLevel && hasVolume(spec);
 }
 
-/** Creates the disk of a VM before its first start. Later it must exist. */
-export function* prepareDisk(worker: Worker, read: VmRecord): Steps {
+/** Creates the volume of a VM before its first start. Later it must exist. */
+export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   const { uuid, spec } = read;
-  if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerDisk(worker, read);
+  if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
   const vm = latestOf(worker.machine, read);
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade)
     return yield* request(worker, { kind: "check-disk", uuid, spec, hasRun: isMade || hasRun(vm) });
   yield* request(worker, { kind: "make-disk", uuid, spec });
-  // Without this report, the cluster would not know of the disk and could leave it behind.
+  // Without this report, the cluster would not know of the volume and could leave it behind.
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made: true });
 }
 
-/** The disk may have been made before the cluster was raised to level 4. */
-function* reportFormerDisk(worker: Worker, { uuid, spec }: VmRecord): Steps {
+/** The volume may have been made before the cluster was raised to level 4. */
+function* reportFormerVolume(worker: Worker, { uuid, spec }: VmRecord): Steps {
   const made = yield* request(worker, { kind: "find-disk", uuid });
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made });
 }
@@ -54,15 +54,15 @@ function* report(worker: Worker, command: VolumeCommand): Steps {
   if (!reply.ok) throw new RequestFailed(reply.message);
 }
 
-/** Starts the work that the state requires: reports about disks, copies to this worker, and deletions. */
-export function checkDisks(worker: Worker, own: readonly VmRecord[]): void {
+/** Starts the work that the state requires: reports about volumes, copies to this worker, and deletions. */
+export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
   const { machine, options, processes } = worker;
   if (levelOf(machine) < volumeLevel) return;
   for (const vm of own)
-    if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerDisk(worker, vm));
+    if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerVolume(worker, vm));
   for (const name of [...machine.migrating].sort()) {
     const vm = getVm(machine, name);
-    if (vm !== undefined && mustCopy(worker, vm)) workOn(worker, name, () => receiveDisk(worker, vm));
+    if (vm !== undefined && mustCopy(worker, vm)) workOn(worker, name, () => receiveVolume(worker, vm));
   }
   for (const copy of listCopies(machine))
     if (copy.node === options.self && copy.isForgotten === true && !processes.has(copy.uuid))
@@ -71,12 +71,12 @@ export function checkDisks(worker: Worker, own: readonly VmRecord[]): void {
 
 function mustCopy({ machine, options }: Worker, vm: VmRecord): vm is Moving {
   const disk = vm.migration?.disk;
-  // The guest has ended, so the disk does not change.
+  // The guest has ended, so the volume does not change.
   return disk?.to === options.self && disk.state === "copying" && isFree(vm) && !isExpired(machine, options.self);
 }
 
-/** Copies the disk from the owner. Ends when the copy is complete or the move is over. */
-function* receiveDisk(worker: Worker, vm: Moving): Steps {
+/** Copies the volume from the owner. Ends when the copy is complete or the move is over. */
+function* receiveVolume(worker: Worker, vm: Moving): Steps {
   const {
     uuid,
     owner: from,
@@ -110,7 +110,7 @@ function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
 }
 
 /**
- * The VM has its disk elsewhere, and there is data here: the cluster must know of it, since it may be the only copy.
+ * The VM has its volume elsewhere, and there is data here: the cluster must know of it, since it may be the only copy.
  */
 export function* reportCopy(worker: Worker, { uuid, spec }: VmRecord): Steps {
   const { self: node } = worker.options;

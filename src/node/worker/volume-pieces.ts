@@ -1,18 +1,21 @@
-/** The chunks of a disk that another worker sends. */
+/** The chunks of a volume that another worker sends. */
 
 import type { VmDiskPiece } from "../../transport/messages.generated.ts";
-import type { DiskPiece } from "../host/concrete.ts";
+import type { VolumePiece } from "../host/concrete.ts";
 import { withSilenceLimit } from "../requests/silence-limit.ts";
 
 /** The source is silent while it reads a section that does not differ. */
 export const silenceMs = 60_000;
 
 /** Converts the answer to a request for a section. Ends with an error if `signal` aborts or the source is silent. */
-export async function* diskPieces(answer: AsyncIterable<VmDiskPiece>, signal: AbortSignal): AsyncGenerator<DiskPiece> {
+export async function* volumePieces(
+  answer: AsyncIterable<VmDiskPiece>,
+  signal: AbortSignal,
+): AsyncGenerator<VolumePiece> {
   for await (const piece of withSilenceLimit(answer, silenceMs, signal)) yield pieceOf(piece);
 }
 
-function pieceOf({ kind, bytes, place, sha256, data }: VmDiskPiece): DiskPiece {
+function pieceOf({ kind, bytes, place, sha256, data }: VmDiskPiece): VolumePiece {
   if (kind === "size") return { kind, bytes };
   if (kind === "chunk") return { kind, place, sha256, data };
   return { kind: "end", sha256 };

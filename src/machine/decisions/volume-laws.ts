@@ -1,6 +1,6 @@
 /**
- * Rules for the disk of a VM that apply to every command (`spec/Volumes.tla`). A VM with a disk gets another owner only
- * if the new owner has a complete copy. The same entry makes this copy the disk; the former disk is kept as a copy.
+ * Rules for the volume of a VM that apply to every command (`spec/Volumes.tla`). A VM with a volume gets another owner
+ * only if the new owner has a complete copy. The same entry makes this copy the primary one, and keeps the former.
  * Workers may delete a copy only after the VM was deleted, or after `volume-forget`.
  */
 
@@ -8,7 +8,7 @@ import { usedMib } from "../../volume-layout.ts";
 import type { Command } from "../model/commands.ts";
 import { refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import { levelOf, volumeLevel } from "../model/level.ts";
-import { mayHaveData } from "./local-disk.ts";
+import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { listCopies } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
@@ -17,10 +17,10 @@ import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 type VmWrite = Extract<Write, { table: "vm" }>;
 
 /**
- * Adds to a decision the writes that follow for the disks of the VMs concerned. Returns a refusal if a VM would be
- * separated from its disk.
+ * Adds to a decision the writes that follow for the volumes of the VMs concerned. Returns a refusal if a VM would be
+ * separated from its volume.
  */
-export function withDisk(state: MachineState, command: Command, decision: Decision, index: number): Decision {
+export function withVolume(state: MachineState, command: Command, decision: Decision, index: number): Decision {
   if (!decision.accepted || levelOf(state) < volumeLevel) return decision;
   const writes: Write[] = [];
   for (const write of decision.writes) {
@@ -36,7 +36,9 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
   const { record } = write;
   if (write.formerKey !== undefined) return [write, ...renameCopies(state, write)];
   if (before === undefined)
-    return record !== null && hasVolume(record.spec) ? [{ ...write, record: withFirstDisk(record, command) }] : [write];
+    return record !== null && hasVolume(record.spec)
+      ? [{ ...write, record: withFirstVolume(record, command) }]
+      : [write];
   if (!hasVolume(before.spec)) return [write];
   if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
   return record.owner === before.owner
@@ -44,8 +46,8 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
     : changeOwner(state, before, record, index);
 }
 
-/** A VM that is restored from an archive begins with its disk; any other VM gets one before its first start. */
-function withFirstDisk(record: VmRecord, command: Command): VmRecord {
+/** A VM that is restored from an archive begins with its volume; any other VM gets one before its first start. */
+function withFirstVolume(record: VmRecord, command: Command): VmRecord {
   const isRestored = command.kind === "vm-create" && command.hasDisk === true;
   return { ...record, disk: isRestored ? "made" : "absent" };
 }
@@ -65,7 +67,7 @@ function changeOwner(
     {
       table: "vm",
       key: record.spec.name,
-      // After the disk was given up, an older copy at the new owner is better than none.
+      // After the volume was given up, an older copy at the new owner is better than none.
       record: { ...record, disk: arrived || there !== undefined ? "made" : "absent" },
     },
   ];
@@ -86,7 +88,7 @@ function endMigration(state: MachineState, before: VmRecord, record: VmRecord, i
   return record.desired === "deleted" ? [copyOf(before, to, index, { isForgotten: true })] : [];
 }
 
-/** The copies of a disk have the name of its VM. */
+/** The copies of a volume have the name of its VM. */
 function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[] {
   if (record === null) return [];
   const { uuid, spec } = record;
@@ -97,7 +99,7 @@ function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[
   }));
 }
 
-/** `isLeft` is true if the owner has not deleted the disk, because it does not answer. */
+/** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
 function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
   const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
   const writes = copies.map((copy): Write => ({

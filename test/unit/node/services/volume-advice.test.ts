@@ -6,13 +6,13 @@ import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import { applyMembers } from "../../../../src/machine/state/group-events.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
-import { diskAdvice } from "../../../../src/node/services/disk-advice.ts";
+import { volumeAdvice } from "../../../../src/node/services/volume-advice.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine/machine-log.ts";
 
 const [db, uuid] = [name("db"), uuidFor("db")];
 let log: MachineLog;
 const vm = () => getVm(log.state, "db")!;
-const advice = () => diskAdvice(log.state, vm());
+const advice = () => volumeAdvice(log.state, vm());
 const epochOf = (node: string): number => log.state.leases.get(node)?.epoch ?? 0;
 const getLease = (node: string): void =>
   log.accept({ kind: "lease-acquire", node, epoch: epochOf(node), leaseMs: 1, killBudgetMs: 1 });

@@ -1,7 +1,7 @@
 /** A copy of a disk may only be deleted if the worker of the VM confirms that it has the disk (row D2). */
 
 import { expect, test } from "vitest";
-import { refuseLastCopy } from "../../../../src/node/services/disk-moves.ts";
+import { refuseLastCopy } from "../../../../src/node/services/volume-refusals.ts";
 import type { VmHere } from "../../../../src/node/peers.ts";
 import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import { listCopies } from "../../../../src/machine/state/query.ts";

@@ -1,7 +1,7 @@
 /**
- * The disk of a VM as it is at one point in time. It can be read until it is released, while the VM continues. For a VM
- * that does not run, this is its file; every read checks that it has not changed. For a VM that runs, it is a copy that
- * shares its blocks with the disk, or what the driver holds.
+ * The volume of a VM as it is at one point in time. It can be read until it is released, while the VM continues. For a
+ * VM that does not run, this is its file; every read checks that it has not changed. For a VM that runs, it is a copy
+ * that shares its blocks with the volume, or what the driver holds.
  */
 
 import { open, rm, stat } from "node:fs/promises";
@@ -9,10 +9,10 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../errors.ts";
 import { ChunkReader } from "./chunk-reader.ts";
-import { type ChunkSource, syncDisk } from "./disk-copy.ts";
+import { type ChunkSource, syncVolume } from "./volume-transfer.ts";
 import { canShare, shareFile } from "./shared-file.ts";
 
-export interface HeldDisk extends ChunkSource {
+export interface HeldVolume extends ChunkSource {
   readonly bytes: number;
   /** Throws if the content has changed since the point in time. */
   check(): Promise<void>;
@@ -23,9 +23,9 @@ export interface HeldDisk extends ChunkSource {
   release(): Promise<void>;
 }
 
-/** Holds the disk of a VM that does not run. `isInUse` returns whether it runs now. */
-export async function holdStillDisk(path: string, isInUse: () => boolean): Promise<HeldDisk> {
-  await syncDisk(path);
+/** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
+export async function holdStillVolume(path: string, isInUse: () => boolean): Promise<HeldVolume> {
+  await syncVolume(path);
   const before = await stat(path, { bigint: true });
   const reader = await ChunkReader.open(path);
   return {
@@ -44,18 +44,18 @@ export async function holdStillDisk(path: string, isInUse: () => boolean): Promi
 }
 
 /**
- * Holds the disk of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in the
- * guest are frozen, if possible. Returns null if the file system of the worker cannot share blocks.
+ * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
+ * the guest are frozen, if possible. Returns null if the file system of the worker cannot share blocks.
  */
-export async function holdSharedDisk(
+export async function holdSharedVolume(
   path: string,
   atPoint: (hold: () => Promise<void>) => Promise<void>,
-): Promise<HeldDisk | null> {
+): Promise<HeldVolume | null> {
   if (!(await canShare(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
   await rm(copy, { force: true }); // a former daemon may have left it
   // Before the file system copies the file, it writes what is in memory, and the guest waits. So little must be left.
-  await syncDisk(path);
+  await syncVolume(path);
   try {
     await atPoint(async () => void (await shareFile(path, copy)));
     const file = await open(copy, "r");

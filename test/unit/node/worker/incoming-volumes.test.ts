@@ -9,8 +9,8 @@ import { UserError } from "../../../../src/errors.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
-import { HeldDisks } from "../../../../src/node/worker/held-disks.ts";
-import { IncomingDisks } from "../../../../src/node/worker/incoming-disks.ts";
+import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
+import { IncomingVolumes } from "../../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
 
 const mebibyte = 2 ** 20;
@@ -20,7 +20,7 @@ const running = {
   released: 0,
   reads: 0,
   failRead: (): void => undefined,
-  async holdDisk() {
+  async holdVolume() {
     return {
       bytes: 5 * mebibyte,
       read: (place: number): Promise<Buffer> => {
@@ -42,8 +42,8 @@ function worker() {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: () => null,
   };
-  const held = new HeldDisks(options, { handleOf: () => running } as unknown as LocalVms);
-  const disks = new IncomingDisks(options, held);
+  const held = new HeldVolumes(options, { handleOf: () => running } as unknown as LocalVms);
+  const disks = new IncomingVolumes(options, held);
   return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
 }
 

@@ -1,4 +1,4 @@
-/** Creates a VM together with the content of its disk, which the command sends. */
+/** Creates a VM together with the content of its volume, which the command sends. */
 
 import { UserError } from "../../errors.ts";
 import type { Nic, VmSpec } from "../../machine/model/records.ts";
@@ -9,25 +9,25 @@ export interface NewVm {
   readonly spec: VmSpec;
   /** Size of the disk. 0: the VM has none. */
   readonly bytes: number;
-  /** Size of the data on the disk, without holes, as far as it is known. */
+  /** Size of the data in the volume, without holes, as far as it is known. */
   readonly dataBytes: number;
   /** The worker. Empty: the cluster chooses it. */
   readonly node: string;
   readonly start: boolean;
-  /** A held disk with this content. If the new disk comes to its worker, that copies it, and nothing is sent. */
+  /** A held volume with this content. If the new volume comes to its worker, that copies it, and nothing is sent. */
   readonly like?: Pick<HeldDisk, "id" | "nodeId">;
   /** Called with the number of bytes that the worker has copied. */
   readonly onCopied?: (bytes: number) => void;
 }
 
-/** Sends a piece of the disk that contains data. */
+/** Sends a piece of the volume that contains data. */
 export type SendPiece = (place: number, sha256: Buffer, data: Buffer) => Promise<void>;
 
-/** `sendDisk` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
-export async function createVmWithDisk(
+/** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
+export async function createVmWithVolume(
   daemon: DaemonSession,
   { spec, bytes, dataBytes, node, start, like, onCopied }: NewVm,
-  sendDisk: (send: SendPiece) => Promise<void>,
+  sendVolume: (send: SendPiece) => Promise<void>,
 ): Promise<VmResponse> {
   const asked = { spec: JSON.stringify(spec), bytes };
   const original = like === undefined ? {} : { like: like.id, likeNodeId: like.nodeId, copies: true };
@@ -43,8 +43,8 @@ export async function createVmWithDisk(
       await daemon.read((worker, options) => worker.vm.writeDisk({ uuid, nodeId, place, sha256, data }, options));
       chunks += 1;
     };
-    if (!shared) await sendDisk(send);
-    // The worker deletes the disk when the stream ends, so the VM must exist before that.
+    if (!shared) await sendVolume(send);
+    // The worker deletes the volume when the stream ends, so the VM must exist before that.
     return await daemon.write((worker, request, options) =>
       worker.vm.createWithDisk({ ...asked, uuid, nodeId, chunks, start, request, bindsDisk: true }, options),
     );

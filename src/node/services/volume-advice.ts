@@ -2,7 +2,7 @@
 
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
-import { diskWait } from "../../machine/decisions/local-disk.ts";
+import { volumeWait } from "../../machine/decisions/local-volume.ts";
 import { placeAtCopy } from "../../machine/decisions/schedule.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
@@ -11,11 +11,11 @@ import { listCopies } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
-export function diskAdvice(machine: MachineState, vm: VmRecord): string {
+export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
-  const isLost = diskWait(machine, vm) !== null && isExpired(machine, vm.owner);
-  return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherDisks(machine, vm);
+  const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
+  return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
 }
 
 function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
@@ -39,8 +39,8 @@ function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
   return `${back}. To start it elsewhere ${other}: \`blixard vm start ${name} --accept-data-loss\``;
 }
 
-/** The VM has started without these disks, which may therefore have data that its present disk lacks. */
-function adviceForOtherDisks(machine: MachineState, { spec: { name }, uuid }: VmRecord): string {
+/** The VM has started without these volumes, which may therefore have data that its present volume lacks. */
+function adviceForOtherVolumes(machine: MachineState, { spec: { name }, uuid }: VmRecord): string {
   return listCopies(machine, uuid)
     .filter(({ isOnly, isForgotten }) => isOnly === true && isForgotten !== true)
     .map(({ node }) => {

@@ -1,4 +1,4 @@
-/** The disk of a VM that comes to this worker by a live migration, before its memory. */
+/** The volume of a VM that comes to this worker by a live migration, before its memory. */
 
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,7 +12,7 @@ const syncEveryMs = 1_000;
 /** Disk space that must stay free, because the log needs it. */
 const sparedBytes = 64 * 1024 * 1024;
 
-export class DiskArrival {
+export class VolumeArrival {
   readonly #dir: RunDir;
   readonly #files: RunDirectories["arriving"];
   readonly #source: Duplex;
@@ -26,17 +26,17 @@ export class DiskArrival {
     this.#source = source;
   }
 
-  /** Connects the VM, which waits for its memory, with the worker that has its disk. */
+  /** Connects the VM, which waits for its memory, with the worker that has its volume. */
   static async begin(
     { of, arriving }: RunDirectories,
     uuid: string,
     memory: VmMemory,
     dial: () => Duplex,
-  ): Promise<DiskArrival> {
-    const disk = await memory.acceptDisk();
+  ): Promise<VolumeArrival> {
+    const volume = await memory.acceptVolume();
     const source = dial();
-    connectBoth(disk, source);
-    const arrival = new DiskArrival(of(uuid), arriving, source);
+    connectBoth(volume, source);
+    const arrival = new VolumeArrival(of(uuid), arriving, source);
     arrival.#syncing = arrival.#syncRepeatedly().catch((error: Error) => {
       arrival.#failure = error;
       source.destroy(error);
@@ -44,7 +44,7 @@ export class DiskArrival {
     return arrival;
   }
 
-  /** Puts the disk in its place. The source has sent all of it, and its guest is suspended. */
+  /** Puts the volume in its place. The source has sent all of it, and its guest is suspended. */
   async complete(signal: AbortSignal): Promise<void> {
     this.#stopped.abort();
     await this.#syncing;
@@ -55,7 +55,7 @@ export class DiskArrival {
     await this.#files.place(this.#dir);
   }
 
-  /** Returns why the disk could not come, if that is known here. */
+  /** Returns why the volume could not come, if that is known here. */
   async abandon(): Promise<Error | null> {
     this.#stopped.abort();
     this.#source.destroy();

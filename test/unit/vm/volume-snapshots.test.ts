@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { createSnapshot, listSnapshots, removeSnapshot, revertDisk } from "../../../src/vm/disk-snapshots.ts";
-import { holdStillDisk } from "../../../src/vm/held-disk.ts";
+import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../../src/vm/volume-snapshots.ts";
+import { holdStillVolume } from "../../../src/vm/held-volume.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -24,7 +24,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const ignore = (): void => undefined;
 const names = async (): Promise<readonly string[]> => (await listSnapshots(dir)).map(({ name }) => name);
 async function snapshot(name: string, isInUse = false): Promise<void> {
-  const held = await holdStillDisk(disk, () => isInUse);
+  const held = await holdStillVolume(disk, () => isInUse);
   await createSnapshot(dir, name, held, ignore).finally(() => held.release());
 }
 
@@ -34,14 +34,14 @@ test("a disk is reverted to a snapshot, and its previous content is kept as anot
   await snapshot("one");
   expect((await listSnapshots(dir))[0]).toMatchObject({ name: "one", bytes: 4 * mib });
   writeFileSync(disk, second);
-  await revertDisk(dir, "one", "before", ignore);
+  await revertVolume(dir, "one", "before", ignore);
   expect(readFileSync(disk).equals(first)).toBe(true);
   expect(await names()).toEqual(["before", "one"]);
   // Later writes of the VM do not change a snapshot.
   writeFileSync(disk, "changed");
-  await revertDisk(dir, "before", "third", ignore);
+  await revertVolume(dir, "before", "third", ignore);
   expect(readFileSync(disk).equals(second)).toBe(true);
-  await revertDisk(dir, "one", "fourth", ignore);
+  await revertVolume(dir, "one", "fourth", ignore);
   expect(readFileSync(disk).equals(first)).toBe(true);
   await removeSnapshot(dir, "one");
   expect(readFileSync(disk).equals(first)).toBe(true);
@@ -51,13 +51,13 @@ test("a lost disk is restored from a snapshot", async () => {
   writeFileSync(disk, "precious");
   await snapshot("one");
   rmSync(disk);
-  await revertDisk(dir, "one", "before", ignore);
+  await revertVolume(dir, "one", "before", ignore);
   expect(readFileSync(disk, "utf8")).toBe("precious");
 });
 
 test("a snapshot does not bring back the directory of a VM that was deleted meanwhile", async () => {
   writeFileSync(disk, "precious");
-  const held = await holdStillDisk(disk, () => false);
+  const held = await holdStillVolume(disk, () => false);
   rmSync(dir.path, { recursive: true });
   await expect(createSnapshot(dir, "one", held, ignore)).rejects.toThrow("the VM was deleted");
   await held.release();
@@ -68,7 +68,7 @@ test("a failed operation changes neither the disk nor the snapshots", async () =
   writeFileSync(disk, "precious");
   await expect(snapshot("one", true)).rejects.toThrow("the VM was started while its disk was read");
   expect(readdirSync(join(dir.path, "snapshots"))).toEqual([]);
-  await expect(revertDisk(dir, "one", "before", ignore)).rejects.toThrow("there is no snapshot one");
+  await expect(revertVolume(dir, "one", "before", ignore)).rejects.toThrow("there is no snapshot one");
   await expect(removeSnapshot(dir, "one")).rejects.toThrow("there is no snapshot one");
   await snapshot("one");
   await expect(snapshot("one")).rejects.toThrow("there is a snapshot one already");

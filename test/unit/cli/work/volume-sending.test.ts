@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { renamed } from "../../../../src/cli/work/disk-sending.ts";
+import { renamed } from "../../../../src/cli/work/volume-sending.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 
 test("a copy of a VM is on the same bridges, but has the addresses of the original only on request", () => {

@@ -1,5 +1,5 @@
 /**
- * The connection between the disks of a VM on two workers during a live migration, as a stream of bytes. Either side
+ * The connection between the volumes of a VM on two workers during a live migration, as a stream of bytes. Either side
  * reads only as fast as its QEMU takes the data.
  */
 
@@ -28,8 +28,8 @@ interface Dialled {
   readonly node?: NodeId;
 }
 
-/** Opens the connection to the worker at `address`, which has the disk. */
-export function openDiskStream(
+/** Opens the connection to the worker at `address`, which has the volume. */
+export function openVolumeStream(
   address: string,
   { security = insecure, node }: Dialled,
   move: Init<VmCarryRequest>,
@@ -37,20 +37,23 @@ export function openDiskStream(
   const { path } = vmMethods.mirrorDisk;
   const silenceMs = daemonSilenceMs;
   const stream = new DialledStream({ address: parseAddress(address), security, node, path, silenceMs });
-  const opened = new DiskStream(stream, () => undefined);
+  const opened = new VolumeStream(stream, () => undefined);
   stream.write(encode(writeVmDiskBytes, { move }));
   return opened;
 }
 
 /** Accepts the connection. `opened` is called with the first message, which names the move. */
-export function acceptDiskStream(stream: MessageStream, opened: (move: VmCarryRequest, disk: Duplex) => void): void {
-  const disk = new DiskStream(stream, (move) => opened(move, disk));
-  disk.on("error", () => undefined); // whoever uses the stream handles the error as well
+export function acceptVolumeStream(
+  stream: MessageStream,
+  opened: (move: VmCarryRequest, volume: Duplex) => void,
+): void {
+  const volume = new VolumeStream(stream, (move) => opened(move, volume));
+  volume.on("error", () => undefined); // whoever uses the stream handles the error as well
 }
 
 const noMove = decode(readVmCarryRequest, Buffer.alloc(0));
 
-class DiskStream extends Duplex implements StreamEvents {
+class VolumeStream extends Duplex implements StreamEvents {
   readonly #stream: MessageStream;
   readonly #named: (move: VmCarryRequest) => void;
   #isNamed = false;

@@ -1,6 +1,6 @@
 /**
- * The disk of a VM that is to be created from an archive or as a clone. It is written beside the run directories, and
- * becomes the disk of the VM when it is complete and durable.
+ * The volume of a VM that is to be created from an archive or as a clone. It is written beside the run directories, and
+ * becomes the volume of the VM when it is complete and durable.
  *
  *     UUID.incoming/disk.raw     incomplete; deleted when the daemon starts
  *     UUID/disk.raw              complete
@@ -19,14 +19,14 @@ import {
   isDiskFull,
   isEqual,
   isFileError,
-  receiveDisk,
+  receiveVolume,
   type ReceiveOptions,
   sparedBytes,
   unwritable,
-} from "./disk-copy.ts";
+} from "./volume-transfer.ts";
 import type { RunDir } from "./driver.ts";
-import { copyHeldDisk, type HeldCopyOptions } from "./held-copy.ts";
-import type { HeldDisk } from "./held-disk.ts";
+import { copyHeldVolume, type HeldCopyOptions } from "./held-copy.ts";
+import type { HeldVolume } from "./held-volume.ts";
 import { deleteRunDirectory } from "./run-directory.ts";
 
 const ending = ".incoming";
@@ -40,12 +40,12 @@ export interface DiskChunk {
   readonly data: Uint8Array;
 }
 
-export interface NewDisk {
+export interface NewVolume {
   readonly bytes: number;
   /** Size of the data without holes, as far as it is known. */
   readonly dataBytes: number;
-  /** A disk with this content. If the new one can share its blocks, it is complete at once. */
-  readonly like?: HeldDisk | undefined;
+  /** A volume with this content. If the new one can share its blocks, it is complete at once. */
+  readonly like?: HeldVolume | undefined;
   /** Copy `like` if its blocks cannot be shared. */
   readonly copying?: Pick<HeldCopyOptions, "onBytes" | "signal"> | undefined;
   /** Fetches the content from another worker. */
@@ -54,20 +54,20 @@ export interface NewDisk {
   readonly freeBytes?: (directory: string) => Promise<number>;
 }
 
-export class IncomingDisk {
+export class IncomingVolume {
   readonly #dir: RunDir;
   readonly #file: FileHandle;
-  /** Size of the disk. */
+  /** Size of the volume. */
   readonly bytes: number;
   readonly #received = new Set<number>();
-  /** True if the disk had its content from the beginning. */
+  /** True if the volume had its content from the beginning. */
   readonly isFilled: boolean;
   #unsyncedBytes = 0;
   #completion: Promise<void> | null = null;
 
   readonly #freeBytes: (directory: string) => Promise<number>;
 
-  private constructor(dir: RunDir, file: FileHandle, { bytes, freeBytes = freeAt }: NewDisk, isFilled: boolean) {
+  private constructor(dir: RunDir, file: FileHandle, { bytes, freeBytes = freeAt }: NewVolume, isFilled: boolean) {
     this.#dir = dir;
     this.#file = file;
     this.bytes = bytes;
@@ -76,7 +76,7 @@ export class IncomingDisk {
   }
 
   /** Throws `DISK_FULL` if the data does not fit. */
-  static async open(dir: RunDir, wanted: NewDisk): Promise<IncomingDisk> {
+  static async open(dir: RunDir, wanted: NewVolume): Promise<IncomingVolume> {
     const { bytes, dataBytes, freeBytes = freeAt } = wanted;
     const parent = dirname(dir.path);
     await mkdir(parent, { recursive: true, mode: 0o700 });
@@ -87,7 +87,7 @@ export class IncomingDisk {
       const path = join(directory, "disk.raw");
       const isFilled = await fill(path, wanted, async (more) => requireRoom(await freeBytes(parent), more));
       if (!isFilled) await createSparse(path, bytes);
-      return new IncomingDisk(dir, await open(path, "r+"), wanted, isFilled);
+      return new IncomingVolume(dir, await open(path, "r+"), wanted, isFilled);
     } catch (error) {
       await rm(directory, { recursive: true, force: true });
       throw explain(error, parent);
@@ -111,8 +111,8 @@ export class IncomingDisk {
   }
 
   /**
-   * Makes this the disk of the VM. `chunks` is the number of chunks that were sent. Has no effect on a complete disk,
-   * so that a request can be repeated.
+   * Makes this the volume of the VM. `chunks` is the number of chunks that were sent. Has no effect on a complete
+   * volume, so that a request can be repeated.
    */
   complete(chunks: number): Promise<void> {
     this.#completion ??= this.#complete(chunks).catch((error: unknown) => {
@@ -127,12 +127,12 @@ export class IncomingDisk {
       throw new UserError("UNREACHABLE", `${this.#received.size} of ${chunks} MiB of the disk arrived`);
     await this.#sync();
     await syncDirectory(this.#dir.path + ending);
-    // Fails if the directory exists and is not empty, so it never replaces the disk of another VM.
+    // Fails if the directory exists and is not empty, so it never replaces the volume of another VM.
     await rename(this.#dir.path + ending, this.#dir.path);
     await syncDirectory(dirname(this.#dir.path));
   }
 
-  /** Deletes the complete disk, because its VM was not created. */
+  /** Deletes the complete volume, because its VM was not created. */
   async withdraw(): Promise<void> {
     this.#completion = null;
     await deleteRunDirectory(this.#dir);
@@ -153,20 +153,20 @@ export class IncomingDisk {
 }
 
 /**
- * Creates the disk with its content, if that is here or can be fetched. Returns false and creates nothing if the client
- * must send it.
+ * Creates the volume with its content, if that is here or can be fetched. Returns false and creates nothing if the
+ * client must send it.
  */
 async function fill(
   path: string,
-  { like, copying, fetching }: NewDisk,
+  { like, copying, fetching }: NewVolume,
   requireRoom: HeldCopyOptions["requireRoom"],
 ): Promise<boolean> {
   if (fetching !== undefined) {
-    await receiveDisk({ path, other: otherWorker, ...fetching });
+    await receiveVolume({ path, other: otherWorker, ...fetching });
     return true;
   }
   if (like === undefined) return false;
-  if (copying !== undefined) await copyHeldDisk(like, path, { ...copying, requireRoom });
+  if (copying !== undefined) await copyHeldVolume(like, path, { ...copying, requireRoom });
   else if ((await like.shareTo?.(path)) !== true) return false;
   else await like.check();
   return true;
@@ -181,8 +181,8 @@ async function createSparse(path: string, bytes: number): Promise<void> {
   }
 }
 
-/** Deletes the incomplete disks that an earlier daemon left in `parent`. */
-export async function removeIncomingDisks(parent: string): Promise<void> {
+/** Deletes the incomplete volumes that an earlier daemon left in `parent`. */
+export async function removeIncomingVolumes(parent: string): Promise<void> {
   const names = await readdir(parent).catch(() => []);
   for (const name of names.filter((it) => it.endsWith(ending)))
     await rm(join(parent, name), { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /**
- * VMs whose disk is on one worker. The leader proposes another owner for such a VM only if that worker has a complete
- * copy of the disk. If the worker fails or has no room, the VM waits until this has changed.
+ * VMs whose volume is on one worker. The leader proposes another owner for such a VM only if that worker has a complete
+ * copy of the volume. If the worker fails or has no room, the VM waits until this has changed.
  */
 
 import { isExpired } from "./lease.ts";
@@ -10,8 +10,8 @@ import type { MachineState } from "../state/state.ts";
 import { kindOf } from "../../workload-name.ts";
 
 /**
- * Returns whether the owner may have data of the VM. This is the case if the VM has a disk and the owner was ever asked
- * to start it.
+ * Returns whether the owner may have data of the VM. This is the case if the VM has a volume and the owner was ever
+ * asked to start it.
  */
 export function mayHaveData(vm: VmRecord): boolean {
   if (vm.disk !== undefined) return vm.disk === "made";
@@ -25,13 +25,13 @@ export function staysAtWorker(vm: VmRecord): boolean {
   return mayHaveData(vm) || isBound(vm);
 }
 
-/** Returns whether the VM ran before, so that its disk was created. If the disk is missing, it is lost. */
+/** Returns whether the VM ran before, so that its volume was created. If the volume is missing, it is lost. */
 export function hasRun({ observed, exit }: VmRecord): boolean {
   return exit !== null || observed === "starting" || observed === "running" || observed === "paused";
 }
 
-/** Returns what a VM waits for because of its disk, or null. The text follows "waits for". */
-export function diskWait(state: MachineState, vm: VmRecord): string | null {
+/** Returns what a VM waits for because of its volume, or null. The text follows "waits for". */
+export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
   if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `room on ${worker}, to which it is bound` : null;
   if (isGivingWay(vm)) return `room on ${worker}, which holds its disk`;
@@ -46,13 +46,15 @@ export function isGivingWay({ migration }: VmRecord): boolean {
   return migration?.restart === true && (migration.preemptedBy !== undefined || migration.unconfirmed !== undefined);
 }
 
-/** Returns the names of the VMs that should run and wait until `node`, which has their disks, is back. */
-export function waitingForDisksOf(state: MachineState, node: string): readonly string[] {
+/** Returns the names of the VMs that should run and wait until `node`, which has their volumes, is back. */
+export function waitingForVolumesOf(state: MachineState, node: string): readonly string[] {
   if (!isExpired(state, node)) return [];
   return state.vms
     .keys()
     .map((name) => state.vms.get(name))
     .filter((vm) => vm !== undefined)
-    .filter((vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isBound(vm) && diskWait(state, vm) !== null)
+    .filter(
+      (vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isBound(vm) && volumeWait(state, vm) !== null,
+    )
     .map(({ spec }) => spec.name);
 }

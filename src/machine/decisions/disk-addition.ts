@@ -11,10 +11,10 @@ import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { freeOn } from "./schedule.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
-import { withLargerDisk } from "./volume-growth.ts";
+import { withLargerDisk } from "./disk-growth.ts";
 
 /** Returns the specification with these disks behind those that it has, or a refusal. */
-export function withVolumes(spec: VmSpec, added: readonly NewDisk[]): VmSpec | Refused {
+export function withNewDisks(spec: VmSpec, added: readonly NewDisk[]): VmSpec | Refused {
   let result = spec;
   for (const disk of added) {
     const disks = disksOf(result);
@@ -45,7 +45,7 @@ export function decideAddition(
 }
 
 function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmRecord | Refused {
-  const spec = withVolumes(vm.spec, [disk]);
+  const spec = withNewDisks(vm.spec, [disk]);
   return "accepted" in spec ? spec : withLargerVolume(state, vm, spec);
 }
 
@@ -81,9 +81,9 @@ function specWithDisk(state: MachineState, vm: VmRecord, wanted: NewDisk): VmSpe
     const larger = withLargerDisk(state, vm, diskMib, name);
     return "accepted" in larger ? larger : withChanged(larger, name, attached);
   }
-  if (name !== rootDisk || disks.some(({ port }) => port === 0)) return withVolumes(spec, [wanted]);
+  if (name !== rootDisk || disks.some(({ port }) => port === 0)) return withNewDisks(spec, [wanted]);
   if (spec.driver !== "qemu") return { ...spec, diskMib };
-  const added = withVolumes(spec, [wanted]);
+  const added = withNewDisks(spec, [wanted]);
   return "accepted" in added ? added : withChanged(added, name, (disk) => ({ ...disk, port: 0 }));
 }
 

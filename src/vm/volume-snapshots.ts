@@ -1,9 +1,9 @@
 /**
- * Snapshots of the disk of a VM: complete copies beside the disk. They do not depend on one another, nor on the disk.
- * They share blocks if the file system can do this; otherwise they contain all data, but no holes.
+ * Snapshots of the volume of a VM: complete copies beside the volume. They do not depend on one another, nor on the
+ * volume. They share blocks if the file system can do this; otherwise they contain all data, but no holes.
  *
  *     snapshots/NAME.raw          complete: synced, then renamed
- *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the disk
+ *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the volume
  */
 
 import { link, mkdir, readdir, rename, rm, stat } from "node:fs/promises";
@@ -11,15 +11,15 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../errors.ts";
 import { syncDirectory } from "../own-directory.ts";
-import { freeAt, isDiskFull, isFileError, sparedBytes, unwritable } from "./disk-copy.ts";
-import { diskPath } from "./disk-file.ts";
+import { freeAt, isDiskFull, isFileError, sparedBytes, unwritable } from "./volume-transfer.ts";
+import { volumePath } from "./volume-file.ts";
 import type { RunDir } from "./driver.ts";
-import { copyHeldDisk, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
-import { type HeldDisk, holdStillDisk } from "./held-disk.ts";
+import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
+import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
 
 const ending = ".raw";
 
-export interface DiskSnapshot {
+export interface VolumeSnapshot {
   readonly name: string;
   readonly createdMs: number;
   readonly bytes: number;
@@ -30,7 +30,7 @@ export interface DiskSnapshot {
 const folderOf = (dir: RunDir): string => join(dir.path, "snapshots");
 const pathOf = (dir: RunDir, name: string): string => join(folderOf(dir), name + ending);
 
-export async function listSnapshots(dir: RunDir): Promise<readonly DiskSnapshot[]> {
+export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
   const names = await readdir(folderOf(dir)).catch(() => []);
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
   return Promise.all(
@@ -41,33 +41,33 @@ export async function listSnapshots(dir: RunDir): Promise<readonly DiskSnapshot[
   );
 }
 
-/** Copies a held disk to the snapshot `name`. If `signal` aborts the copy, nothing of it remains. */
+/** Copies a held volume to the snapshot `name`. If `signal` aborts the copy, nothing of it remains. */
 export async function createSnapshot(
   dir: RunDir,
   name: string,
-  disk: HeldDisk,
+  volume: HeldVolume,
   onBytes: OnBytes,
   signal?: AbortSignal,
 ): Promise<void> {
   await refuseExisting(dir, name);
   await makeFolder(dir);
   await removeRemains(dir);
-  await copyTo(pathOf(dir, name), disk, { onBytes, signal });
+  await copyTo(pathOf(dir, name), volume, { onBytes, signal });
   await syncDirectory(dir.path);
 }
 
 /**
- * Replaces the disk by a copy of the snapshot `name`. The VM must not run. The present disk becomes the snapshot
- * `former`, so no data is lost. After a crash, either the present disk or the complete copy remains.
+ * Replaces the volume by a copy of the snapshot `name`. The VM must not run. The present volume becomes the snapshot
+ * `former`, so no data is lost. After a crash, either the present volume or the complete copy remains.
  */
-export async function revertDisk(
+export async function revertVolume(
   dir: RunDir,
   name: string,
   former: string,
   onBytes: OnBytes,
   signal?: AbortSignal,
 ): Promise<void> {
-  const source = await holdStillDisk(await existing(dir, name), () => false);
+  const source = await holdStillVolume(await existing(dir, name), () => false);
   const copy = join(folderOf(dir), `${name}.copy`);
   try {
     await refuseExisting(dir, former);
@@ -76,11 +76,11 @@ export async function revertDisk(
   } finally {
     await source.release();
   }
-  await link(diskPath(dir), pathOf(dir, former)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error; // the disk was lost
+  await link(volumePath(dir), pathOf(dir, former)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error; // the volume was lost
   });
   await syncDirectory(folderOf(dir));
-  await rename(copy, diskPath(dir));
+  await rename(copy, volumePath(dir));
   await syncDirectory(dir.path);
 }
 
@@ -115,14 +115,14 @@ async function refuseExisting(dir: RunDir, name: string): Promise<void> {
     throw new UserError("ALREADY_EXISTS", `there is a snapshot ${name} already`, { next: "Choose another name." });
 }
 
-/** Copies a disk to a file beside `path`, and renames it when it is complete and durable. */
-async function copyTo(path: string, disk: HeldDisk, options: Omit<HeldCopyOptions, "requireRoom">): Promise<void> {
+/** Copies a volume to a file beside `path`, and renames it when it is complete and durable. */
+async function copyTo(path: string, volume: HeldVolume, options: Omit<HeldCopyOptions, "requireRoom">): Promise<void> {
   const part = `${path}.part`;
   const requireRoom = async (bytes: number): Promise<void> => {
     if ((await freeAt(dirname(path))) < sparedBytes + bytes) throw diskFull();
   };
   try {
-    await copyHeldDisk(disk, part, { ...options, requireRoom });
+    await copyHeldVolume(volume, part, { ...options, requireRoom });
     options.signal?.throwIfAborted();
     await rename(part, path);
     await syncDirectory(dirname(path));

@@ -10,9 +10,9 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { createSnapshot, revertDisk } from "../../../src/vm/disk-snapshots.ts";
-import { type HeldDisk, holdSharedDisk, holdStillDisk } from "../../../src/vm/held-disk.ts";
-import { IncomingDisk } from "../../../src/vm/incoming-disk.ts";
+import { createSnapshot, revertVolume } from "../../../src/vm/volume-snapshots.ts";
+import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/held-volume.ts";
+import { IncomingVolume } from "../../../src/vm/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { canShare } from "../../../src/vm/shared-file.ts";
 
@@ -55,9 +55,9 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     return before - free();
   }
 
-  async function cloneOf(held: HeldDisk): Promise<string> {
+  async function cloneOf(held: HeldVolume): Promise<string> {
     const clone = runDirectory(place, randomUUID());
-    const incoming = await IncomingDisk.open(clone, { bytes: held.bytes, dataBytes: 0, like: held });
+    const incoming = await IncomingVolume.open(clone, { bytes: held.bytes, dataBytes: 0, like: held });
     expect(incoming.isFilled).toBe(true);
     await incoming.complete(0);
     await incoming.close();
@@ -69,7 +69,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     writeFileSync(disk, content);
     let clone = "";
     const space = await spaceOf(async () => {
-      const held = await holdStillDisk(disk, () => false);
+      const held = await holdStillVolume(disk, () => false);
       await createSnapshot(dir, "one", held, ignore);
       clone = await cloneOf(held);
       await held.release();
@@ -77,7 +77,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     expect(space).toBeLessThan(2 * mib);
     writeFileSync(disk, randomBytes(24 * mib));
     expect(readFileSync(clone).equals(content)).toBe(true);
-    expect(await spaceOf(() => revertDisk(dir, "one", "before", ignore))).toBeLessThan(2 * mib);
+    expect(await spaceOf(() => revertVolume(dir, "one", "before", ignore))).toBeLessThan(2 * mib);
     expect(readFileSync(disk).equals(content)).toBe(true);
   });
 
@@ -95,7 +95,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     })();
     await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(100);
     const before = written;
-    const held = (await holdSharedDisk(disk, (take) => take()))!;
+    const held = (await holdSharedVolume(disk, (take) => take()))!;
     const clone = readFileSync(await cloneOf(held));
     await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(before);
     end.abort();

@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { hashOf, sparedBytes } from "../../../src/vm/disk-copy.ts";
-import { IncomingDisk } from "../../../src/vm/incoming-disk.ts";
+import { hashOf, sparedBytes } from "../../../src/vm/volume-transfer.ts";
+import { IncomingVolume } from "../../../src/vm/incoming-volume.ts";
 
 const data = randomBytes(1024 * 1024);
 
@@ -16,7 +16,7 @@ async function received() {
   const root = mkdtempSync(join(tmpdir(), "blixard-incoming-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const dir = { path: join(root, randomUUID()) };
-  const disk = await IncomingDisk.open(dir, { bytes: data.length, dataBytes: data.length });
+  const disk = await IncomingVolume.open(dir, { bytes: data.length, dataBytes: data.length });
   await disk.write({ place: 0, sha256: await hashOf(data), data });
   return { root, file: join(dir.path, "disk.raw"), disk };
 }
@@ -54,7 +54,7 @@ test("a disk that turns out to be too large leaves the room that the log of the 
   const sha256 = await hashOf(data);
   let free = sparedBytes + 100 * data.length;
   const wanted = { bytes: 200 * data.length, dataBytes: 0, freeBytes: async () => free };
-  const disk = await IncomingDisk.open({ path: join(root, randomUUID()) }, wanted);
+  const disk = await IncomingVolume.open({ path: join(root, randomUUID()) }, wanted);
   const send = async (): Promise<void> => {
     for (let place = 0; place < 200; place += 1) {
       await disk.write({ place, sha256, data });

@@ -19,7 +19,7 @@ import { textOf } from "../../../src/machine/texts/wording.ts";
 import { type DialNode, openRunDirectories, type RunDirectories } from "../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import { makeLog } from "../../../src/node/host/log.ts";
-import { DiskTransfers } from "../../../src/node/worker/disk-transfers.ts";
+import { VolumeTransfers } from "../../../src/node/worker/volume-transfers.ts";
 import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";
@@ -44,21 +44,21 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const runsOf = (node: string): RunDirectories => openRunDirectories({ dataDir: join(root, node) } as DaemonConfig);
-const diskOn = (node: string): string => runsOf(node).diskOf(runsOf(node).of(uuid));
+const diskOn = (node: string): string => runsOf(node).volumeOf(runsOf(node).of(uuid));
 const vm = (): VmRecord => getVm(run.log.state, db)!;
 const vmReport = (observed: "running" | "stopped"): Command => ({
   ...{ kind: "vm-report", name: db, uuid, node: "n1", generation: vm().generation, observed, failure: null },
   exit: observed === "stopped" ? { how: "host-stop", code: 0, signal: null } : null,
 });
 
-function transfersOf(self: string, dialNode: DialNode): DiskTransfers {
+function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
   const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
-  return new DiskTransfers(options, { isInUse: () => false } as unknown as LocalVms);
+  return new VolumeTransfers(options, { isInUse: () => false } as unknown as LocalVms);
 }
 
 /** Worker n2, whose connection to n1 changes what it carries. */
-function target(): DiskTransfers {
+function target(): VolumeTransfers {
   const source = transfersOf("n1", () => null);
   async function* readDisk(request: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     for await (const piece of source.serve(request)) yield change(piece);

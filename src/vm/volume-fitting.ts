@@ -1,0 +1,56 @@
+/** Changes the file of a volume so that it has the disks of its VM (`volume-layout.ts`). */
+
+import { execFile } from "node:child_process";
+import type { FileHandle } from "node:fs/promises";
+import { promisify } from "node:util";
+
+import { holesOfFile } from "../holes.ts";
+import { gapsOf, type Relocation, relocationsOf, type Volume } from "../volume-layout.ts";
+import { writeAll } from "../write-all.ts";
+import { isZero } from "./volume-transfer.ts";
+
+const mebibyte = 1024 * 1024;
+/** Amount of data after which the file is synced. One sync at the end would delay those of the log. */
+const syncEveryBytes = 64 * mebibyte;
+
+/**
+ * Copies disks to larger places in the volume, and enlarges it. No process uses it meanwhile. The size of the file
+ * shows which copies are complete, so this can end at any step and be repeated.
+ */
+export async function fitVolume(file: FileHandle, volume: Volume): Promise<void> {
+  for (const relocation of relocationsOf(volume, (await file.stat()).size / mebibyte)) {
+    await relocate(file, relocation);
+    await file.sync();
+    await file.truncate(relocation.untilMib * mebibyte);
+    await file.sync();
+  }
+  // It is never made smaller, because that would destroy data.
+  if ((await file.stat()).size < volume.diskMib * mebibyte) await file.truncate(volume.diskMib * mebibyte);
+}
+
+async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocation): Promise<void> {
+  const { size } = await file.stat();
+  const buffer = Buffer.alloc(mebibyte);
+  const holes = holesOfFile(() => file);
+  let unsyncedBytes = 0;
+  for (let mib = 0; mib < diskMib; mib += 1) {
+    const [from, at] = [(fromMib + mib) * mebibyte, (toMib + mib) * mebibyte];
+    // Leave holes, unless an attempt that was interrupted has written something there.
+    if (at >= size && (await holes.cover(from, mebibyte))) continue;
+    const { bytesRead } = await file.read(buffer, 0, mebibyte, from);
+    if (bytesRead === 0 || (at >= size && isZero(buffer.subarray(0, bytesRead)))) continue;
+    await writeAll(file, buffer.subarray(0, bytesRead), at);
+    unsyncedBytes += bytesRead;
+    if (unsyncedBytes < syncEveryBytes) continue;
+    await file.datasync();
+    unsyncedBytes = 0;
+  }
+}
+
+/** Frees the room of ranges that no disk uses any more. Some file systems cannot do that. */
+export async function freeGaps(path: string, volume: Volume): Promise<void> {
+  for (const { offsetMib, diskMib } of gapsOf(volume)) {
+    const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
+    await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]).catch(() => undefined);
+  }
+}
