@@ -8,7 +8,7 @@
  */
 
 import type { CloudInit } from "./machine/model/cloud-init.ts";
-import type { VmSpec } from "./machine/model/records.ts";
+import type { SpecPatch, VmSpec } from "./machine/model/records.ts";
 import { nicsOf } from "./nic.ts";
 import { disksOf } from "./volume-layout.ts";
 
@@ -184,9 +184,6 @@ export function differingSettings(one: VmSpec, other: VmSpec): readonly SettingN
     JSON.stringify([settingValue(name, spec), name === "image" && spec.imageDigest]);
   return settingNames.filter((name) => text(name, one) !== text(name, other));
 }
-
-/** New values of fields of a specification. Null removes a field. */
-export type SpecPatch = { readonly [Field in keyof VmSpec]?: VmSpec[Field] | null };
 
 /** Returns the specification with these values. Its other fields keep their order. */
 export function patched(spec: VmSpec, patch: SpecPatch): VmSpec {

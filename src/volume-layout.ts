@@ -3,8 +3,7 @@
  * see it.
  */
 
-import type { VmSpec } from "./machine/model/records.ts";
-import type { VmDisk } from "./machine/model/vm-disks.ts";
+import type { VmDisk, VmSpec } from "./machine/model/records.ts";
 
 /** What determines the disks of a VM. */
 export type Volume = Pick<VmSpec, "diskMib" | "disks">;

@@ -29,3 +29,8 @@ export function titleOf(name: string): string {
   const kind = kindOf(name);
   return `${kind === "vm" ? "VM" : kind} ${shortName(name)}`;
 }
+
+/** Like `titleOf`, for a name without the prefix of its kind. */
+export function titleIn({ kind, name }: { readonly kind: WorkloadKind; readonly name: string }): string {
+  return titleOf(fullName(kind, name));
+}

@@ -82,6 +82,12 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   vm: ["images", "", "qemu"],
 };
 
+/**
+ * Folders whose files may import each other in a cycle. Expressions contain expressions, so the first two recurse. In
+ * the others, parts name the type of what owns them; the linter refuses cycles of values there.
+ */
+const areasWithCycles = ["tla/parse/", "tla/compile/", "machine/state/", "node/", "sim/"];
+
 interface Import {
   readonly from: string;
   readonly to: string;
@@ -140,6 +146,18 @@ describe("folders", () => {
       return here < 0 || there < 0 || (there > here && !typeOnly);
     });
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  });
+
+  test("no file imports itself through others, not even for types", () => {
+    const targets = new Map(sources.map(({ path }) => [path, [] as string[]]));
+    for (const { from, to } of imports) targets.get(from)?.push(to);
+    const reachesItself = (file: string): boolean => {
+      const reached = new Set(targets.get(file));
+      for (const other of reached) for (const target of targets.get(other) ?? []) reached.add(target);
+      return reached.has(file);
+    };
+    const checked = [...targets.keys()].filter((file) => !areasWithCycles.some((area) => file.startsWith(area)));
+    expect(checked.filter(reachesItself)).toEqual([]);
   });
 
   test("verify and tla import none of the code that they check", () => {
@@ -248,6 +266,12 @@ describe("files", () => {
         );
       });
     expect(wrong).toEqual([]);
+  });
+
+  test("names use the words of the glossary, not their former synonyms", () => {
+    const synonyms = /(?<!un)judge(?!d\b)|live-?move|\b(?:is|cannot|decide)Carr(?:y|ied)\b|\b(?:Held|Incoming)Disks\b/i;
+    const wrong = handwritten.filter(({ path, text }) => synonyms.test(`${path} ${withoutComments(text)}`));
+    expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
   test("only commands have a default export", () => {

@@ -12,7 +12,7 @@ import { UserError, exitStatus } from "../errors.ts";
 import { openRun } from "../trace/merge.ts";
 import { plainName } from "../trace/trace-bytes.ts";
 import { findRuns, runBytes } from "../trace/trace-files.ts";
-import { type VerifyOptions, type VerifyProgress, type VerifyResult, errorOf, verifyRuns } from "../verify/check.ts";
+import { type VerifyProgress, type VerifyResult, errorOf, verifyRuns } from "../verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
 import { findingPage } from "../verify/report/page.ts";
@@ -21,6 +21,7 @@ import { junitXml } from "../verify/report/report-junit.ts";
 import { partialText, runsText, verdictJson, verdictText } from "../verify/report/report.ts";
 import { referenceTo, type Verdict } from "../verify/verdict.ts";
 import { Interruption } from "./interruption.ts";
+import type { VerifyOptions } from "../verify/check-options.ts";
 
 const verdictFormats = ["text", "json", "junit", "github"] as const;
 export type VerdictFormat = (typeof verdictFormats)[number];

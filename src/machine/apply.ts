@@ -13,7 +13,7 @@ import { decideCluster, decideVoters } from "./decisions/cluster.ts";
 import type { AccessCommand, AddressReport, Command, Envelope, Refusal, Reply } from "./model/commands.ts";
 import type { TraceViolation, VolumeCommand } from "./model/commands.ts";
 import type { UserCommand } from "./model/credential-record.ts";
-import { accept, refuse, type Decision, type Moment, type Write } from "./model/decision.ts";
+import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
 import { commandMessage, openEnvelope } from "./envelope.ts";
 import { authorOf, eventsOfRequest } from "./state/author.ts";
 import { eventsOf, keepEvents, recordEvent } from "./state/events.ts";
@@ -47,6 +47,7 @@ import {
   type ReservationChange,
   type VmChange,
 } from "./state/write.ts";
+import type { Moment } from "./model/moment.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 

@@ -11,7 +11,6 @@ import type { Replica } from "../replica/replica.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { RunningServer } from "../transport/server.ts";
-import type { TlsSecurity } from "../transport/credentials.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import type { Probe } from "../vm/driver.ts";
@@ -46,6 +45,7 @@ import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import type { Executor } from "./worker/executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
+import type { TlsSecurity } from "../transport/security.ts";
 
 export interface NetworkParts {
   readonly config: DaemonConfig;

@@ -3,7 +3,7 @@
 import type { ErrorCode } from "../errors.ts";
 import type { Entry, Payload } from "../entry.ts";
 import type { Configuration, Member } from "./configuration.ts";
-import type { GroupId, NodeId, RaftMessage } from "./message.ts";
+import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";
 
 /** A command that a client wants to add to the log. The caller chooses `id` to match the answer to its request. */
@@ -107,8 +107,5 @@ export type Effect =
   | { readonly kind: "trim"; readonly index: number }
   /** The committed configuration does not contain this node: stop it. */
   | { readonly kind: "removed"; readonly configurationIndex: number };
-
-/** Roles of the Raft paper (figure 4), and the pre-candidate of the dissertation (9.6). */
-export type Role = "Follower" | "PreCandidate" | "Candidate" | "Leader";
 
 export type { GroupId, NodeId };

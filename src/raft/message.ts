@@ -4,6 +4,10 @@ import type { Entry } from "../entry.ts";
 
 /** UUID of a node; never used again. */
 export type NodeId = string;
+
+/** Roles of the Raft paper (figure 4), and the pre-candidate of the dissertation (9.6). */
+export type Role = "Follower" | "PreCandidate" | "Candidate" | "Leader";
+
 /** Name of a Raft group: `meta`, `shard-1`, … */
 export type GroupId = string;
 

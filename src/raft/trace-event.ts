@@ -5,8 +5,7 @@
 
 import type { Entry } from "../entry.ts";
 import type { Configuration } from "./configuration.ts";
-import type { Role } from "./event.ts";
-import type { NodeId } from "./message.ts";
+import type { NodeId, Role } from "./message.ts";
 
 /** State after the step, which each line contains. */
 export interface TracedState {

@@ -2,8 +2,8 @@
 
 import type { Reply } from "../machine/model/commands.ts";
 import type { Configuration } from "../raft/configuration.ts";
-import type { RaftEvent, Refusal, Role } from "../raft/event.ts";
-import type { NodeId, RaftMessage } from "../raft/message.ts";
+import type { RaftEvent, Refusal } from "../raft/event.ts";
+import type { NodeId, RaftMessage, Role } from "../raft/message.ts";
 
 /** Actions that the caller must carry out, in this order. It must flush the trace before it sends messages. */
 export type Output =

@@ -3,8 +3,8 @@
  * action in the specification. `trace.schema.json` describes the same format for other tools; a test compares the two.
  */
 
-import type { Role } from "../raft/event.ts";
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
+import type { Role } from "../raft/message.ts";
 
 export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
 

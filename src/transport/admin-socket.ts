@@ -11,8 +11,9 @@ import { makeOwnDirectory } from "../own-directory.ts";
 import { findHomeDirectory, homeDirectory } from "../user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
-import { type Security, insecure } from "./credentials.ts";
+import { insecure } from "./credentials.ts";
 import { checkServerOwner } from "./server-owner.ts";
+import type { Security } from "./security.ts";
 
 const rootsDirectory = "/run/blixard";
 /** Members of this group may administer the daemons of root. */

@@ -10,7 +10,7 @@ import { UserError } from "../errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, writeCaller } from "./caller.ts";
 import { connectTimeoutMs, openChannel } from "./channel.ts";
-import { type Security, insecure } from "./credentials.ts";
+import { insecure } from "./credentials.ts";
 import { requestSection } from "./volume-sections.ts";
 import { openVolumeStream } from "./volume-stream.ts";
 import {
@@ -25,6 +25,7 @@ import {
 } from "./messages.generated.ts";
 import { fromStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
+import type { Security } from "./security.ts";
 
 export interface ClientOptions {
   /** Time limit for a call, including the time to connect. */

@@ -4,10 +4,10 @@ import { status } from "@grpc/grpc-js";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { peerSilenceMs } from "./channel.ts";
-import type { Security } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import { peerMethods } from "./messages.generated.ts";
 import { PeerStream, type PeerStreamEvents, type StreamEnd } from "./peer-stream.ts";
+import type { Security } from "./security.ts";
 
 export interface DialLimits {
   readonly connectTimeoutMs: number;

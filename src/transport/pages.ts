@@ -7,14 +7,7 @@ import { type AddressInfo, type Socket, createServer } from "node:net";
 import { UserError } from "../errors.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { http1Answer } from "./http2/http1-answer.ts";
-import type { Requirement } from "./permissions.ts";
-
-export interface PageAnswer {
-  readonly status: 200 | 401 | 403 | 500 | 503;
-  readonly text: string;
-  /** Default: plain text. */
-  readonly type?: string;
-}
+import type { PageAnswer, Requirement } from "./permissions.ts";
 
 export interface Page {
   readonly path: string;

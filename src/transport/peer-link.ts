@@ -13,7 +13,7 @@ import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { type EntryPacker, fromFrame, maxEntryBytes, toFrame } from "./codec.ts";
 import { largestBodyBytes } from "./channel.ts";
-import { type Security, isProved } from "./credentials.ts";
+import { isProved } from "./credentials.ts";
 import { Dialler } from "./dialler.ts";
 import { Forwards } from "./forwards.ts";
 import {
@@ -30,6 +30,7 @@ import { toDetail } from "./status.ts";
 import type { PeerContact, PeerHandlers } from "./transport.ts";
 import { type Init, encode } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
+import type { Security } from "./security.ts";
 
 /** Data that all links of a node share. */
 export interface LinkContext {

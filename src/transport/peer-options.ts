@@ -1,11 +1,11 @@
 /** Options, limits and log events of the transport between daemons. */
 
 import type { NodeId } from "../raft/message.ts";
-import type { Security } from "./credentials.ts";
 import type { DialLimits } from "./dialler.ts";
 import type { ProgramLevels } from "./messages.generated.ts";
 import type { PeerHandlers } from "./transport.ts";
 import type { Init } from "./wire.ts";
+import type { Security } from "./security.ts";
 
 /** Limits and timeouts. */
 export interface PeerLimits extends DialLimits {

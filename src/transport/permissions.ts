@@ -3,7 +3,6 @@
 import { UserError } from "../errors.ts";
 import type { Role } from "../machine/model/role.ts";
 import type { Caller } from "./caller.ts";
-import type { PageAnswer } from "./pages.ts";
 
 /** Each of these is one bit. A method has the bits of the roles that it names, a caller those that it satisfies. */
 const bits = { stranger: 1, former: 32, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
@@ -31,6 +30,13 @@ export function rightsOf(caller: Caller): number {
     case "local":
       return rightsOfRole[caller.role] | (caller.mayBeNode === true ? bits.node : 0);
   }
+}
+
+export interface PageAnswer {
+  readonly status: 200 | 401 | 403 | 500 | 503;
+  readonly text: string;
+  /** Default: plain text. */
+  readonly type?: string;
 }
 
 /** Splits the list of roles beside a method. Returns undefined if it is empty or contains an unknown role. */

@@ -7,9 +7,9 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../errors.ts";
 import { connectTimeoutMs } from "./channel.ts";
-import type { CheckServer } from "./credentials.ts";
 import { isFromHere } from "./local-caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";
+import type { CheckServer } from "./security.ts";
 
 export interface Trust {
   /** A user who is trusted besides root and the user of this process. */

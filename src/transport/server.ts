@@ -18,7 +18,6 @@ import { type Caller, callerField, readCaller, stranger } from "./caller.ts";
 import { peerGoneS, serverOptions } from "./channel.ts";
 import { type SectionParts, serveSection } from "./volume-sections.ts";
 import { acceptVolumeStream } from "./volume-stream.ts";
-import type { Security } from "./credentials.ts";
 import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
 import type { StreamService } from "./http2/connection.ts";
@@ -47,6 +46,7 @@ import type { CallContext, ServiceHandlers } from "./service.ts";
 import { toStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
+import type { Security } from "./security.ts";
 
 export interface ServerOptions {
   /** Name of this node, for error messages. */

@@ -6,7 +6,6 @@
 import { UserError } from "../errors.ts";
 import { parseAddress } from "./address.ts";
 import { connectTimeoutMs, peerSilenceMs } from "./channel.ts";
-import type { Security } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import {
   type SessionRequest,
@@ -19,6 +18,7 @@ import { Outbox } from "./outbox.ts";
 import { fromDetail, fromStatus } from "./status.ts";
 import { type Init, decode, encode } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
+import type { Security } from "./security.ts";
 
 export interface SessionLineEvents {
   /** A stream is open to a node with this applied index. Requests sent on the previous stream may be lost. */

@@ -12,7 +12,6 @@ import type { AppliedState, Row } from "../storage/storage.ts";
 import { parseAddress } from "./address.ts";
 import { AnswerReader, type AnswerSender } from "./answers.ts";
 import { peerSilenceMs } from "./channel.ts";
-import type { Security } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import type { Refusal } from "./http2/message-stream.ts";
 import { type PullSnapshotRequest, type SnapshotChunk, peerMethods } from "./messages.generated.ts";
@@ -20,6 +19,7 @@ import { fromStatus } from "./status.ts";
 import type { SnapshotPage } from "./transport.ts";
 import { encode, type Init } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
+import type { Security } from "./security.ts";
 
 const { path, requestSerialize, responseSerialize: serialize, responseDeserialize } = peerMethods.pullSnapshot;
 

@@ -9,13 +9,14 @@ import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { AnswerReader, AnswerSender } from "./answers.ts";
 import { daemonSilenceMs } from "./channel.ts";
-import { insecure, type Security } from "./credentials.ts";
+import { insecure } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import { type VmDiskPiece, vmMethods } from "./messages.generated.ts";
 import type { CallContext } from "./service.ts";
 import { fromStatus } from "./status.ts";
 import { encode, type Init, type Method } from "./wire.ts";
+import type { Security } from "./security.ts";
 
 type SectionMethod<Request> = Method<Request, VmDiskPiece, false, true>;
 

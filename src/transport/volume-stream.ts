@@ -9,7 +9,7 @@ import { UserError } from "../errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { daemonSilenceMs } from "./channel.ts";
-import { insecure, type Security } from "./credentials.ts";
+import { insecure } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import type { MessageStream, Refusal, StreamEvents } from "./http2/message-stream.ts";
 import {
@@ -21,6 +21,7 @@ import {
 } from "./messages.generated.ts";
 import { toStatus } from "./status.ts";
 import { decode, encode, type Init } from "./wire.ts";
+import type { Security } from "./security.ts";
 
 interface Dialled {
   readonly security?: Security;

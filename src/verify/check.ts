@@ -8,25 +8,13 @@ import { mergeLines, openRun } from "../trace/merge.ts";
 import { findRuns, type TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
 import { checkInThreads } from "./threads.ts";
-import { faultVerdict, type RunCheckOptions, checkRun, type VerifyProgress } from "./run-check.ts";
+import { faultVerdict, checkRun } from "./run-check.ts";
 import { type RunVerdict, summed } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
+import type { RunCheckOptions, VerifyOptions, VerifyProgress } from "./check-options.ts";
 
-export type { RunCheckOptions, VerifyProgress } from "./run-check.ts";
 export type { RunVerdict } from "./sum.ts";
-
-export interface VerifyOptions extends RunCheckOptions {
-  /** Directories and files. A directory with a `verdict.json` is a separate run. */
-  readonly paths: readonly string[];
-  /** Whether to ignore a last line that was cut off. */
-  readonly allowTorn?: boolean;
-  /** Number of threads. Default: 1. The verdict does not depend on it. */
-  readonly jobs?: number;
-  /** Whether to use a thread even if `jobs` is 1, so that an endless evaluation can be stopped. */
-  readonly apart?: boolean;
-  /** Whether to continue with the next runs after a rejected one. */
-  readonly keepGoing?: boolean;
-}
+export type { RunCheckOptions, VerifyProgress } from "./check-options.ts";
 
 export interface VerifyResult {
   /** The combined verdict: accepted, or that of the first run that was not accepted. */

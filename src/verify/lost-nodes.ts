@@ -5,7 +5,7 @@
 
 import { UserError } from "../errors.ts";
 import type { PlacedLine } from "../trace/reader.ts";
-import type { TracedNode } from "./run-check.ts";
+import type { TracedNode } from "./traced-node.ts";
 
 const idPattern = /^[0-9a-f]{8}-/;
 

@@ -11,7 +11,7 @@ import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { namedIn } from "./missing-nodes.ts";
-import type { RunCheckOptions } from "./run-check.ts";
+import type { RunCheckOptions } from "./check-options.ts";
 
 const defaultBound = 64;
 

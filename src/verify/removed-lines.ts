@@ -1,7 +1,7 @@
 import type { State } from "../tla/search/state.ts";
 import { FunctionValue } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
-import type { TracedNode } from "./run-check.ts";
+import type { TracedNode } from "./traced-node.ts";
 
 /**
  * Nodes that have removed lines which were not checked. Their later lines are checked from the first `Resume` on, which

@@ -4,7 +4,7 @@ import type { State } from "../tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
 import type { PlacedLine } from "../trace/reader.ts";
-import { type Continuation, type Frontiers, specificationHash } from "./continuation.ts";
+import { type Frontiers, specificationHash } from "./continuation.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { type Stop, verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
@@ -17,57 +17,14 @@ import { CutTraces, unknownNodes } from "./removed-lines.ts";
 import { SharedNames } from "./shared-names.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { ContextLine, Examined, Finding, RejectedVerdict, UndecidedVerdict, Verdict } from "./verdict.ts";
+import type { RunCheckOptions, Share } from "./check-options.ts";
+import type { TracedNode } from "./traced-node.ts";
 
 const defaultBound = 64;
 const linesBetweenChecks = 64;
 /** Maximum time between pauses, in which the event loop can handle other events, such as signals. */
 const msBetweenPauses = 50;
 const linesAfter = 6;
-
-export interface RunCheckOptions {
-  /** Directory of the `.tla` files. */
-  readonly specDirectory: string;
-  /** The module with `Init` and `Step(e)`. Its `.cfg` lists the invariants and properties. Default: `BlixardTrace`. */
-  readonly module?: string;
-  /** Check only the steps of this group. */
-  readonly group?: string;
-  /** Maximum number of explanations that are followed at the same time. */
-  readonly bound?: number;
-  /** Number of lines before the rejected one for which the verdict contains the state. Default: 0. */
-  readonly states?: number;
-  /** Nodes whose traces are lost, by name or id. */
-  readonly lost?: readonly string[];
-  /** Begins at a checkpoint, and collects the next one. */
-  readonly continuation?: Continuation;
-  /** Check only this share of the groups. All lines are read and counted nevertheless. */
-  readonly share?: Share;
-  readonly onProgress?: (progress: VerifyProgress) => void;
-  /** Stops the check. Its reason is thrown. */
-  readonly signal?: AbortSignal;
-}
-
-/**
- * Groups are distributed in the order in which they appear: this share contains every `of`-th group, beginning with
- * number `part`.
- */
-export interface Share {
-  readonly part: number;
-  readonly of: number;
-}
-
-export interface VerifyProgress {
-  readonly lines: number;
-  readonly seconds: number;
-}
-
-export interface TracedNode {
-  readonly node: string;
-  readonly name: string;
-  readonly files?: readonly { readonly path: string }[];
-  /** Numbers of the last line that was checked before, and of the last one that the node has removed. Default: 0. */
-  readonly startsAfter?: number;
-  readonly removedLines?: number;
-}
 
 /** The traces of one run: its nodes and the merged lines. */
 export interface RunLines {

@@ -3,11 +3,10 @@
 import type { Worker } from "node:worker_threads";
 import { type ErrorCode, type ErrorPlace, UserError } from "../errors.ts";
 import { groupsAhead, type TraceRun } from "../trace/trace-files.ts";
-import type { VerifyOptions } from "./check.ts";
-import type { RunCheckOptions, Share } from "./run-check.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
+import type { RunCheckOptions, Share, VerifyOptions } from "./check-options.ts";
 
 /** A task for a thread. */
 export interface ThreadTask {

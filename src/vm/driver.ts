@@ -8,7 +8,6 @@ import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
-import type { GuestInput, GuestOutput } from "./guest-agent.ts";
 import type { Freeze } from "./freeze-result.ts";
 import type { HeldVolume } from "./held-volume.ts";
 
@@ -90,6 +89,17 @@ export interface WaitingDisks {
   /** For people. */
   readonly reason: string;
 }
+
+/** Source of a command's stdin. */
+export interface GuestInput {
+  /** Returns the next bytes, at most 16 KiB, which is the limit of the guest. Null at the end. */
+  next(): Promise<Buffer | null>;
+}
+
+export type GuestOutput =
+  | { readonly kind: "stdout" | "stderr"; readonly data: Buffer }
+  /** Always the last item. */
+  | { readonly kind: "exit"; readonly code: number };
 
 /** A VM that was started or adopted. */
 export interface VmHandle {

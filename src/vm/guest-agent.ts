@@ -18,15 +18,10 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../errors.ts";
-import type { RunDir } from "./driver.ts";
+import type { GuestInput, GuestOutput, RunDir } from "./driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
 import type { Freeze } from "./freeze-result.ts";
 import { connectIn } from "./run-directory.ts";
-
-export type GuestOutput =
-  | { readonly kind: "stdout" | "stderr"; readonly data: Buffer }
-  /** Always the last item. */
-  | { readonly kind: "exit"; readonly code: number };
 
 /** Runs commands in a guest. */
 export interface Agent {
@@ -39,12 +34,6 @@ export interface Agent {
   /** Called when a daemon adopts the VM, whose file systems may be frozen. */
   thaw?(): Promise<void>;
   close(): void;
-}
-
-/** Source of a command's stdin. */
-export interface GuestInput {
-  /** Returns the next bytes, at most 16 KiB, which is the limit of the guest. Null at the end. */
-  next(): Promise<Buffer | null>;
 }
 
 const agentSocket = "agent.sock";

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../errors.ts";
 import { type Freeze, freezeResult } from "./freeze-result.ts";
-import type { GuestInput, GuestOutput } from "./guest-agent.ts";
+import type { GuestInput, GuestOutput } from "./driver.ts";
 
 /** Time for the agent to answer and to freeze the file systems. */
 const freezeMs = 10_000;

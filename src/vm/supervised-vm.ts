@@ -12,9 +12,18 @@ import type { VmExit } from "../machine/model/records.ts";
 import { ConsoleInput } from "./console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
 import { volumePath } from "./volume-file.ts";
-import type { RunDir, StopOptions, VmHandle, VmIdentity, VmMemory, VmStatus } from "./driver.ts";
+import type {
+  GuestInput,
+  GuestOutput,
+  RunDir,
+  StopOptions,
+  VmHandle,
+  VmIdentity,
+  VmMemory,
+  VmStatus,
+} from "./driver.ts";
 import { driverError } from "./end-reason.ts";
-import { type Agent, GuestAgent, type GuestInput, type GuestOutput } from "./guest-agent.ts";
+import { type Agent, GuestAgent } from "./guest-agent.ts";
 import { establishExit } from "./establish-exit.ts";
 import type { Freeze } from "./freeze-result.ts";
 import { guestAddresses } from "./guest-addresses.ts";

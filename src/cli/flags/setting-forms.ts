@@ -7,9 +7,9 @@ import type {
   Program,
   PublishedPort,
   RestartPolicy,
+  SharedFolder,
 } from "../../machine/model/records.ts";
 import type { NewDisk } from "../../machine/model/vm-disks.ts";
-import type { SharedFolder } from "../../machine/model/worker-resources.ts";
 import { type PlainName, plainSettings, type SettingName } from "../../vm-settings.ts";
 import { probeText } from "./health-check.ts";
 import { formatPublishedPort } from "./published-port.ts";

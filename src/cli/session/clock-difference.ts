@@ -2,10 +2,10 @@
 
 import { UserError } from "../../errors.ts";
 import { connectClient } from "../../transport/client.ts";
-import type { TlsSecurity } from "../../transport/credentials.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { userErrorOf } from "./failure.ts";
+import type { TlsSecurity } from "../../transport/security.ts";
 
 /** Certificates tolerate an hour, and a slow connection makes the difference appear larger. */
 const toleratedMs = 300_000;

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../errors.ts";
 import { syncDirectory } from "../../own-directory.ts";
-import type { TlsKeys, TlsSecurity } from "../../transport/credentials.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { renewUserKeys, securityOfUser } from "../../transport/tls/user-security.ts";
 import { homeDirectory } from "../../user-account.ts";
+import type { TlsKeys, TlsSecurity } from "../../transport/security.ts";
 
 /** Content of `context.json`. */
 export interface ContextDescription {

@@ -1,7 +1,7 @@
 /** The answer of `apply`: what differs from the file, and what waits for the next start. */
 
 import { isSettingName } from "../../vm-settings.ts";
-import { fullName, titleOf } from "../../workload-name.ts";
+import { titleIn } from "../../workload-name.ts";
 import { settingText } from "../flags/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../terminal/printable.ts";
@@ -42,8 +42,4 @@ function differenceText({ setting, is, wanted }: ShownDifference): string {
   if (setting === "start") return wanted === true ? "start" : "stop";
   const text = (value: unknown): string => (isSettingName(setting) ? settingText(setting, value) : String(value));
   return `${setting} ${text(is)} → ${text(wanted)}`;
-}
-
-export function titleIn({ kind, name }: Pick<Change, "kind" | "name">): string {
-  return titleOf(fullName(kind, name));
 }

@@ -7,6 +7,7 @@ import type { ContextSummary } from "../session/context.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { type Column, renderTable } from "./table.ts";
+import type { LoggedIn } from "../work/login.ts";
 
 /** The columns of `user list`. */
 export const userListing: Listing<UserInfo> = {
@@ -54,15 +55,6 @@ export function roleSet(name: string, role: string, changed: boolean): Answer {
 
 export function userRemoved(name: string): Answer {
   return { json: { name }, text: () => `user ${name} removed` };
-}
-
-/** Result of a login. */
-export interface LoggedIn {
-  readonly context: string;
-  readonly user: string;
-  readonly role: string;
-  readonly cluster: string;
-  readonly clockProblems: readonly string[];
 }
 
 export function loggedIn({ context, user, role, cluster, clockProblems }: LoggedIn): Answer {

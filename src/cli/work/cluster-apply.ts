@@ -6,8 +6,8 @@ import type { VmCreateRequest, VmSetRequest } from "../../transport/messages.gen
 import type { Init } from "../../transport/wire.ts";
 import { isSettingName, type SettingName } from "../../vm-settings.ts";
 import { rootDisk } from "../../volume-layout.ts";
+import { titleIn } from "../../workload-name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { titleIn } from "../views/apply-view.ts";
 import { waitingIn } from "../views/vm-settings-view.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { ownFieldsOf, sendSettings, tooOld } from "./vm-set.ts";

@@ -2,8 +2,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
-import type { Nic, VmSpec } from "../../machine/model/records.ts";
-import type { VmDisk } from "../../machine/model/vm-disks.ts";
+import type { Nic, VmDisk, VmSpec } from "../../machine/model/records.ts";
 import { type ForeignDisk, type ForeignNic, type ForeignVm, nameFrom, type Omitted } from "./foreign-vm.ts";
 
 export interface Mapping {

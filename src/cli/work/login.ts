@@ -2,7 +2,6 @@
 
 import { UserError } from "../../errors.ts";
 import { type Connection, connectClient } from "../../transport/client.ts";
-import type { TlsKeys } from "../../transport/credentials.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { parseToken } from "../../transport/tls/login-token.ts";
 import { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
@@ -10,7 +9,16 @@ import { createUserKeys } from "../../transport/tls/user-security.ts";
 import { clockNotes } from "../session/clock-difference.ts";
 import { contextsDirectory, writeContext } from "../session/context.ts";
 import { userErrorOf } from "../session/failure.ts";
-import type { LoggedIn } from "../views/user-view.ts";
+import type { TlsKeys } from "../../transport/security.ts";
+
+/** Result of a login. */
+export interface LoggedIn {
+  readonly context: string;
+  readonly user: string;
+  readonly role: string;
+  readonly cluster: string;
+  readonly clockProblems: readonly string[];
+}
 
 /** What a user has after its key was registered. */
 export interface Registered {

@@ -9,7 +9,7 @@ import type {
   TraceCommand,
   VoterCommand,
 } from "../model/commands.ts";
-import { accept, refuse, type Decision, type Moment, type Write } from "../model/decision.ts";
+import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";
 import { levelOf } from "../model/level.ts";
 import type { TokenRecord } from "../model/records.ts";
@@ -17,6 +17,7 @@ import { type CredentialCommand, nodeSubject } from "../model/credential-record.
 import { decideTrace } from "./trace.ts";
 import { clusterKey, type MachineState } from "../state/state.ts";
 import { decideCredential, keyWrite } from "./credential.ts";
+import type { Moment } from "../model/moment.ts";
 
 type Command<K extends ClusterCommand["kind"]> = Extract<ClusterCommand, { kind: K }>;
 

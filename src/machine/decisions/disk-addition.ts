@@ -2,8 +2,8 @@
 
 import type { VolumeCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
-import type { VmRecord, VmSpec } from "../model/records.ts";
-import { type NewDisk, type VmDisk, withNewDisk } from "../model/vm-disks.ts";
+import type { VmDisk, VmRecord, VmSpec } from "../model/records.ts";
+import { type NewDisk, withNewDisk } from "../model/vm-disks.ts";
 import { diskLimit, disksOf, rootDisk } from "../../volume-layout.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";

@@ -5,8 +5,7 @@
 
 import type { VolumeCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
-import type { VmRecord } from "../model/records.ts";
-import type { VmDisk } from "../model/vm-disks.ts";
+import type { VmDisk, VmRecord } from "../model/records.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";

@@ -10,7 +10,7 @@ import { accept, refuse, type Decision, type Refused } from "../model/decision.t
 import { isExpired } from "./lease.ts";
 import { isGivingWay, mayHaveData, staysAtWorker } from "./local-volume.ts";
 import { levelOf, volumeLevel } from "../model/level.ts";
-import { copyKey, hasVolume, type VolumeTransfer } from "../model/volume-record.ts";
+import { copyKey, hasVolume } from "../model/volume-record.ts";
 import { listVms } from "../state/query.ts";
 import type { Migration, NodeId, VmRecord } from "../model/records.ts";
 import { rollbackLimit } from "./rollback.ts";
@@ -22,6 +22,7 @@ import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { pendingAdmissions } from "./waiting.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import type { VolumeTransfer } from "../model/placement-record.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =

@@ -2,8 +2,9 @@
 
 import type { LoginToken, TokenIssued, UserCommand, UserRecord } from "../model/credential-record.ts";
 import { userSubject } from "../model/credential-record.ts";
-import { accept, refuse, type Decision, type Moment, type Write } from "../model/decision.ts";
+import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import type { MachineState } from "../state/state.ts";
+import type { Moment } from "../model/moment.ts";
 
 /** Maximum number of users, and of keys for each. */
 const userLimit = 1_000;

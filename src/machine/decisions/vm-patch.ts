@@ -3,11 +3,11 @@
  * of them wait in `next` until another process starts.
  */
 
-import { changesAtOnce, differingSettings, patched, patchOf, type SpecPatch, vmSettings } from "../../vm-settings.ts";
+import { changesAtOnce, differingSettings, patched, patchOf, vmSettings } from "../../vm-settings.ts";
 import { unreachedPort } from "../model/check-health.ts";
 import { refuse, type Refused } from "../model/decision.ts";
 import type { ImageManifest } from "../model/image-record.ts";
-import type { VmRecord, VmSpec } from "../model/records.ts";
+import type { SpecPatch, VmRecord, VmSpec } from "../model/records.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { withNextSettings } from "../model/vm-size.ts";
 import { portsTaken } from "../state/ports.ts";

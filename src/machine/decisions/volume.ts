@@ -12,10 +12,10 @@ import { isFree, withVolumeTransfer } from "./migration.ts";
 import { decideAddition } from "./disk-addition.ts";
 import { decideAttachment, decideDeletion } from "./disk-attachment.ts";
 import { withLargerDisk } from "./disk-growth.ts";
-import type { VmRecord } from "../model/records.ts";
+import type { VmRecord, VolumeState } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
-import { copyKey, hasVolume, type CopyRecord, type VolumeState } from "../model/volume-record.ts";
+import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../../volume-layout.ts";
 

@@ -9,8 +9,7 @@ import type { ErrorCode } from "../../errors.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
 import type { ImageCommand } from "./image-record.ts";
-import type { HealthFound, Name, NodeId, VmExit, VmObserved, VmSpec, DriverName } from "./records.ts";
-import type { SpecPatch } from "../../vm-settings.ts";
+import type { DriverName, HealthFound, Name, NodeId, SpecPatch, VmExit, VmObserved, VmSpec } from "./records.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =

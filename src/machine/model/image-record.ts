@@ -17,7 +17,7 @@ import {
   type Check,
   type Shape,
 } from "./check-value.ts";
-import type { Name, NodeId } from "./records.ts";
+import type { Name, NodeId } from "./names.ts";
 
 /** The built-in image, which every worker creates itself. No imported image can have this name. */
 export const builtInImage = "default";

@@ -9,7 +9,6 @@
 
 import type { EntryKind } from "../../entry.ts";
 import type { Command } from "./commands.ts";
-import type { MachineState } from "../state/state.ts";
 
 /** What a level adds to the previous one. */
 export interface Level {
@@ -157,7 +156,7 @@ export const lastLevel = Object.keys(levels).length;
 export const newestLevel: number = 5;
 
 /** Returns the level of the cluster. */
-export function levelOf(state: MachineState): number {
+export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
   return state.marks.peek("level") ?? 1;
 }
 

@@ -2,7 +2,15 @@
 
 import { UserError } from "../../errors.ts";
 import { fullName, shortName, type WorkloadKind } from "../../workload-name.ts";
-import type { Name } from "./records.ts";
+
+/**
+ * A name that matches `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`, as checked by `isName`. Full names of workloads have the
+ * prefix of their kind (`workload-name.ts`) and are checked by `isWorkloadName`.
+ */
+export type Name = string & { readonly brand: "Name" };
+
+/** UUID of a node. It is never reused. */
+export type NodeId = string;
 
 const namePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const identifierPattern = /^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/;

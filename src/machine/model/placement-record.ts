@@ -1,8 +1,23 @@
 /** Records of where a workload was placed and why, and of its move to another worker. Data only. */
 
 import type { Phrase, Text } from "../texts/phrase.ts";
-import type { Name, NodeId, PlacementPolicy } from "./records.ts";
-import type { VolumeTransfer } from "./volume-record.ts";
+import type { Name, NodeId } from "./names.ts";
+
+/** Defines how a VM is placed: when it is created, when it moves, and after its worker failed. */
+export interface PlacementPolicy {
+  readonly strategy: "most-available" | "bin-pack" | "round-robin" | "spread" | "locality";
+  /**
+   * For `spread`: the key of a worker label (`zone`). For `locality`: the label that workers should have (`zone=a`).
+   */
+  readonly label?: string;
+  /** The worker must have a VM with each of these labels. */
+  readonly near?: readonly string[];
+  /** The worker must not have a VM with any of these labels. */
+  readonly apart?: readonly string[];
+  /** Like `near` and `apart`, but only preferred. */
+  readonly preferNear?: readonly string[];
+  readonly preferApart?: readonly string[];
+}
 
 /** A worker that was not chosen, and the reason. */
 export interface Rejection {
@@ -52,4 +67,13 @@ export interface Migration {
   readonly preemptedBy?: Name;
   /** Set when the start was not confirmed in time. The text says on which worker, and after how long. */
   readonly unconfirmed?: Text;
+}
+
+/** The copying of a VM's volume to worker `to`, as part of a move. */
+export interface VolumeTransfer {
+  readonly to: NodeId;
+  /** `complete` means that the copy is equal to the primary one, and stays so until the VM starts. */
+  readonly state: "copying" | "complete" | "failed";
+  /** For people: why the copy failed. */
+  readonly failure?: string;
 }

@@ -3,23 +3,12 @@
 import type { Text } from "../texts/phrase.ts";
 import type { CloudInit } from "./cloud-init.ts";
 import type { DiskBoot } from "./image-record.ts";
-import type { Migration, Placement } from "./placement-record.ts";
+import type { Migration, Placement, PlacementPolicy } from "./placement-record.ts";
 import type { WorkerQemu } from "./qemu-record.ts";
-import type { VmDisk } from "./vm-disks.ts";
-import type { VolumeState } from "./volume-record.ts";
-import type { SharedFolder } from "./worker-resources.ts";
-import type { SpecPatch } from "../../vm-settings.ts";
+import type { Name, NodeId } from "./names.ts";
 
-export type { Migration, Placement, Rejection, Victim } from "./placement-record.ts";
-
-/**
- * A name that matches `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`, as checked by `isName`. Full names of workloads have the
- * prefix of their kind (`workload-name.ts`) and are checked by `isWorkloadName`.
- */
-export type Name = string & { readonly brand: "Name" };
-
-/** UUID of a node. It is never reused. */
-export type NodeId = string;
+export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
+export type { Name, NodeId } from "./names.ts";
 
 export type DriverName = "qemu" | "process" | "runner";
 
@@ -82,6 +71,41 @@ export interface VmSpec {
   readonly cpu?: "host";
 }
 
+/** New values of fields of a specification. Null removes a field. */
+export type SpecPatch = { readonly [Field in keyof VmSpec]?: VmSpec[Field] | null };
+
+/** What the guest sees as a disk. */
+export interface VmDisk {
+  /** The serial number that the guest sees: /dev/disk/by-id/virtio-NAME. */
+  readonly name: string;
+  /**
+   * Number of its port in a machine like a PC. It does not change while the VM has the disk, so both sides of a live
+   * migration have the same machine. Port 0 is for the disk with which the VM was created, and from which it boots.
+   */
+  readonly port: number;
+  /** Where it begins in the volume. */
+  readonly offsetMib: number;
+  readonly diskMib: number;
+  /** The guest does not have the disk, which keeps its content. */
+  readonly isDetached?: true;
+  /** The ranges that the disk had before, the oldest first. */
+  readonly former?: readonly FormerRange[];
+}
+
+/** A volume that is smaller than `untilMib` has the content of the disk here, or in an earlier range. */
+export interface FormerRange {
+  readonly offsetMib: number;
+  readonly diskMib: number;
+  readonly untilMib: number;
+}
+
+export interface SharedFolder {
+  /** The guest mounts it by this name. */
+  readonly name: string;
+  /** Absolute path on the worker. */
+  readonly path: string;
+}
+
 /** A program that the worker runs in its own session, never through a shell. */
 export interface Program {
   /** The program and its arguments. A program without a slash is searched in PATH. */
@@ -121,22 +145,6 @@ export interface HealthFound {
   readonly generation: number;
   /** For people: why the VM is unhealthy. */
   readonly detail: string;
-}
-
-/** Defines how a VM is placed: when it is created, when it moves, and after its worker failed. */
-export interface PlacementPolicy {
-  readonly strategy: "most-available" | "bin-pack" | "round-robin" | "spread" | "locality";
-  /**
-   * For `spread`: the key of a worker label (`zone`). For `locality`: the label that workers should have (`zone=a`).
-   */
-  readonly label?: string;
-  /** The worker must have a VM with each of these labels. */
-  readonly near?: readonly string[];
-  /** The worker must not have a VM with any of these labels. */
-  readonly apart?: readonly string[];
-  /** Like `near` and `apart`, but only preferred. */
-  readonly preferNear?: readonly string[];
-  readonly preferApart?: readonly string[];
 }
 
 /** A bridge of the worker to which the VM is connected. */
@@ -211,6 +219,13 @@ export interface VmExit {
   readonly code: number | null;
   readonly signal: string | null;
 }
+
+/**
+ * `absent`: the volume was never created, so the owner creates it before the first start. `made`: the volume was
+ * created, and the VM can only start from it. `given-up`: the volume is on a worker that does not answer, and a user
+ * wants the VM to start without it.
+ */
+export type VolumeState = "absent" | "made" | "given-up";
 
 export interface VmRecord {
   readonly spec: VmSpec;

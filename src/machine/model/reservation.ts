@@ -9,11 +9,11 @@
  * deadline in the row is for people.
  */
 
-import type { Moment } from "./decision.ts";
 import type { Name, NodeId, VmRecord, VmSpec } from "./records.ts";
 import { isTask } from "./task-state.ts";
 import { neededSize } from "./vm-size.ts";
 import { restartDelayMs } from "./restart-policy.ts";
+import type { Moment } from "./moment.ts";
 
 /**
  * `held`: the VM should run, and its worker has not confirmed it. `confirmed`: the VM runs or is paused. `releasing`:

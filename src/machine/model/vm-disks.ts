@@ -7,32 +7,7 @@
 
 import { isCount, isListOf, isShape, isTrue, shape, type Check } from "./check-value.ts";
 import { diskLimit, disksOf } from "../../volume-layout.ts";
-import type { VmSpec } from "./records.ts";
-
-/** What the guest sees as a disk. */
-export interface VmDisk {
-  /** The serial number that the guest sees: /dev/disk/by-id/virtio-NAME. */
-  readonly name: string;
-  /**
-   * Number of its port in a machine like a PC. It does not change while the VM has the disk, so both sides of a live
-   * migration have the same machine. Port 0 is for the disk with which the VM was created, and from which it boots.
-   */
-  readonly port: number;
-  /** Where it begins in the volume. */
-  readonly offsetMib: number;
-  readonly diskMib: number;
-  /** The guest does not have the disk, which keeps its content. */
-  readonly isDetached?: true;
-  /** The ranges that the disk had before, the oldest first. */
-  readonly former?: readonly FormerRange[];
-}
-
-/** A volume that is smaller than `untilMib` has the content of the disk here, or in an earlier range. */
-export interface FormerRange {
-  readonly offsetMib: number;
-  readonly diskMib: number;
-  readonly untilMib: number;
-}
+import type { FormerRange, VmDisk, VmSpec } from "./records.ts";
 
 export type NewDisk = Pick<VmDisk, "name" | "diskMib">;
 

@@ -6,22 +6,6 @@
 
 import type { Name, NodeId, VmSpec } from "./records.ts";
 
-/**
- * `absent`: the volume was never created, so the owner creates it before the first start. `made`: the volume was
- * created, and the VM can only start from it. `given-up`: the volume is on a worker that does not answer, and a user
- * wants the VM to start without it.
- */
-export type VolumeState = "absent" | "made" | "given-up";
-
-/** The copying of a VM's volume to worker `to`, as part of a move. */
-export interface VolumeTransfer {
-  readonly to: NodeId;
-  /** `complete` means that the copy is equal to the primary one, and stays so until the VM starts. */
-  readonly state: "copying" | "complete" | "failed";
-  /** For people: why the copy failed. */
-  readonly failure?: string;
-}
-
 /** A copy that is not the primary one. */
 export interface CopyRecord {
   readonly vm: Name;

@@ -6,13 +6,6 @@
 import { isListOf, isShape, shape, type Check } from "./check-value.ts";
 import type { VmSpec } from "./records.ts";
 
-export interface SharedFolder {
-  /** The guest mounts it by this name. */
-  readonly name: string;
-  /** Absolute path on the worker. */
-  readonly path: string;
-}
-
 const limit = 8;
 
 const isFolderName: Check = (value) =>

@@ -12,10 +12,10 @@
  * still for as long as a clock was ahead, even for days.
  */
 
-import type { Moment } from "../model/decision.ts";
 import { levelOf } from "../model/level.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { MachineState, Store } from "./state.ts";
+import type { Moment } from "../model/moment.ts";
 
 /**
  * The time is stored in a row, at most once a second. Entries that depend on the time always store it, so that later

@@ -7,7 +7,7 @@
 import { present } from "../../assert.ts";
 import { kindOf, shortName } from "../../workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
-import type { Moment, Write } from "../model/decision.ts";
+import type { Write } from "../model/decision.ts";
 import { levelOf } from "../model/level.ts";
 import { type CredentialRecord, userSubject } from "../model/credential-record.ts";
 import type { ImageRecord } from "../model/image-record.ts";
@@ -18,6 +18,7 @@ import type { MachineState, Store } from "./state.ts";
 import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
 import { phrase, storedText, textOf } from "../texts/wording.ts";
+import type { Moment } from "../model/moment.ts";
 
 /**
  * Number of events that are kept. The oldest are deleted first. This is a constant because all nodes must keep the same

@@ -23,7 +23,6 @@ import type { Caller } from "../../transport/caller.ts";
 import { daemonSilenceMs, maxMessageBytes } from "../../transport/channel.ts";
 import { connectClient } from "../../transport/client.ts";
 import type { Connection } from "../../transport/client.ts";
-import type { Security } from "../../transport/credentials.ts";
 import { startPeerTransport } from "../../transport/peer.ts";
 import type { RunningPeerTransport } from "../../transport/peer.ts";
 import type { PeerTransportOptions } from "../../transport/peer-options.ts";
@@ -79,6 +78,7 @@ import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
 import type { Clock } from "./loop.ts";
 import { TraceNotices } from "./trace-notices.ts";
+import type { Security } from "../../transport/security.ts";
 
 /** Version and commit of this program. */
 export const build = readBuildInfo();

@@ -9,11 +9,11 @@ import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Caller } from "../../transport/caller.ts";
-import type { TlsSecurity } from "../../transport/credentials.ts";
 import type { KnownKeys, KnownUser } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { identifyCertificate, local } from "./concrete.ts";
 import { LoggedKeys } from "./logged-keys.ts";
+import type { TlsSecurity } from "../../transport/security.ts";
 
 export function nodeSecurity(self: NodeId, keys: NodeKeys, clusterId: () => string, replica: Replica): TlsSecurity {
   const logged = new LoggedKeys(replica);

@@ -16,7 +16,6 @@ import { committedConfiguration, configurationInForce } from "../../raft/state.t
 import type { Replica } from "../../replica/replica.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Caller } from "../../transport/caller.ts";
-import type { Security } from "../../transport/credentials.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -33,6 +32,7 @@ import { SeedCalls, dialSeed, explainSeed } from "./seed.ts";
 import { RemovalCheck } from "./removal-check.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
+import type { Security } from "../../transport/security.ts";
 
 /** Identity of this node. */
 export interface Self {

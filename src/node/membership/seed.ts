@@ -2,13 +2,13 @@
 
 import { UserError } from "../../errors.ts";
 import type { Connection } from "../../transport/client.ts";
-import type { Security } from "../../transport/credentials.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Clock } from "../host/loop.ts";
 import { pinOf } from "./join-token.ts";
+import type { Security } from "../../transport/security.ts";
 
 const explainMs = 2_000;
 /** A seed that restarts is back before this. */

@@ -2,8 +2,7 @@
 
 import type { Counter, Registry } from "../../metrics/registry.ts";
 import { type Configuration, allVoters, members } from "../../raft/configuration.ts";
-import type { Role } from "../../raft/event.ts";
-import type { GroupId, NodeId } from "../../raft/message.ts";
+import type { GroupId, NodeId, Role } from "../../raft/message.ts";
 
 interface RoleChange {
   readonly role: Role;

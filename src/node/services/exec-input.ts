@@ -10,7 +10,7 @@ import { UserError } from "../../errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { VmFeedRequest, VmFeedResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { GuestInput } from "../../vm/guest-agent.ts";
+import type { GuestInput } from "../../vm/driver.ts";
 
 /** Maximum size of a part from the client, and of a part for the guest agent. */
 const pieceBytes = 64 * 1024;

@@ -7,8 +7,9 @@
 
 import { UserError } from "../../errors.ts";
 import { type Registry, contentType } from "../../metrics/registry.ts";
-import type { Page, PageAnswer } from "../../transport/pages.ts";
+import type { Page } from "../../transport/pages.ts";
 import type { Clock } from "../host/loop.ts";
+import type { PageAnswer } from "../../transport/permissions.ts";
 
 export interface MonitoringParts {
   readonly registry: Registry;

@@ -1,8 +1,8 @@
 /** The settings of a VM as the field `details` of its view has them. Everybody who may see the VM gets these. */
 
-import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
+import type { SpecPatch, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
-import { type SettingName, settingNames, settingValue, type SpecPatch, vmSettings } from "../../vm-settings.ts";
+import { type SettingName, settingNames, settingValue, vmSettings } from "../../vm-settings.ts";
 
 /** Fields that the view has itself, that have another name in it, or that may contain secrets. */
 const elsewhere = ["driver", "image", "cpus", "memoryMib", "diskMib", "health", "cloudInit"] as const;

@@ -2,8 +2,7 @@ import type { Temporal } from "../compile/temporal.ts";
 import type { Specification, State } from "../specification.ts";
 import { TlaError } from "../values/fault.ts";
 import { findBehaviour, type StepTest } from "./liveness.ts";
-import type { ModelProgress, Violation } from "./model.ts";
-import type { Search } from "./search.ts";
+import type { ModelProgress, Search, Violation } from "./search.ts";
 import type { StateGraph } from "./state-graph.ts";
 
 /** Checks the liveness properties after `search` has found all states. */

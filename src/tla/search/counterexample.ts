@@ -2,10 +2,10 @@ import { checksOf } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { isRecord } from "../values/mapping.ts";
-import type { Violation } from "./model.ts";
 import type { Specification, State } from "../specification.ts";
 import { FunctionValue } from "../values/value-kinds.ts";
 import { printShort, printValue } from "../values/value-print.ts";
+import type { Violation } from "./search.ts";
 
 /** A violation as text. */
 export interface ShownViolation {

@@ -1,28 +1,9 @@
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { checkLiveness } from "./check-liveness.ts";
-import { Search } from "./search.ts";
+import { Search, type ModelProgress, type Violation } from "./search.ts";
 import type { SharedStates } from "./shared-states.ts";
-import type { Specification, State } from "../specification.ts";
-
-/** The progress of a search, counted as TLC does. */
-export interface ModelProgress {
-  /** The number of states found, including duplicates. */
-  readonly generated: number;
-  readonly distinct: number;
-  /** The length of the longest shortest path, including the initial state. */
-  readonly depth: number;
-  /** The number of states that are found but not yet explored. */
-  readonly waiting: number;
-}
-
-export type Violation =
-  | { readonly kind: "invariant" | "property"; readonly name: string; readonly trace: readonly State[] }
-  | { readonly kind: "postcondition"; readonly name: string; readonly trace: readonly State[] }
-  | { readonly kind: "deadlock"; readonly trace: readonly State[] }
-  /** After the last state of the trace, the behaviour goes on with the state at `back`, and so for ever. */
-  | { readonly kind: "liveness"; readonly name: string; readonly trace: readonly State[]; readonly back: number }
-  | { readonly kind: "error"; readonly error: TlaError; readonly trace: readonly State[] };
+import type { Specification } from "../specification.ts";
 
 export interface ModelResult extends ModelProgress {
   /** Undefined if no check failed. */

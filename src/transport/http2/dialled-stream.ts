@@ -5,7 +5,7 @@ import { Metadata, status } from "@grpc/grpc-js";
 import { type Address, formatAddress } from "../address.ts";
 import { type Caller, stranger } from "../caller.ts";
 import type { NodeId } from "../../raft/message.ts";
-import { type Security, openSocket } from "../credentials.ts";
+import { openSocket } from "../credentials.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
   Http2Error,
@@ -29,6 +29,7 @@ import { IncomingFrames, type IncomingEvents, type PeerSettings, dataOf } from "
 import { MessageInlet } from "./message-inlet.ts";
 import { MessageSender } from "./message-sender.ts";
 import type { MessageStream, Outgoing, Refusal, StreamEvents } from "./message-stream.ts";
+import type { Security } from "../security.ts";
 
 export interface Dial {
   readonly address: Address;

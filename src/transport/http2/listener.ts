@@ -7,11 +7,12 @@ import { type AddressInfo, type Server as SocketServer, type Socket, createServe
 import { isLoopback } from "../../loopback-address.ts";
 import type { Address } from "../address.ts";
 import { type Caller, administrator } from "../caller.ts";
-import { type Security, createListener, isRevoked } from "../credentials.ts";
+import { createListener, isRevoked } from "../credentials.ts";
 import { Strangers, endsOf } from "../strangers.ts";
 import { isStranger, mostConnections } from "../limits.ts";
 import type { HandshakeCounts } from "../tls/gate.ts";
 import { Connection, type ConnectionParts } from "./connection.ts";
+import type { Security } from "../security.ts";
 
 const tickMs = 1000;
 

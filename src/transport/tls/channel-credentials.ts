@@ -6,8 +6,8 @@
 import type { Socket } from "node:net";
 import { CallCredentials, ChannelCredentials } from "@grpc/grpc-js";
 import type { NodeId } from "../../raft/message.ts";
-import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { connectTls } from "./connect.ts";
+import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** Takes a socket that has just connected. Resolves to the socket for HTTP/2 when the server is verified. */
 type Connect = (socket: Socket) => Promise<Socket>;

@@ -4,8 +4,8 @@ import type { OnReadOpts, Socket } from "node:net";
 import { type SecureContext, type TLSSocket, connect, createSecureContext } from "node:tls";
 import type { NodeId } from "../../raft/message.ts";
 import type { Caller } from "../caller.ts";
-import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { protocol } from "./protocol.ts";
+import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** An address, or a socket that is connected. */
 type Target =

@@ -6,11 +6,11 @@
 import { type Server, type Socket, createServer } from "node:net";
 import { type Server as TlsServer, type TLSSocket, createServer as createTlsServer } from "node:tls";
 import type { Caller } from "../caller.ts";
-import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { endsOf } from "../strangers.ts";
 import type { Limits } from "../limits.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { protocol } from "./protocol.ts";
+import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** First byte of a TLS connection: the type of the record with the greeting of the client. */
 const handshakeRecord = 0x16;

@@ -3,10 +3,10 @@
 import { X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import type { NodeId } from "../../raft/message.ts";
-import type { TlsKeys } from "../credentials.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { KeyFiles } from "./key-files.ts";
 import { createSealKey } from "./sealed-key.ts";
+import type { TlsKeys } from "../security.ts";
 
 /** Key and certificate of this node. */
 export interface OwnKey {

@@ -3,9 +3,9 @@
 import type { X509Certificate } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import { type Caller, stranger } from "../caller.ts";
-import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { clientSecurity } from "./client-security.ts";
 import { hashOfKey, isIssuedBy, subjectOf } from "./certificate.ts";
+import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** Error if the server is not in the cluster that made the token. */
 export const foreignCluster = "this is not the cluster that made the token";

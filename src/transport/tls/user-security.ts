@@ -2,10 +2,10 @@
 
 import { type X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
 import type { NodeId } from "../../raft/message.ts";
-import type { TlsKeys, TlsSecurity } from "../credentials.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, isIssuedBy, uriOf } from "./certificate.ts";
 import { clientSecurity } from "./client-security.ts";
 import { identify } from "./identify.ts";
+import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** The cluster as a user knows it. */
 export interface KnownCluster {

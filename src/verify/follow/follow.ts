@@ -10,10 +10,11 @@ import { verdictOf } from "../finding.ts";
 import { missingTraces, namedIn } from "../missing-nodes.ts";
 import { otherCause, Overview } from "../other-causes.ts";
 import { unknownNodes } from "../removed-lines.ts";
-import { faultVerdict, type RunCheckOptions, undecidedVerdict } from "../run-check.ts";
+import { faultVerdict, undecidedVerdict } from "../run-check.ts";
 import type { NodeCount, Verdict } from "../verdict.ts";
 import { LineQueue } from "./line-queue.ts";
 import { StreamChecker } from "./stream-checker.ts";
+import type { RunCheckOptions } from "../check-options.ts";
 
 /** Time between two passes over the files, if there is nothing else to do. */
 const betweenPassesMs = 100;

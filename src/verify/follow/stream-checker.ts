@@ -11,10 +11,12 @@ import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
 import { knownSoFar, lostNodes } from "../lost-nodes.ts";
 import { CutTraces } from "../removed-lines.ts";
-import { constantsFor, type RunCheckOptions, type TracedNode } from "../run-check.ts";
+import { constantsFor } from "../run-check.ts";
 import { SharedNames } from "../shared-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import { withMoreServers } from "../more-servers.ts";
+import type { RunCheckOptions } from "../check-options.ts";
+import type { TracedNode } from "../traced-node.ts";
 
 const defaultBound = 64;
 

@@ -2,18 +2,12 @@ import { availableParallelism } from "node:os";
 import { UserError } from "../../errors.ts";
 import { checksOf } from "../../tla/search/checks.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
-import {
-  checkModel,
-  failedPostcondition,
-  type ModelOptions,
-  type ModelProgress,
-  type ModelResult,
-} from "../../tla/search/model.ts";
+import { checkModel, failedPostcondition, type ModelOptions, type ModelResult } from "../../tla/search/model.ts";
 import { TlaError } from "../../tla/specification.ts";
 import { mistakeText, openModel, readModel, saidWhere, type ModelSource, type OpenModel } from "../model-source.ts";
 import { exploreInThreads } from "./model-threads.ts";
-
-export type { ModelProgress } from "../../tla/search/model.ts";
+import type { ModelProgress } from "../../tla/search/search.ts";
+export type { ModelProgress } from "../../tla/search/search.ts";
 
 export interface ModelRunOptions {
   /** The `.tla` file. */

@@ -3,9 +3,10 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { present } from "../../assert.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
-import { SharedSearch, type ModelProgress, type Violation } from "../../tla/search/model.ts";
+import { SharedSearch } from "../../tla/search/model.ts";
 import { SharedStates } from "../../tla/search/shared-states.ts";
 import { openModel, type ModelSource } from "../model-source.ts";
+import type { ModelProgress, Violation } from "../../tla/search/search.ts";
 
 export interface ThreadOrder {
   readonly source: ModelSource;

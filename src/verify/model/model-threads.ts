@@ -1,10 +1,10 @@
 import type { Worker } from "node:worker_threads";
 import type { ShownViolation } from "../../tla/search/counterexample.ts";
-import type { ModelProgress } from "../../tla/search/model.ts";
 import { memoryForStates, roomIn } from "../../tla/search/shared-states.ts";
 import type { ModelSource } from "../model-source.ts";
 import { startThread } from "../start-thread.ts";
 import type { ThreadOrder, ThreadReport } from "./model-thread.ts";
+import type { ModelProgress } from "../../tla/search/search.ts";
 
 export interface ThreadedResult {
   readonly progress: ModelProgress;

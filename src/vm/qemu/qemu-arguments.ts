@@ -5,8 +5,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
-import type { PublishedPort } from "../../machine/model/records.ts";
-import type { VmDisk } from "../../machine/model/vm-disks.ts";
+import type { PublishedPort, VmDisk } from "../../machine/model/records.ts";
 import { macOf, userAddress } from "../../nic.ts";
 import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../volume-layout.ts";
 import { arrivingVolume, volumeFile } from "../volume-file.ts";

@@ -10,7 +10,6 @@ import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../errors.ts";
-import type { VmDisk } from "../../machine/model/vm-disks.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume } from "../../volume-layout.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
@@ -29,6 +28,7 @@ import {
   volumeNode,
 } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
+import type { VmDisk } from "../../machine/model/records.ts";
 
 const mebibyte = 1024 * 1024;
 const answerMs = 5_000;

@@ -10,8 +10,8 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../errors.ts";
-import type { RunDir } from "../driver.ts";
-import { type Agent, checkArguments, type GuestInput, type GuestOutput } from "../guest-agent.ts";
+import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
+import { type Agent, checkArguments } from "../guest-agent.ts";
 import { type Freeze, freezeResult } from "../freeze-result.ts";
 import type { GuestInterface } from "../guest-addresses.ts";
 import { connectIn } from "../run-directory.ts";

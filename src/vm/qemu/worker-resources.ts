@@ -4,8 +4,7 @@ import { existsSync, readlinkSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../errors.ts";
-import type { VmSpec } from "../../machine/model/records.ts";
-import type { SharedFolder } from "../../machine/model/worker-resources.ts";
+import type { SharedFolder, VmSpec } from "../../machine/model/records.ts";
 import type { VmCommand } from "../mechanism.ts";
 
 /** The program for shared folders of Debian 12, and that of newer versions. */

@@ -9,13 +9,14 @@ import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
-import { copyKey, hasVolume, type CopyRecord, type VolumeTransfer } from "../../machine/model/volume-record.ts";
+import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies } from "../../machine/state/query.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
 import { log, request, RequestFailed, sleep, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
+import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
 
 /** If the source has sent nothing for this time although it has a lease, the target cancels the move. */
 const sourceSilentMs = 60_000;

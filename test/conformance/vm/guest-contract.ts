@@ -4,8 +4,7 @@ import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 
 import { readConsole } from "../../../src/vm/console-log.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
-import type { GuestInput } from "../../../src/vm/guest-agent.ts";
+import type { GuestInput, VmHandle } from "../../../src/vm/driver.ts";
 import { adopt, bootMs, type Fixture, forced, graceful, start, until } from "./fixture.ts";
 
 export function describePause(fixture: Fixture): void {

@@ -12,12 +12,12 @@ import {
   writeCaller,
 } from "../../../src/transport/caller.ts";
 import { type Connection, connectClient } from "../../../src/transport/client.ts";
-import type { Security } from "../../../src/transport/credentials.ts";
 import { kvMethods } from "../../../src/transport/messages.generated.ts";
 import { hashOfKey } from "../../../src/transport/tls/certificate.ts";
 import { createUserKeys, securityOfUser } from "../../../src/transport/tls/user-security.ts";
 import { clusterId, errorOf, handlersOf, startServer } from "./loopback.ts";
 import { createAuthority, keysOf } from "./tls/test-keys.ts";
+import type { Security } from "../../../src/transport/security.ts";
 
 test.each<Caller>([
   stranger,

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { Allowance } from "../../../src/transport/allowance.ts";
 import { type Caller, local, stranger } from "../../../src/transport/caller.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import { type Security, insecure } from "../../../src/transport/credentials.ts";
+import { insecure } from "../../../src/transport/credentials.ts";
 import { errorCode, flag, frameOf, frameType, headerFrames, numberFrame } from "../../../src/transport/http2/frames.ts";
 import { headerBlock } from "../../../src/transport/http2/header-block.ts";
 import { type Limits, defaultLimits, mostConnections } from "../../../src/transport/limits.ts";
@@ -17,6 +17,7 @@ import { HandshakeQueue } from "../../../src/transport/tls/handshake-queue.ts";
 import { type RawClient, rawClient, requestFields } from "./http2/raw-client.ts";
 import { handlersOf, startServer, until } from "./loopback.ts";
 import { createAuthority, keysOf } from "./tls/test-keys.ts";
+import type { Security } from "../../../src/transport/security.ts";
 
 const authority = createAuthority();
 /** Identity of the next plain connections. */

@@ -4,7 +4,6 @@ import { status } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import type { Caller } from "../../../src/transport/caller.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import type { Security } from "../../../src/transport/credentials.ts";
 import { readRequirements } from "../../../src/transport/generate-schema.ts";
 import { flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
 import { headerBlock } from "../../../src/transport/http2/header-block.ts";
@@ -17,6 +16,7 @@ import { protoPath } from "../../../src/transport/wire.ts";
 import { type RawClient, rawClient, requestFields } from "./http2/raw-client.ts";
 import { clusterId, errorOf, until } from "./loopback.ts";
 import { createAuthority, keysOf } from "./tls/test-keys.ts";
+import type { Security } from "../../../src/transport/security.ts";
 
 const callers = {
   stranger: { kind: "stranger" },

@@ -2,10 +2,11 @@ import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { errorOf, verifyLines, type VerifyOptions, verifyTraces } from "../../../src/verify/check.ts";
+import { errorOf, verifyLines, verifyTraces } from "../../../src/verify/check.ts";
 import { verdictJson, verdictText } from "../../../src/verify/report/report.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import { RingTrace, specDirectory } from "./ring-trace.ts";
+import type { VerifyOptions } from "../../../src/verify/check-options.ts";
 
 const rings: RingTrace[] = [];
 afterEach(() => {

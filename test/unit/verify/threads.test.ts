@@ -1,9 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { type VerifyOptions, verifyRuns, type VerifyResult } from "../../../src/verify/check.ts";
+import { verifyRuns, type VerifyResult } from "../../../src/verify/check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import { RingTrace, specDirectory } from "./ring-trace.ts";
+import type { VerifyOptions } from "../../../src/verify/check-options.ts";
 
 const rings: RingTrace[] = [];
 afterEach(() => {

@@ -1,8 +1,8 @@
 /** A backup is taken whether or not the guest can freeze its file systems, and says which (row D6). */
 
 import { expect, test, vi } from "vitest";
-import type { GuestInput, GuestOutput } from "../../../src/vm/guest-agent.ts";
 import { type RunInGuest, whileFrozen } from "../../../src/vm/guest-freeze.ts";
+import type { GuestInput, GuestOutput } from "../../../src/vm/driver.ts";
 
 const said = (kind: "stdout" | "stderr", text: string): GuestOutput => ({ kind, data: Buffer.from(`${text}\n`) });
 

@@ -5,8 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { HealthProbe, VmSpec } from "../../../src/machine/model/records.ts";
-import type { VmHandle, VmStatus } from "../../../src/vm/driver.ts";
-import type { GuestOutput } from "../../../src/vm/guest-agent.ts";
+import type { GuestOutput, VmHandle, VmStatus } from "../../../src/vm/driver.ts";
 import { probeOf } from "../../../src/vm/health-probe.ts";
 import { spec } from "../machine/machine-log.ts";
 

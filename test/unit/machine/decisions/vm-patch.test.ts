@@ -4,10 +4,9 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../src/machine/model/commands.ts";
 import { healthOf } from "../../../../src/machine/model/health.ts";
 import { patchLevel } from "../../../../src/machine/model/level.ts";
-import type { HealthCheck, PublishedPort, VmRecord } from "../../../../src/machine/model/records.ts";
+import type { HealthCheck, PublishedPort, SpecPatch, VmRecord } from "../../../../src/machine/model/records.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { digest } from "../../../../src/machine/state/state.ts";
-import type { SpecPatch } from "../../../../src/vm-settings.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 let log: MachineLog;

@@ -6,7 +6,7 @@ import { Registry } from "../../../../src/metrics/registry.ts";
 import { FailoverCount } from "../../../../src/node/metrics/failover-count.ts";
 import { RaftCount } from "../../../../src/node/metrics/raft-count.ts";
 import { VmCount } from "../../../../src/node/metrics/vm-count.ts";
-import type { Role } from "../../../../src/raft/event.ts";
+import type { Role } from "../../../../src/raft/message.ts";
 
 /** Returns the series of a metric that are not 0. */
 function valuesOf(registry: Registry, name: string): Readonly<Record<string, number>> {

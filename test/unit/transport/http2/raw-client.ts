@@ -2,9 +2,10 @@
 
 import { type Socket, connect } from "node:net";
 import { onTestFinished } from "vitest";
-import { type Security, insecure, openSocket } from "../../../../src/transport/credentials.ts";
+import { insecure, openSocket } from "../../../../src/transport/credentials.ts";
 import { FrameReader, frameType, preface, settingsFrame } from "../../../../src/transport/http2/frames.ts";
 import { type Field, HeaderReader } from "../../../../src/transport/http2/header-block.ts";
+import type { Security } from "../../../../src/transport/security.ts";
 
 interface Answer {
   readonly type: number;

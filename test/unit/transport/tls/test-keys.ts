@@ -2,7 +2,6 @@
 
 import type { X509Certificate } from "node:crypto";
 import { local } from "../../../../src/transport/caller.ts";
-import type { TlsSecurity } from "../../../../src/transport/credentials.ts";
 import {
   type Issuer,
   type Subject,
@@ -14,6 +13,7 @@ import {
 } from "../../../../src/transport/tls/certificate.ts";
 import { type KnownUser, identify } from "../../../../src/transport/tls/identify.ts";
 import { clusterId } from "../loopback.ts";
+import type { TlsSecurity } from "../../../../src/transport/security.ts";
 
 const dayMs = 86_400_000;
 
