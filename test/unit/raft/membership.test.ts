@@ -25,6 +25,32 @@ describe("configuration changes", () => {
     expect(kinds(change(a, { kind: "add-learner", member: member("d") }))).toContain("accepted");
   });
 
+  test("wait for that also if the configuration is known to be committed", () => {
+    const applied = { index: 1, term: 1, configuration: three, configurationIndex: 1 };
+    const a = new TestMember("a", { currentTerm: 1, entries: logOf(three), applied });
+    a.lead("b", "c");
+    expect(change(a, { kind: "remove", id: "c" })).toEqual(refusal("CHANGE_PENDING"));
+  });
+
+  test("keep the learners that they do not name, and check each member that enters", () => {
+    const a = leader({ voters: three.voters, learners: [member("d")] });
+    for (const id of ["b", "d"]) a.acknowledge(id, 2);
+    expect(change(a, { kind: "replace", leaving: ["c"], entering: ["d", "x"] })).toEqual(refusal("NOT_FOUND"));
+    change(a, { kind: "remove", id: "c" });
+    expect(configurationInForce(a.raft).configuration.learners).toEqual([member("d")]);
+  });
+
+  test("are in force at a follower when it has their entry, and remove it when that is committed", () => {
+    const c = new TestMember("c", { currentTerm: 1, entries: logOf(three) });
+    const append = { kind: "AppendEntriesRequest", from: "a", term: 1, prevLogTerm: 1, round: 0 } as const;
+    const entries = [configurationEntry(2, 1, voters("a", "b"))];
+    const appended = c.receive({ ...append, prevLogIndex: 1, entries, leaderCommit: 1 });
+    expect(appended).toContainEqual({ kind: "configuration", index: 2, configuration: voters("a", "b") });
+    expect(kinds(appended)).not.toContain("removed");
+    const committed = c.receive({ ...append, prevLogIndex: 2, entries: [], leaderCommit: 2 });
+    expect(committed).toContainEqual({ kind: "removed", configurationIndex: 2 });
+  });
+
   test("are made one at a time, and take effect when appended", () => {
     const a = leader();
     a.acknowledge("b", 2);

@@ -180,3 +180,23 @@ describe("a pending write", () => {
     expect([taken.trimTo, rowsIndex]).toEqual([undefined, 11]);
   });
 });
+
+test("a vote and the entries before a conflict stay in a write that later changes join", () => {
+  const write = pending();
+  const hardState = { currentTerm: 2, votedFor: "b" };
+  write.addPersist(persist(1, { hardState, entries: [entry(5, 1), entry(6, 1)] }), null);
+  write.addPersist(persist(2, { truncateFrom: 6, entries: [entry(6, 2)] }), null);
+  expect(write.startWrite(null, 0).write).toEqual({ group: "meta", hardState, entries: [entry(5, 1), entry(6, 2)] });
+});
+
+test("rows are due with the last row that may wait, and the highest trim goes with the next write of the log", () => {
+  const write = pending();
+  write.addRows([row("x", "1")], 10);
+  expect([write.areRowsDue(10), write.rowsDueMs]).toEqual([false, 110]);
+  write.addRows([row("y", "1")], 10);
+  expect(write.areRowsDue(10)).toBe(true);
+  write.addTrim(5);
+  write.addTrim(3);
+  write.addPersist(persist(1, { entries: [entry(7, 1)] }), null);
+  expect(write.startWrite(null, 10).write.trimTo).toBe(5);
+});

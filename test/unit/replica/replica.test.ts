@@ -4,7 +4,7 @@ import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import { kvGet } from "../../../src/machine/state/query.ts";
 import { digest } from "../../../src/machine/state/state.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
-import { defaultRaftOptions } from "../../../src/raft/state.ts";
+import { type RaftOptions, defaultRaftOptions } from "../../../src/raft/state.ts";
 import type { StartedWrite } from "../../../src/replica/pending-write.ts";
 import { Replica } from "../../../src/replica/replica.ts";
 import type { Output } from "../../../src/replica/replica.ts";
@@ -19,18 +19,26 @@ class OneNode {
   readonly trace = new MemoryTrace({ node: "a", name: "a", cluster: "c" });
   nowMs = 1_000;
   incarnation = 0;
-  replica = this.restart();
+  replica: Replica;
   outputs: Output[] = [];
+  flushTrace = (): void => {};
+  readonly #options: Partial<RaftOptions>;
+
+  constructor(options: Partial<RaftOptions> = {}) {
+    this.#options = options;
+    this.replica = this.restart();
+  }
 
   restart(): Replica {
     this.incarnation += 1;
     const trace = this.trace.open(this.incarnation, 0, (event) => event);
+    this.flushTrace = () => trace.flush();
     const rows = { maxRows: 100, maxDelayMs: 50 };
     const stored = this.disk.load();
     this.replica = new Replica({
       group,
       self: "a",
-      raft: defaultRaftOptions,
+      raft: { ...defaultRaftOptions, ...this.#options },
       rows,
       random: seededRandom(1),
       trace,
@@ -84,6 +92,42 @@ describe("a replica", () => {
       { id: 1, reply: { ok: true } },
       { id: 2, reply: { ok: true, value: { version: 1 } } },
     ]);
+  });
+
+  test("answers a read once, without waiting for another entry", () => {
+    const node = new OneNode();
+    node.becomeLeader();
+    const index = node.replica.appliedIndex;
+    const readable = () => node.outputs.filter((output) => output.kind === "readable");
+    node.handle({ kind: "read", ids: [4] });
+    expect(readable()).toEqual([{ kind: "readable", id: 4, index }]);
+    node.propose(1, { kind: "cluster-init", clusterId: "c" });
+    expect(readable()).toHaveLength(1);
+  });
+
+  test("reports a proposal that was applied only as answered, and no change of users for a key", () => {
+    const node = new OneNode();
+    node.becomeLeader();
+    node.propose(1, { kind: "cluster-init", clusterId: "c" });
+    node.outputs = [];
+    node.propose(2, { kind: "kv-put", key: "/x", value: "1" });
+    expect(node.outputs).toMatchObject([
+      { kind: "replied" },
+      { kind: "applied", vmsChanged: false, usersChanged: false },
+    ]);
+  });
+
+  test.each([1, 2])("removes old entries from its disk at level %i, and traces that from level 2 on", (level) => {
+    const node = new OneNode({ keepEntries: 2 });
+    node.becomeLeader();
+    node.propose(1, { kind: "cluster-init", clusterId: "c", ...(level === 1 ? {} : { level }) });
+    for (let id = 2; id < 9; id += 1) {
+      node.propose(id, { kind: "kv-put", key: "/x", value: "1" });
+      node.wait(60);
+    }
+    expect(node.disk.load()?.logStart.index).toBeGreaterThan(0);
+    node.flushTrace();
+    expect(node.trace.lines.some(({ event }) => event === "Trim")).toBe(level > 1);
   });
 
   test("has the same state after a restart, from the rows and the entries after them", () => {

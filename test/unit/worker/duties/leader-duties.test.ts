@@ -185,3 +185,19 @@ test("an operator can end the lease of a machine that is off, but not of a worke
     expect.stringContaining("worker d never had a lease, so nothing waits for it"),
   ]);
 });
+
+test("a leader that has stepped down in its term grants no renewal and ends no lease", () => {
+  pass(0, 29_000, ["a", "c"]);
+  ask(29_500, "a");
+  raft.role = "Follower";
+  expect(confirmed(29_600)).toEqual([expect.stringContaining("NOT_LEADER")]);
+  expect(at(30_000)).toEqual([]);
+  expect(assertOff(30_000, "b")).toEqual([expect.stringContaining("NOT_LEADER")]);
+});
+
+test("a leader needs no further entry after the first of its term to end a lease", () => {
+  raft.termStartIndex = log.index;
+  pass(0, 30_000, ["a", "c"]);
+  expect(submissions).toMatchObject([{ command: { kind: "lease-expire", node: "b" } }]);
+  expect(assertOff(30_000, "c")).toEqual([expect.stringContaining("worker c is not off")]);
+});

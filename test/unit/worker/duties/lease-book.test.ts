@@ -201,3 +201,27 @@ test("an answer after the end of the lease is ignored, and a lease that expired 
   const changed = new LeaseKeeper("b", { leaseMs: 9_000, killBudgetMs: 5_000 }, 0);
   expect(changed.next(log.state, 0, 0)).toEqual({ kind: "ask", epoch: epochOf("b") });
 });
+
+test("a pause of more than a quarter of the failover time gives every worker the full time again", () => {
+  book.observe(1, 7_500);
+  expect(book.silentMs(log.state, "a", 7_500)).toBe(7_500);
+  book.observe(1, 15_001);
+  expect(book.silentMs(log.state, "a", 15_001)).toBe(0);
+});
+
+test("a lease that was given up is not renewed after a pause, but in the next term", () => {
+  book.giveUp(log.state, "a", 0);
+  book.observe(1, 100_000);
+  expect(book.acknowledge(log.state, "a", epochOf("a"), 100_000)).toBe(false);
+  book.observe(2, 100_001);
+  expect(book.acknowledge(log.state, "a", epochOf("a"), 100_001)).toBe(true);
+});
+
+test("a worker runs no VM under a lease that a newer one has replaced, and asks again for another kill budget", () => {
+  const keeper = new LeaseKeeper("a", { leaseMs: 10_000, killBudgetMs: 5_000 }, 0);
+  keeper.granted(epochOf("a"), 0, 0);
+  lease("a");
+  expect(keeper.mayRun(log.state, 1)).toBe(false);
+  const slower = new LeaseKeeper("b", { leaseMs: 10_000, killBudgetMs: 5_001 }, 0);
+  expect(slower.next(log.state, 0, 0)).toEqual({ kind: "ask", epoch: epochOf("b") });
+});

@@ -172,3 +172,19 @@ test("a late renewal of the former lease is ignored while the worker requests an
   expect(at(1_200)).toEqual([`read, for epoch ${epoch}`]);
   expect(renewed(1_300, true, renewal)).toEqual([]);
 });
+
+test("the times count from the last request, however long the machine has run", () => {
+  const epoch = hold(50_000);
+  expect(at(50_999)).toEqual([]);
+  log.accept({ kind: "lease-expire", node: "a", epoch });
+  at(51_000);
+  expect(at(51_000)).toEqual([`read, for epoch ${epoch}`]);
+  expect(at(58_999)).toEqual([]);
+});
+
+test("a lease request that got no answer is repeated at once", () => {
+  at(0);
+  read(1);
+  expect(at(2, { kind: "acquire-answered", question, reply: null })).toEqual([]);
+  expect(at(3)).toEqual(["read, for epoch 0"]);
+});

@@ -1,7 +1,8 @@
 /** A restarted daemon and the VMs that it finds (row P5). */
 
 import { expect, test } from "vitest";
-import { create } from "../../machine/machine-log.ts";
+import { bondLevel } from "../../../../src/machine/model/level.ts";
+import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const found = { kind: "running", name: "web", generation: 1, pid: 7, launchedMs: 0 } as const;
@@ -33,4 +34,37 @@ test("the end of a VM while its daemon was down is reported with its reason", ()
   run.ask(create("web", { node: "n1" }));
   const ended = { kind: "ended", generation: 1, exit: exited("crash"), wasUp: true } as const;
   expect(run.restart("web", ended)).toContain("submit vm-report failed it ended by itself (crash)");
+});
+
+test("a VM that the node learns to own only when it has caught up continues to run", () => {
+  const run = new Scenario();
+  run.held.add("catch-up");
+  run.restart("web", found);
+  run.log.accept(create("web", { node: "n1" }));
+  const lines = run.succeed("catch-up");
+  expect(lines).toContain("trace AdoptVm 1");
+  expect(lines).not.toContain("stop by force");
+});
+
+test("a process without a deadline continues only where its VM is bound", () => {
+  const isEnded = (vm?: Parameters<typeof create>[1]): boolean => {
+    const run = new Scenario("n1", bondLevel);
+    if (vm !== undefined) run.log.accept(create("web", vm));
+    return run.restart("web", { ...found, isFree: true }).includes("stop by force");
+  };
+  expect(isEnded({ node: "n1", failover: "never" })).toBe(false);
+  expect(isEnded({ node: "n2", failover: "never" })).toBe(true);
+  expect(isEnded({ node: "n1", failover: "never", uuid: "another" })).toBe(true);
+  expect(isEnded({ node: "n1" })).toBe(true);
+  expect(isEnded()).toBe(true);
+});
+
+test("an adopted process loses its deadline when its VM is bound, but only under a lease", () => {
+  const run = new Scenario("n1", bondLevel);
+  run.ask(create("web", { node: "n1" }));
+  run.restart("web", found);
+  run.mayRun = false;
+  expect(run.ask({ kind: "vm-set", name: name("web"), settings: { failover: "never" } }).join()).not.toMatch(/FreeVm/);
+  run.mayRun = true;
+  expect(run.handle({ kind: "changed" }).join()).toMatch(/FreeVm/);
 });

@@ -105,3 +105,37 @@ test("after the raise of the level workers report their disks", () => {
   expect(lines).toEqual(["find-disk", "find-disk", "submit volume-made", "submit volume-made"]);
   expect(["db", "new"].map((vm) => getVm(run.log.state, vm)?.disk)).toEqual(["made", "absent"]);
 });
+
+test("a copy that advances, or whose source has no lease, may take longer than a minute", () => {
+  run.log.accept({ kind: "lease-acquire", node: "n2", epoch: 0, leaseMs: 10_000, killBudgetMs: 5_000 });
+  const epoch = run.log.index;
+  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
+  moveHere();
+  expect(run.pass(61_000)).toEqual(["copy-disk"]);
+  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
+  expect(run.pass(60_000)).toEqual(["copy-disk"]);
+  run.log.accept({ kind: "lease-expire", node: "n2", epoch });
+  expect(run.pass(61_000)).toEqual(["copy-disk"]);
+});
+
+test("the target stops copying when the VM is deleted", () => {
+  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
+  moveHere();
+  run.log.accept({ kind: "vm-delete", name: db });
+  expect(run.pass(1_000)).not.toContain("copy-disk");
+});
+
+test("a worker neither copies a disk nor deletes its copy for another worker", () => {
+  run = new Scenario("n3", volumeLevel);
+  expect(moveHere()).toEqual([]);
+  run = new Scenario("n2", volumeLevel);
+  run.ask(create("db", { node: "n2", diskMib: 8 }));
+  run.log.accept({ kind: "volume-found", name: db, uuid, node: "n1" });
+  expect(run.ask({ kind: "volume-forget", uuid, node: "n1" })).toEqual([]);
+});
+
+test("a VM does not start if the report about its disk is refused", () => {
+  run.held.add("submit");
+  run.ask(create("db", { node: "n1", diskMib: 8 }));
+  expect(run.succeed("submit", { ok: false, index: 0, code: "CONFLICT", message: "moved" })).not.toContain("launch");
+});
