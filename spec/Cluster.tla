@@ -687,11 +687,13 @@ WithoutFree(p) == IF Has(free, p) THEN Drop(free, p) ELSE free
 
 (* The cluster is founded anew on the rows at i, which are those of index  *)
 (* n.  Of the processes of its VMs nothing is certain but what their       *)
-(* records say that a driver confirmed.                                    *)
+(* records say that a driver confirmed.  No assertion is kept: a machine   *)
+(* that was off at index n may have come back since.                       *)
 RecoverRows(i, n, digest, table, held, offered) ==
     LET own == {vm \in DOMAIN table : table[vm].owner = i}
         up  == {vm \in own : table[vm].observed \in {"running", "paused"}}
-    IN  /\ outcomes' = (0 :> [ok |-> TRUE, table |-> table, held |-> held, offers |-> offered])
+    IN  /\ \A w \in DOMAIN held : ~IsOff(held, w)
+        /\ outcomes' = (0 :> [ok |-> TRUE, table |-> table, held |-> held, offers |-> offered])
         /\ digests'  = (n :> digest)
         /\ running'  = {Process(i, table[vm].uuid) : vm \in own}
         /\ doubtful' = {Process(i, table[vm].uuid) : vm \in own}

@@ -8,7 +8,7 @@ import type { TraceFiles } from "./writer.ts";
 import type { TraceWriter } from "./writer-contract.ts";
 
 /** Returns the name of `group` in the trace for `epoch`. */
-function groupInEpoch(group: string, epoch: number): string {
+export function groupInEpoch(group: string, epoch: number): string {
   return epoch === 1 ? group : `${group}-epoch-${epoch}`;
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { groupInEpoch } from "../../trace/epoch-trace.ts";
 import type { TraceEvent, TraceLine } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 
@@ -24,6 +25,8 @@ export class MemoryTrace {
   lines: TraceLine[] = [];
   /** The number of all lines, including drained ones. */
   written = 0;
+  /** The epoch of the cluster, for the lines of the next incarnation. */
+  epoch = 1;
   readonly #owner: TraceOwner;
   readonly #hash = createHash("sha256");
   #unhashed = "";
@@ -62,6 +65,7 @@ export class MemoryTrace {
   /** Begins a new incarnation. `seq` and `clock` continue from the last line. */
   open(incarnation: number, timeMs: number, changeEvent: (event: TraceEvent) => TraceEvent): TraceWriter {
     const { node, name, cluster } = this.#owner;
+    const { epoch } = this;
     const last = this.#last;
     let clock = (last?.clock ?? 0) + 1;
     let seq = (last?.seq ?? 0) + 1;
@@ -92,7 +96,7 @@ export class MemoryTrace {
       },
       append(group, event) {
         clock += 1;
-        waiting.push({ group, clock, event: changeEvent(event) });
+        waiting.push({ group: groupInEpoch(group, epoch), clock, event: changeEvent(event) });
       },
       flush() {
         for (const line of waiting) {

@@ -4,55 +4,27 @@ import { expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationOptions } from "../../../src/sim/simulation.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { MemoryLines } from "../../../src/trace/memory-lines.ts";
-import { mergeLines } from "../../../src/trace/merge.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { checkRun } from "../../../src/verify/run-check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
 import { sampleOf } from "../../unit/verify/damage.ts";
 import { changesOf, type Line } from "../../unit/verify/line-change.ts";
-
-type Traces = readonly (readonly TraceLine[])[];
+import { verifyRest, type Traces, tracesOf, withoutFirst } from "./removed-lines.ts";
 
 const crashes = { nodes: 3, faults: ["crash"], leases: true, clients: 1, thinkMs: 400, vmShare: 0.6 } as const;
 
-/** Returns the lines of each node. Clocks are doubled, which makes room for a header before any line. */
 function run(options: Omit<SimulationOptions, "nodes" | "faults">): Traces {
-  const { lines, problems } = simulate({ ...crashes, upgrade: false, ...options });
-  expect(problems).toEqual([]);
-  return lines.map((node) => node.lines.map((line) => ({ ...line, clock: line.clock * 2 })));
-}
-
-/** Removes the lines before `at`, as if a file began there. */
-function withoutFirst(lines: readonly TraceLine[], at: number): readonly TraceLine[] {
-  const first = lines[at]!;
-  if (first.event === "Header") return lines.slice(at);
-  const { seq, clock, incarnation } = first;
-  const header = lines.findLast((line, k) => k < at && line.event === "Header")!;
-  return [{ ...header, incarnation, seq: seq - 1, clock: clock - 1 }, ...lines.slice(at)];
-}
-
-function verify(traces: Traces): Promise<Verdict> {
-  const nodes = traces.map((lines) => {
-    const { node, seq } = lines[0]!;
-    return { node, name: node, lines, removedLines: seq - 1 };
-  });
-  const open = () => ({
-    nodes,
-    lines: mergeLines(nodes.map(({ node, lines, removedLines }) => new MemoryLines(node, lines, removedLines))),
-  });
-  return checkRun(open, { specDirectory: ownSpecDirectory() });
+  const result = simulate({ ...crashes, upgrade: false, ...options });
+  expect(result.problems).toEqual([]);
+  return tracesOf(result);
 }
 
 test("correct runs are accepted from any place on", { timeout: 120_000 }, async () => {
   const traces = run({ seed: 4, seconds: 12 });
-  expect(await verify(traces)).toMatchObject({ kind: "accepted" });
+  expect(await verifyRest(traces)).toMatchObject({ kind: "accepted" });
   const from = (share: number) => traces.map((lines) => withoutFirst(lines, Math.floor(lines.length * share)));
   const all = { kind: "undecided", what: expect.stringContaining("after them are accepted") };
-  expect(await verify(from(0.2))).toMatchObject(all);
+  expect(await verifyRest(from(0.2))).toMatchObject(all);
   // One node traces its state no more before the end.
   const some = { kind: "undecided", what: expect.stringContaining("all others are accepted") };
-  expect(await verify(from(0.5))).toMatchObject(some);
+  expect(await verifyRest(from(0.5))).toMatchObject(some);
 });
 
 test("a false statement after the removed lines is found at the same line", { timeout: 120_000 }, async () => {
@@ -70,8 +42,8 @@ test("a false statement after the removed lines is found at the same line", { ti
   );
   for (const { node, at, line } of sampleOf(changes, 6)) {
     const damaged = traces.map((lines, other) => (other === node ? lines.with(at, line) : lines));
-    const whole = await verify(damaged);
-    const rest = await verify(damaged.map((lines, other) => withoutFirst(lines, begins[other]!)));
+    const whole = await verifyRest(damaged);
+    const rest = await verifyRest(damaged.map((lines, other) => withoutFirst(lines, begins[other]!)));
     expect([whole.kind, rest.kind]).toEqual(["rejected", "rejected"]);
     expect(rest).toMatchObject({ event: whole.kind === "rejected" ? whole.event : null });
   }
