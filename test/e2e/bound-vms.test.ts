@@ -151,6 +151,55 @@ test("a removed node ends its copy; after a recovery, each former machine needs 
   await becomes(cluster, "web", "running");
 });
 
+test("after a restore, bound VMs are listed by machine, and each former machine needs a new assertion", async () => {
+  const { cluster, owner, others } = await threeWorkers();
+  const [kept, back] = others as [TestNode, TestNode];
+  const web = await create(cluster, "web", owner, "--driver", "process", "--failover", "never");
+  const db = await create(cluster, "db", back, "--driver", "process", "--disk", "8");
+  const assertOff = (asked: TestNode, { name }: TestNode) =>
+    asked.json(["worker", "drain", name, ...said, "--confirm", name]);
+  const endVms = async ({ dataDir }: TestNode) =>
+    succeeded(await run.cli(["node", "end-vms", "--data-dir", dataDir, "--force"]));
+  // The backup contains an assertion that is not true any more when it is restored.
+  await back.kill9();
+  await becomes(cluster, "db", "unreachable");
+  await assertOff(kept, back);
+  await kept.json(["worker", "undrain", back.name]);
+  const file = join(run.directory, "bound.backup");
+  await kept.json(["cluster", "backup", file]);
+  await back.start();
+  await becomes(cluster, "db", "running");
+  await Promise.all(cluster.live.map((node) => node.stop()));
+
+  const restored = await run.cluster(0, shortLeases());
+  const node = await restored.make("r1");
+  const target = ["--data-dir", node.dataDir, "--id", "r1", "--address", node.address];
+  const { stderr } = succeeded(await run.cli(["cluster", "restore", file, ...target]));
+  expect(stderr.match(/the former \S+ may still run [^:]+/g)?.sort()).toEqual(
+    [`the former ${owner.name} may still run web`, `the former ${back.name} may still run db`].sort(),
+  );
+  expect(stderr).toMatch(/bound or moved after index \d+.*node end-vms.* n1, n2, n3/);
+  await node.start();
+  await restored.leader(waitMs, [node]);
+  await restored.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+  for (const name of ["web", "db"]) await becomes(restored, name, "unreachable");
+  const start = ["vm", "start", "db", "--accept-data-loss"];
+  expectRefusal(await node.cli(start), 6, "WRONG_STATE", /may still run/);
+  expect([web.pid, db.pid].map(isAlive)).toEqual([true, true]);
+
+  await endVms(owner);
+  await assertOff(node, owner);
+  await becomes(restored, "web", "running");
+  expect([(await restored.vm("web")).ownerId, guestsIn(run.directory, web.uuid).length]).toEqual([node.id, 1]);
+  expectRefusal(await node.cli(start), 6, "WRONG_STATE", /may still run/);
+  await endVms(back);
+  await assertOff(node, back);
+  await node.json(start);
+  await becomes(restored, "db", "running");
+  expect([(await restored.vm("db")).ownerId, guestsIn(run.directory, db.uuid).length]).toEqual([node.id, 1]);
+  expect(existsSync(join(back.dataDir, "vms", db.uuid, "disk.raw"))).toBe(true);
+});
+
 test("programs that do not know the setting, and VMs without a disk, keep their lease", async () => {
   const cluster = await run.cluster(1, shortLeases());
   await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");

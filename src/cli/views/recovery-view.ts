@@ -128,7 +128,8 @@ export function evidenceText(one: Evidence, others: readonly OtherMember[], pain
 
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
-  const { name, clusterId, epoch, index, term, dataDir, bound } = done;
+  const { name, clusterId, epoch, index, term, dataDir, bound, formerWorkers } = done;
+  const unlisted = `VMs that were bound or moved after index ${index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
   return {
     json: { ...(evidence === null ? {} : { evidence }), [verb]: done },
     text: () => `cluster ${clusterId} ${verb} with ${name} alone: epoch ${epoch}, index ${index}, term ${term}`,
@@ -136,8 +137,9 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
       `start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`,
       ...bound.map(
         ({ worker, vms }) =>
-          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT\``,
+          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\``,
       ),
+      ...(formerWorkers.length === 0 ? [] : [unlisted]),
     ],
   };
 }

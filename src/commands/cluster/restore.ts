@@ -10,7 +10,7 @@ export default class ClusterRestore extends LocalCommand {
   static override description =
     "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. A damaged file is refused before anything is written.";
   static override examples = [
-    "<%= config.bin %> cluster restore monday.backup --data-dir ./n1 --id n1 --address 127.0.0.1:7100",
+    "<%= config.bin %> cluster restore monday.backup --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
   ];
   static override args = { file: Args.string({ required: true, description: "A file that `cluster backup` wrote." }) };
   static override flags = {

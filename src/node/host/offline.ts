@@ -47,6 +47,8 @@ export interface Founded {
   readonly term: number;
   /** The VMs that may still run on former members, which never learn of the recovery. */
   readonly bound: readonly { readonly worker: string; readonly vms: readonly string[] }[];
+  /** The names of all other workers. Entries that were lost may have bound more VMs to them. */
+  readonly formerWorkers: readonly string[];
 }
 
 const pageRows = 2_000;
@@ -170,10 +172,13 @@ async function found(
   await storage.setIdentity(identity);
   const { nodeId, name, clusterId } = identity;
   const { machine } = recoverable;
-  const bound = listWorkers(machine)
-    .map(({ worker }) => ({ worker: worker.name, vms: worker.node === nodeId ? [] : boundTo(machine, worker.node) }))
-    .filter(({ vms }) => vms.length > 0);
-  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index: applied.index, term: applied.term, bound };
+  const { index, term } = applied;
+  const former = listWorkers(machine)
+    .filter(({ worker }) => worker.node !== nodeId)
+    .map(({ worker }) => ({ worker: worker.name, vms: boundTo(machine, worker.node) }));
+  const bound = former.filter(({ vms }) => vms.length > 0);
+  const formerWorkers = former.map(({ worker }) => worker).sort();
+  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers };
 }
 
 async function stage(storage: Storage, group: string, token: string, rows: Iterable<Row>): Promise<void> {
