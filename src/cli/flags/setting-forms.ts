@@ -21,7 +21,7 @@ export type Words = Readonly<Record<string, string | number | boolean | readonly
 interface Form {
   /** Default: one flag with the name of the setting. */
   readonly flags?: readonly string[];
-  /** Gets the result of `settingValue`, unless that is null. Absent: the flag names a file, which nobody knows. */
+  /** Gets the result of `settingValue`, unless that is null. Absent if the flag names a file: its path is not kept. */
   readonly words?: (value: never) => Words;
 }
 

@@ -79,7 +79,7 @@ function manifestOf(
 
 /**
  * Returns the VM that has the specification `wanted`, for its present process or for the next one. While a VM starts or
- * stops, nobody knows which settings its process has got, so those that a start uses cannot change.
+ * stops, the state does not say which settings its process has, so those that a start uses cannot change.
  */
 export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   const { next, ...kept } = vm;

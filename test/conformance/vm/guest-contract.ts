@@ -88,9 +88,7 @@ export function describeExec(fixture: Fixture): void {
     const adopted = await adopt(fixture.driver(), vm);
     expect(await exec(adopted, ["echo", "again"])).toMatchObject({ stdout: "again\n", code: 0 });
     const cut = exec(adopted, ["sleep", "600"]);
-    const ended = expect(cut).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
-    await adopted.stop(forced);
-    await ended;
+    await Promise.all([expect(cut).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" }), adopted.stop(forced)]);
   });
 }
 
