@@ -84,15 +84,23 @@ test.skipIf(reason !== null)(
   },
 );
 
-test("the VMs of a silent worker are shown as unknown, long before they fail over", async () => {
+test("the VMs and tasks of a silent worker are shown as unknown, long before they fail over", async () => {
   await other.json(["vm", "create", "far", "--driver", "process", "--node", other.name, "--wait"]);
   const listed = async (): Promise<Json> => (await one.json(["vm", "list", "--filter", "name=far"])).vms[0];
+  await other.json(["task", "submit", "--name", "long", "--node", other.name, "--", "sleep", "600"]);
+  const tasksIn = async (state: string): Promise<number> =>
+    (await one.json(["task", "list", "--state", state])).tasks.length;
+  await eventually(async () => (await tasksIn("running")) === 1, 90_000, "the task runs");
   await other.kill9();
   const why = new RegExp(
     `far +unknown .*worker ${other.name} has not answered for \\d+ s; its last report was: running`,
   );
   await eventually(async () => why.test(succeeded(await one.cli(["vm", "list"])).stdout), 90_000, "the list says so");
   await eventually(async () => (await cluster.vm("far", one)).observed === "unknown", 90_000, "the status says so");
+  expect(succeeded(await one.cli(["task", "list"])).stdout).toMatch(/long +unknown/);
+  expect(await tasksIn("unknown")).toBe(1);
+  expect(succeeded(await one.cli(["task", "status", "long"])).stdout).toMatch(/state +unknown[^]*has not answered for/);
   await other.start();
   await eventually(async () => (await listed()).observed === "running", 90_000, "the VM runs");
+  await one.json(["task", "cancel", "long"]);
 });

@@ -11,6 +11,14 @@ export interface ImageReference {
 
 /** Throws `UserError INVALID_ARGUMENT`. */
 export function parseImage(text: string): ImageReference {
+  if (text.includes("/"))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${JSON.stringify(text.slice(0, 120))} is a path, not the name of an image`,
+      {
+        next: "For the driver runner, link the directory as runners/NAME in the data directory of the worker, and give NAME; restart the daemon after its first runner. For qemu, use `blixard image import` first.",
+      },
+    );
   const at = text.indexOf("@");
   if (at < 0) return { image: parseName(text, "image"), imageDigest: "" };
   const [, imageDigest] = /^sha256:([0-9a-f]{64})$/.exec(text.slice(at + 1)) ?? [];

@@ -9,7 +9,7 @@ export function parseName(text: string, what: string): string {
   if (form.test(text)) return text;
   throw new UserError(
     "INVALID_ARGUMENT",
-    `${JSON.stringify(text.slice(0, 80))} is not the name of a ${what}: ${problem(text)}`,
+    `${JSON.stringify(text.slice(0, 80))} is not the name of ${/^[aeio]/.test(what) ? "an" : "a"} ${what}: ${problem(text)}`,
     {
       next: "Use 1 to 63 of a-z, 0-9 and '-', with a letter or digit at both ends.",
     },

@@ -41,7 +41,8 @@ function plainFlag({ type, help: description }: PlainSetting): object {
 
 export const settingFlags = {
   driver: Flags.option({ options: ["qemu", "runner", "process"] as const })({
-    description: "Driver of the VM. For runner, --image is a directory on the worker that contains bin/microvm-run.",
+    description:
+      "Driver of the VM. For runner, --image NAME means runners/NAME in the data directory of the worker, which must contain bin/microvm-run.",
     default: "qemu",
   }),
   cpus: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a number of CPUs", 1, 255) })({

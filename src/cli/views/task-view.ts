@@ -12,7 +12,7 @@ import { printable, shortened } from "../terminal/printable.ts";
 import { programFields, programText, roomFields, serviceJson } from "./service-view.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { detailsIn, exitText } from "./vm-view.ts";
+import { detailsIn, exitText, waitingCell } from "./vm-view.ts";
 
 interface Details {
   readonly state: string;
@@ -136,6 +136,7 @@ function fieldsOf(task: VmView): readonly (readonly [string, Cell])[] {
   return [
     ["task", task.name],
     ["state", stateCell(task)],
+    ["reason", task.observed === "unknown" ? waitingCell(task) : null],
     ["attempt", attemptText(task)],
     [
       "worker",

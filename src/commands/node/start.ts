@@ -116,7 +116,9 @@ export default class NodeStart extends LocalCommand {
     ),
     "kill-budget": duration("Maximum time to end all VMs of a worker after its lease. [default: 5s]"),
     "failover-after": duration("Silence of a worker after which its VMs move to others. [default: 30s]"),
-    "degraded-after": duration("Silence after which a worker is shown as degraded. [default: 5s]"),
+    "degraded-after": duration(
+      "Silence after which a worker is shown as degraded; at least a quarter of its lease. [default: 5s]",
+    ),
     "failed-after": duration("Silence after which a worker is shown as failed. [default: that of --failover-after]"),
     "trace-file-size": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, traceFileBounds) })({
       description: "Size at which a file of the trace is closed and compressed. [default: 64MiB]",

@@ -9,6 +9,7 @@ const states = [
   "pending",
   "assigned",
   "running",
+  "unknown",
   "completed",
   "failed",
   "timed-out",

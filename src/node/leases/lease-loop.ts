@@ -43,7 +43,7 @@ const answerTimeoutMs = 5_000;
 
 /**
  * Returns the intervals for this lease. There are ten renewals within its duration. If a daemon dies, most of the lease
- * is therefore left for its VMs, and the daemon can return in this time. By default, the interval is also well below
+ * is therefore left for its VMs, and the daemon can return in this time. The interval is also well below
  * the time after which a worker counts as degraded.
  */
 function timesFor({ leaseMs }: LeaseTerms): LeaseTimes {

@@ -134,6 +134,8 @@ export function vmView(
     movingTo: vm.migration?.live === true ? (vm.migration.to ?? "") : "",
     details: JSON.stringify({
       ...detailsOf(vm, unseen ?? (wait === null ? (doubt ?? blocked) : `waits for ${wait}`)),
+      // Clients show no other state of a task.
+      ...(doubt !== undefined && kindOf(name) === "task" ? { state: "unknown" } : {}),
       isolated,
       guest: here.guest,
     }),
@@ -146,7 +148,7 @@ export function stateInWords(machine: MachineState, vm: VmRecord): string {
   return observedState(vm, volumeWait(machine, vm) ?? workerWait(machine, vm), undefined);
 }
 
-/** Says why nobody knows the state of a bound VM, or returns null. One that was reported to have ended stays so. */
+/** Returns why the state of a bound VM is unknown, or null. A VM whose end was reported keeps its state. */
 function unseenText(machine: MachineState, vm: VmRecord): string | null {
   if (!mayRunUnseen(machine, vm) || hasNoProcess(vm)) return null;
   const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;

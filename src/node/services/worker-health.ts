@@ -48,7 +48,7 @@ export async function silences(parts: HealthParts, leftMs: number): Promise<Sile
     const lease = machine.leases.get(node);
     if (node === raft.self || lease?.held !== true) return undefined;
     const { health, silentMs } = healthOf(node);
-    // A worker with a long lease renews it so seldom that it is degraded in between.
+    // A leader of an earlier release calls a worker with a long lease degraded between its renewals.
     return health !== "healthy" && silentMs >= lease.leaseMs * overdueShare ? silentMs : undefined;
   };
 }

@@ -50,6 +50,9 @@ export interface Expiry {
  */
 export const overdueShare = 0.3;
 
+/** Fraction of its lease for which a silent worker is always healthy: it has missed two renewals at most. */
+const healthyShare = 0.25;
+
 /**
  * Returns the minimum time after which another worker may run the VMs of a worker with this lease: see "Leases and
  * failover" in docs/operations.md.
@@ -120,9 +123,10 @@ export class LeaseBook {
 
   /** Returns the health of a worker. A worker without a lease has failed, whatever it reports. */
   health(state: MachineState, node: NodeId, nowMs: number): Health {
-    if (state.leases.get(node)?.held !== true) return "failed";
+    const lease = state.leases.get(node);
+    if (lease?.held !== true) return "failed";
     const silentMs = this.silentMs(state, node, nowMs);
-    if (silentMs < this.#policy.degradedAfterMs) return "healthy";
+    if (silentMs < Math.max(this.#policy.degradedAfterMs, lease.leaseMs * healthyShare)) return "healthy";
     return silentMs < this.#policy.failedAfterMs ? "degraded" : "failed";
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { parseImage } from "../../../../src/cli/flags/image-reference.ts";
+import { settingFlags } from "../../../../src/cli/flags/setting-flags.ts";
 import { Progress, shareDone } from "../../../../src/cli/terminal/progress.ts";
 
 function captured(isTTY: boolean): { progress: Progress; said: () => string; at: (ms: number) => void } {
@@ -57,4 +58,13 @@ test("the text names the image, and its content if it is known", () => {
   ]) {
     expect(() => parseImage(wrong)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
   }
+});
+
+test("a path is refused as an image, with the way to use a directory or a file", () => {
+  for (const path of ["/some/dir", "./result", "/nix/store/abc@1"]) {
+    const next = expect.stringMatching(/runners\/NAME.*image import/);
+    expect(() => parseImage(path)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT", place: { next } }));
+  }
+  expect(() => parseImage("Web")).toThrow("is not the name of an image");
+  expect(settingFlags.driver.description).toContain("runners/");
 });

@@ -56,6 +56,13 @@ test("health changes exactly at its time limits, and a worker without a lease co
   expect(health(0)).toBe("failed");
 });
 
+test("a worker with a long lease is healthy between its renewals", () => {
+  book.acknowledge(log.state, "a", lease("a", 600_000), 0);
+  const health = (nowMs: number): string => book.health(log.state, "a", nowMs);
+  expect([5_000, 60_000, 149_999].map(health)).toEqual(["healthy", "healthy", "healthy"]);
+  expect(health(150_000)).not.toBe("healthy");
+});
+
 test("a worker counts as renewing while no renewal is overdue, also with a long lease and rare renewals", () => {
   const isRenewing = (node: string, nowMs: number): boolean => book.isRenewing(log.state, node, nowMs);
   expect([isRenewing("a", 4_999), isRenewing("a", 5_000)]).toEqual([true, false]);
