@@ -75,7 +75,7 @@ test(
     const played = playMove({
       live: true,
       // The VM ended with a lease that the worker has got back. It is being started again, and its record says that it
-      // runs. From `startLevel` on, the record says that it starts, and it does not move live.
+      // runs. From `startLevel` on, the record says that it starts, and it does not migrate live.
       level: startLevel - 1,
       before({ source: { host } }) {
         host.trouble.start = "hangs";

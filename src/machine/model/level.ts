@@ -116,7 +116,7 @@ export const levels: Readonly<Record<number, Level>> = {
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
 export const volumeLevel = 4;
 
-/** From this level on, an address on a bridge belongs to one VM, and VMs on bridges can move live. */
+/** From this level on, an address on a bridge belongs to one VM, and VMs on bridges can migrate live. */
 export const networkLevel = 4;
 
 /** From this level on, the state can have keys of nodes and users (`credential-record.ts`). */

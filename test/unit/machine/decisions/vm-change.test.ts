@@ -73,7 +73,7 @@ test("all settings are changed, or none", () => {
   expect(vm().spec.labels).toBeUndefined();
 });
 
-test("a VM whose size waits for its next start does not move live", () => {
+test("a VM whose size waits for its next start does not migrate live", () => {
   log.accept(worker("n2", { drivers: ["qemu", "process"] }));
   log.accept(set({ cpus: 2 }));
   const migrateLive = { kind: "vm-carry", name: name("db"), to: "n2", disk: true } as const;
