@@ -69,6 +69,35 @@ describe("keys that are read again", () => {
     expect([keys.own, keys.authorities, keys.isClosed, keys.sealKey]).toEqual(before);
   });
 
+  test.each([true, false])(
+    "whether plain connections are refused (%s) is read with the authorities",
+    async (isClosed) => {
+      const { directory, keys } = await certified();
+      await keys.trust(keys.authorities, !isClosed);
+      await keys.trust(keys.authorities, isClosed);
+      const authorities = [createAuthority().certificate];
+      expect((await NodeKeys.load("n1", directory)).isClosed).toBe(isClosed);
+      await keys.trust(authorities, isClosed);
+      await keys.useCertificate(keys.own?.tls.cert ?? "");
+      const loaded = await NodeKeys.load("n1", directory);
+      expect([loaded.isClosed, String(loaded.authorities)]).toEqual([isClosed, String(authorities)]);
+    },
+  );
+
+  test("a seal key that was forgotten is gone, and a node without one can read its keys", async () => {
+    const { directory, keys } = await certified();
+    await keys.forgetSealKey();
+    expect([keys.sealKey, (await NodeKeys.load("n1", directory)).sealKey]).toEqual([null, null]);
+    expect(await keys.reload(never)).toBe(false);
+  });
+
+  test("a certificate of another key, which a crash may leave, is not used", async () => {
+    const { directory, keys, certify } = await certified();
+    writeFileSync(join(directory, "node.pem"), certify(createKeyPair().publicKey, 30));
+    const { own } = await NodeKeys.load("n1", directory);
+    expect(own && hashOfKey(own.certificate.publicKey)).toBe(keys.own?.hash);
+  });
+
   test("another key is taken over only if the cluster knows it", async () => {
     const { directory, keys, certify } = await certified();
     const { privateKey, publicKey } = createKeyPair();
