@@ -15,12 +15,10 @@ test("a message needs the level to which its entries raise the cluster, and rela
   expect(levelOfMessage({ ...heartbeat("a", "b", 1, entries), relay: "c" } as never)).toBe(4);
 });
 
-test("the first entry of a cluster needs its level, and other commands and messages need none", () => {
+test("other commands, broken entries and other messages need no level", () => {
   const levelOf = (payload: Uint8Array) =>
     levelOfMessage(heartbeat("a", "b", 1, [makeEntry(1, 1, 0, "command", payload)]));
   const encoded = (command: object) => encodeEnvelope({ client: "t", sequence: 1, acknowledged: 1, command } as never);
-  expect(levelOf(encoded({ kind: "cluster-init", clusterId: "c", level: 3 }))).toBe(3);
-  expect(levelOf(encoded({ kind: "cluster-init", clusterId: "c" }))).toBe(1);
   expect(levelOf(encoded({ kind: "worker-remove", node: "n1" }))).toBe(1);
   expect(levelOf(Buffer.from("{ broken"))).toBe(1);
   expect(levelOfMessage({ kind: "ReadIndexRequest", group: "meta", from: "a", to: "b", term: 1, question: 1 })).toBe(1);

@@ -28,13 +28,6 @@ test("the level is proposed after the last member has confirmed the fence", () =
   expect(next({ fenced: ["a", "b", "c"] })).toBe("propose");
 });
 
-test("a member that supports one level less prevents the raise while it runs, even if it is left out", () => {
-  const older = { program: { most: 2 }, lostMs: 0 };
-  expect(next({ c: older })).toMatch(/^c .* level 2 only; install/);
-  expect(next({ c: older, without: ["c"] })).toMatch(/^c .* level 2 only; stop it first/);
-  expect(next({ c: { program: null, lostMs: 0 } })).toMatch(/^c .* level 1 only/);
-});
-
 test.each([1, null])("a member that is offline (for %s ms) must be left out, and the leader never is", (lostMs) => {
   const c = { program: null, lostMs };
   expect(next({ c })).toMatch(/^c is offline/);

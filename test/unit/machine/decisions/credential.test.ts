@@ -58,3 +58,12 @@ test("before this level, the log has no keys", () => {
   expect(log.refuse(authority(one, null))).toContain("unknown kind");
   expect(log.refuse(use("n2", two))).toContain('field command."publicKey" is unknown');
 });
+
+test("a new key of a node replaces the former, and a repeated key or authority changes nothing", () => {
+  const log = MachineLog.started(credentialLevel);
+  const set = (publicKey: string) => log.accept({ kind: "credential-set", subject: "node/n2", publicKey });
+  expect([set(one), set(two), set(two)]).toEqual([true, true, false].map((changed) => ({ changed })));
+  expect(keysOf(log, "n2")).toEqual([two]);
+  log.accept(authority(one, null));
+  expect(log.accept(authority(one, null))).toEqual({ changed: false });
+});

@@ -116,6 +116,7 @@ describe("the catalogue of images", () => {
     expect(log.refuse(create("a", { ...qemu, memoryMib: 512, diskMib: 5 }))).toMatch(/^INVALID_ARGUMENT .*6 MiB/);
     expect(planVm(log.state, spec("a", qemu)).refusal).toMatchObject({ code: "INVALID_ARGUMENT" });
     expect(planVm(log.state, spec("a", { ...qemu, memoryMib: 512 }))).toMatchObject({ fits: true });
+    expect(planVm(log.state, spec("a", { ...qemu, memoryMib: 512, diskMib: 6 }))).toMatchObject({ fits: true });
     log.accept(create("a", { ...qemu, memoryMib: 512 }));
     log.accept(create("b", { ...qemu, memoryMib: 512, diskMib: 50 }));
     expect(["a", "b"].map((vm) => getVm(log.state, vm)?.spec.diskMib)).toEqual([6, 50]);

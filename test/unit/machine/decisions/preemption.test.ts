@@ -187,3 +187,36 @@ describe("preemption (row W2)", () => {
     expect(reservationState("low")).toBe("confirmed");
   });
 });
+
+describe("the choice of victims", () => {
+  const here = { node: "n1" };
+
+  test("counts the free memory, and takes the smallest VM that frees exactly enough", () => {
+    run("large", 1, 512, here);
+    run("small", 1, 256, here);
+    log.accept(urgent(5, 512, here));
+    expect(victims()).toEqual(["small"]);
+  });
+
+  test("frees exactly enough processors as well", () => {
+    run("few", 1, 1, { ...here, cpus: 3 });
+    run("many", 1, 1, { ...here, cpus: 4 });
+    log.accept(urgent(5, 1, { ...here, cpus: 5 }));
+    expect(victims()).toEqual(["many"]);
+  });
+
+  test("prefers two VMs of a low priority to one of a higher", () => {
+    run("higher", 2, 512, here);
+    for (const it of ["one", "two"]) run(it, 1, 256, here);
+    log.accept(urgent(5, 512, here));
+    expect(victims()).toEqual(["one", "two"]);
+  });
+
+  test("spares a VM that later choices have made needless", () => {
+    run("both", 1, 400, { ...here, cpus: 2 });
+    run("cpus", 1, 1, { ...here, cpus: 5 });
+    run("memory", 1, 623, { ...here, cpus: 1 });
+    log.accept(urgent(5, 624, { ...here, cpus: 4 }));
+    expect(victims().toSorted()).toEqual(["cpus", "memory"]);
+  });
+});

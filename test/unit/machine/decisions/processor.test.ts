@@ -117,6 +117,7 @@ test.each<readonly [string, ...Move]>([
   ["lacks the machine pc-q35-7.2", {}, haswell, { ...haswell, version: "14.0.0", machines: ["microvm"] }],
   ["machine microvm differs between releases", { machine: "microvm" }, haswell, { ...haswell, version: "10.0.2" }],
   ["moves no guest to an older release", { version: "10.0.2" }, haswell, haswell],
+  ["moves no guest to an older release", { version: "7.3.0" }, haswell, haswell],
   [
     "UEFI of 4096 KiB, and the guest has one of 2048",
     { uefiBytes: 2 ** 21 },
@@ -142,6 +143,7 @@ test.each<readonly [string, ...Move]>([
 
 test.each<readonly [string, ...Move]>([
   ["to an older processor that has the model", {}, skylake, haswell],
+  ["with firmware of the same size", { uefiBytes: 2 ** 21 }, haswell, haswell],
   ["to a newer release", {}, haswell, { ...haswell, version: "10.0.2" }],
   ["to an earlier correction of the release", { machine: "microvm" }, haswell, { ...haswell, version: "7.2.5" }],
   ["with the processor of its worker to an equal one", { model: "host" }, skylake, skylake],

@@ -75,3 +75,22 @@ test("a key of a node does not belong to the user of the same name", () => {
   expect(listUsers(log.state).map((user) => [user.name, user.keys])).toEqual([["anna", []]]);
   expect(log.refuse({ kind: "credential-set", subject: "user/anna", publicKey: three })).toContain("must be node/ID");
 });
+
+test("a user has at most 16 keys, and a cluster at most 1,000 users", () => {
+  const log = started();
+  const key = (number: number): string => String(number).padStart(64, "0");
+  for (let keys = 0; keys < 16; keys += 1) {
+    log.accept(login(key(keys)));
+    log.accept({ kind: "user-token", name: anna, sha256: one, ttlMs: 60_000 });
+  }
+  expect(log.refuse(login(key(16)))).toMatch(/^OVERLOADED/);
+  for (let users = 1; users < 1_000; users += 1) log.accept({ ...add, name: name(`u${users}`) });
+  expect(log.refuse({ ...add, name: name("more") })).toMatch(/^OVERLOADED/);
+});
+
+test("replies tell when a token expires, and whether a role has changed", () => {
+  const log = MachineLog.started(credentialLevel);
+  expect(log.accept(add)).toMatchObject({ expiresAtMs: log.timeMs + 60_000 });
+  const promote = () => log.accept({ kind: "user-role", name: anna, role: "admin" });
+  expect([promote(), promote()]).toEqual([{ changed: true }, { changed: false }]);
+});

@@ -131,6 +131,15 @@ test("a kernel replaces a kernel and stays in the catalogue, but no image replac
   expect(log.refuse(set({ image: name("newer"), memoryMib: 150 }, {}, "box"))).toContain("CONFLICT");
 });
 
+test("no image replaces a disk that boots alike", () => {
+  const manifest = { disk: { sha256: "1".repeat(64), bytes: 1 }, boot: { firmware: "bios", machine: "pc-q35-7.2" } };
+  for (const image of ["a", "b"])
+    log.accept({ kind: "image-add", name: name(image), digest: image.repeat(64), manifest, node: "n1" } as Command);
+  log.accept(create("box", { ...qemu, image: name("a") }));
+  expect(log.refuse(set({ image: name("b") }, {}, "box"))).toMatch(/^CONFLICT/);
+  log.accept(set({ image: name("a") }, {}, "box"));
+});
+
 test("the trace has the priority and the time for a start when they change", () => {
   log.accept(set({ priority: 7, startWithinMs: 9_000 }));
   expect(log.vmChanges).toMatchObject([{ size: { cpus: 1, memoryMib: 100, priority: 7, ttlMs: 9_000 } }]);

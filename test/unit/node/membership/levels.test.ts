@@ -1,5 +1,6 @@
 /** The effect of a level on peers and entries. `level-raise.test.ts` raises a level. */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { makeEntry } from "../../../../src/entry.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
@@ -12,6 +13,9 @@ import type { RaftMessage } from "../../../../src/raft/message.ts";
 import { levelIn } from "../../../../src/replica/entry-level.ts";
 import { obstacleTo } from "../../../../src/replica/raise-rules.ts";
 import type { ProgramLevels } from "../../../../src/transport/messages.generated.ts";
+import { formatOf } from "../../../../src/node/host/concrete.ts";
+import { MachineLog } from "../../machine/machine-log.ts";
+import { TestMember, logOf, voters } from "../../raft/member.ts";
 import { LoneNode } from "../../replica/lone-node.ts";
 
 const entry = (command: Command) =>
@@ -137,4 +141,52 @@ test("a leader that is left out by request fences its data, too", async () => {
   const { raise, proposed } = raiseOf(() => Promise.resolve(void (fences += 1)));
   await raise.answer({ ...question, without: ["a"] }, 1_000);
   expect([fences, proposed.length]).toEqual([1, 1]);
+});
+
+/**
+ * Makes the levels of node `a`, whose program supports level 3 and whose data has the format of the cluster's level.
+ * `most` has the newest levels of the members `b` and `c`.
+ */
+function levelsAt(level: number, most: Record<string, number> = {}, leader: string | null = null) {
+  const { raft } = new TestMember("a", { entries: logOf(voters("a", "b", "c")) });
+  raft.leader = leader;
+  const storage = { format: formatOf(level), setFormat: async (format: number) => void (storage.format = format) };
+  const levels = new Levels({
+    ...{ self: "a", config: { newestLevel: 3 }, storage, log: { info: () => undefined } },
+    replica: { raft, machine: MachineLog.started(level).state },
+    trace: { useSchema: () => undefined },
+    transport: () => ({ contact: (id: string) => ({ program: id in most ? { most: most[id] } : null }) }),
+  } as unknown as LevelsOptions);
+  return { levels, storage };
+}
+
+test("a program is refused only below the level of the cluster", () => {
+  const { levels } = levelsAt(2);
+  expect(levels.refusalOf(2)).toBeNull();
+  expect(levels.refusalOf(1)).toMatch(/^the cluster is at level 2; this node knows 1\./);
+});
+
+test("an entry that raises the level is received after the fence, and never above the level of the program", async () => {
+  const { levels, storage } = levelsAt(1);
+  const mayReceive = async (level: number): Promise<boolean> => {
+    const message = { kind: "AppendEntriesRequest", entries: [entry({ kind: "cluster-level", level })] };
+    const may = levels.mayReceive(message as unknown as RaftMessage);
+    await nextTurn();
+    return may;
+  };
+  expect([await mayReceive(4), storage.format]).toEqual([false, formatOf(1)]);
+  expect([await mayReceive(2), await mayReceive(2), storage.format]).toEqual([false, true, formatOf(2)]);
+  expect([await mayReceive(3), await mayReceive(3)]).toEqual([false, true]);
+  await levels.fence(2);
+  expect(storage.format).toBe(formatOf(3));
+});
+
+test("a cluster is raised as far as all members that are asked allow, and needs a leader that supports the next level", () => {
+  expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel([])).toBe(2);
+  expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel(["c"])).toBe(3);
+  expect(levelsAt(1, { b: 4, c: 4 }).levels.targetLevel([])).toBe(3);
+  expect(levelsAt(3, { b: 3, c: 3 }).levels.targetLevel([])).toBe(3);
+  expect(() => levelsAt(3, { b: 4, c: 3 }).levels.targetLevel([])).toThrow("at level 3, the newest one");
+  expect([levelsAt(2, { b: 3 }, "b").levels.next(), levelsAt(2, {}, "a").levels.next()]).toEqual([3, 3]);
+  expect(() => levelsAt(2, { b: 2 }, "b").levels.next()).toThrow("supports level 2 only");
 });

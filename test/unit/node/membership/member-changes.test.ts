@@ -1,12 +1,15 @@
-/** Changes of members whose leader fails during the change (row M8). */
+/** Changes of members: what is refused before the leader is asked, and leaders that fail during a change (row M8). */
 
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { UserError } from "../../../../src/errors.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { MemberChanges } from "../../../../src/node/membership/member-changes.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";
 import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
+import type { ConfigurationChange } from "../../../../src/raft/event.ts";
+import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
 import type { Replica } from "../../../../src/replica/replica.ts";
+import { MachineLog, create, worker } from "../../machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 const before: Configuration = { voters: ["a", "b", "c"].map(member), learners: ["d", "e"].map(member) };
@@ -93,4 +96,73 @@ test("a refused removal is not requested again", async () => {
     resolve: member,
   });
   await expect(changes.remove("a", 10_000)).rejects.toMatchObject({ code: "CHANGE_PENDING" });
+});
+
+describe("with a leader that commits each change at once", () => {
+  /** Each pause takes its full time. The learners in `lagging` never catch up. */
+  function cluster(configuration = before, lagging: readonly string[] = []) {
+    const log = MachineLog.started();
+    const raft = { configurations: [{ index: 1, configuration }], commitIndex: 1 };
+    const asked: string[] = [];
+    const time = { nowMs: 5_000 };
+    const requests = {
+      linearize: () => Promise.resolve(),
+      nextChange: async (ms: number) => void (time.nowMs += ms),
+      execute: async ({ command }: Parameters<Requests["execute"]>[0]) => void asked.push(command.kind),
+      async change(change: ConfigurationChange) {
+        asked.push(change.kind);
+        const lagOf = (id: string): number => Number(lagging.includes(id));
+        const next = nextConfiguration(raft.configurations.at(-1)!.configuration, change, lagOf, 0);
+        if ("code" in next) throw new UserError(next.code, next.message);
+        const { voters, learners } = next;
+        raft.configurations.push({ index: (raft.commitIndex += 1), configuration: { voters, learners } });
+        return raft.commitIndex;
+      },
+    } as unknown as Requests;
+    const replica = { raft, machine: log.state } as unknown as Replica;
+    const changes = new MemberChanges({ self: "b", replica, requests, clock: () => time.nowMs, resolve: member });
+    return { changes, log, asked, time };
+  }
+
+  test("the last voter keeps its worker, and a member with a VM neither leaves nor is replaced", async () => {
+    const { changes, log, asked } = cluster({ voters: [member("a")], learners: ["b", "c"].map(member) });
+    for (const node of ["a", "c"]) log.accept(worker(node));
+    log.accept(create("web", { node: "c" }));
+    await expect(changes.remove("a", 1_000)).rejects.toThrow("the last voter cannot be removed");
+    await expect(changes.remove("c", 1_000)).rejects.toThrow("c holds");
+    await expect(changes.replace(["c"], ["b"], 1_000)).rejects.toThrow("c holds");
+    expect(asked).toEqual([]);
+  });
+
+  test("the worker of a member is removed before the member", async () => {
+    const { changes, log, asked } = cluster();
+    log.accept(worker("c"));
+    for (const node of ["c", "d"]) await changes.remove(node, 1_000);
+    expect(asked).toEqual(["worker-remove", "remove", "remove"]);
+  });
+
+  test("a wrong role or another joint change is refused at once", async () => {
+    const { changes, asked } = cluster();
+    await expect(changes.promote("a", 1_000)).rejects.toThrow("a votes already");
+    await expect(changes.replace(["a"], ["c"], 1_000)).rejects.toThrow("c votes already");
+    await expect(changes.replace(["a", "b", "c"], [], 1_000)).rejects.toThrow("the last voter cannot be removed");
+    await expect(changes.prefer("d", 1_000)).rejects.toThrow("d is a learner");
+    expect(asked).toEqual([]);
+    const joint = cluster({ ...after, outgoing: before.voters });
+    await expect(joint.changes.replace(["b"], [], 1_000)).rejects.toMatchObject({ code: "CHANGE_PENDING" });
+  });
+
+  test("each change is requested once, and a preference that holds already is not", async () => {
+    const { changes, asked } = cluster();
+    expect(await changes.promote("d", 1_000)).toEqual({ id: "d", index: 2, complete: true });
+    for (const node of ["d", "d", null]) await changes.prefer(node, 1_000);
+    expect(await changes.replace(["a"], ["e"], 1_000)).toEqual({ index: 5, complete: true });
+    expect(asked).toEqual(["promote", "prefer", "prefer", "replace"]);
+  });
+
+  test("a learner that lags is awaited exactly until the timeout, and the error says why", async () => {
+    const { changes, time } = cluster(before, ["d"]);
+    await expect(changes.promote("d", 250)).rejects.toThrow("d still lacks 1 entries");
+    expect(time.nowMs).toBe(5_250);
+  });
 });

@@ -82,3 +82,13 @@ test("changes end, and never leave fewer voters than wanted", () => {
     if (spares.length > 0) expect(voters.split(" ").filter((id) => silent.includes(id))).toEqual([]);
   }
 });
+
+test("a voter is replaced after five minutes of silence, by a learner that was heard within five seconds", () => {
+  const options = optionsFor({ voters: listOf("a1 a2 a3"), learners: listOf("a4") }, { count: 3 });
+  const change = (silence: Record<string, number>) =>
+    nextVoterChange({ ...options, silentMs: (id) => silence[id] ?? 0 });
+  expect(change({ a2: 300_000, a4: 4_999 })).toEqual({ kind: "promote", id: "a4" });
+  expect(change({ a2: 299_999, a4: 4_999 })).toBeNull();
+  expect(change({ a2: 300_000, a4: 5_000 })).toBeNull();
+  expect(change({ a1: 300_000 })).toBeNull();
+});
