@@ -101,6 +101,10 @@ export class UserError extends Error {
   }
 }
 
+/** Advice for an operator who gives up a data directory. Bound VMs have no deadline, so they would run on unseen. */
+export const oldDirectoryAdvice =
+  "End the VMs of the old directory with `blixard node end-vms`, and keep it: it has their disks.";
+
 /** Adds the node to an error of a user that names none. */
 export function atNode(node: string, error: unknown): unknown {
   if (!(error instanceof UserError) || error.place.node !== undefined) return error;

@@ -121,7 +121,7 @@ export function evidenceText(one: Evidence, others: readonly OtherMember[], pain
   const meaning = [
     `Recovery makes ${name} the only member, in a new epoch. Writes after index ${lastIndex} that only`,
     "the other members have are lost; this node cannot know how many there are. The others can return only as new nodes,",
-    "with empty data directories. Make sure that they stay off: several of them could continue as a separate cluster.",
+    "with new data directories. Make sure that they stay off: several of them could continue as a separate cluster.",
   ];
   return [fields, members, meaning.join("\n")].join("\n\n");
 }

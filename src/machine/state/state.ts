@@ -6,7 +6,7 @@
  */
 
 import { isAscii } from "node:buffer";
-import { UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../errors.ts";
 import { eventCodec, settleEvents } from "./events.ts";
 import { hashRow, hexLanes, type Lanes } from "../tables/hash.ts";
 import { kvCodec, LeafRow } from "../tables/kv-row.ts";
@@ -231,7 +231,7 @@ function checkLevel(state: MachineState): void {
 
 function unreadable(what: string, cause: unknown): UserError {
   return new UserError("DATABASE_DAMAGED", `${what} cannot be read: ${String(cause)}`, {
-    next: "Let this node join again with a new data directory; the other nodes hold the state. Keep the old one: it has the disks of its VMs.",
+    next: `Let this node join again with a new data directory; the other nodes hold the state. ${oldDirectoryAdvice}`,
   });
 }
 

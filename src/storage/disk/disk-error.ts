@@ -1,6 +1,6 @@
 /** Converts errors of the database library and the file system into errors for users, with a stable code and advice. */
 
-import { UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../errors.ts";
 
 /**
  * Returns the error code of the database library (`SQLITE_FULL`, …) or of the operating system (`ENOSPC`, …); "" if
@@ -21,7 +21,7 @@ export function damaged(directory: string, where: string, what: string, group?: 
     next:
       "Do not start this node on it. Restore the directory from a copy that was taken after the node last ran, or remove the node " +
       "from the cluster and let a new one join with an empty directory; the other members hold the state. " +
-      "Keep this directory: it has the disks of its VMs.",
+      oldDirectoryAdvice,
   });
 }
 

@@ -1,7 +1,7 @@
 /** Keys and certificates of this node, in memory and on disk. */
 
 import { X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../errors.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { KeyFiles } from "./key-files.ts";
@@ -203,7 +203,7 @@ export class NodeKeys {
       );
     } catch (error) {
       throw new UserError("INVALID_CONFIG", `a key in ${this.#directory} cannot be read: ${String(error)}`, {
-        next: "Restore the file, or let this node join again with a new data directory. Keep the old one: it has the disks of its VMs.",
+        next: `Restore the file, or let this node join again with a new data directory. ${oldDirectoryAdvice}`,
       });
     }
     this.#sealKey = typeof sealKey === "string" ? Buffer.from(sealKey, "base64") : null;
