@@ -75,3 +75,19 @@ test("only a node without term and log founds a group", () => {
   expect(found(new TestMember("a", { currentTerm: 1 }))).toEqual([]);
   expect(found(new TestMember("a", { entries: logOf(three) }))).toEqual([]);
 });
+
+test("a vote in a term that is durable already is written, too, and a candidate of an older term gets none", () => {
+  const b = new TestMember("b", { currentTerm: 3, entries: logOf(three) });
+  const request = { kind: "RequestVoteRequest", from: "a", lastLogIndex: 1, lastLogTerm: 1, transfer: false } as const;
+  expect(sent(b.receive({ ...request, term: 2 }), "RequestVoteResponse")).toMatchObject([{ voteGranted: false }]);
+  expect(sent(b.receive({ ...request, term: 3 }), "RequestVoteResponse")).toEqual([]);
+  expect(b.writes).toMatchObject([{ hardState: { currentTerm: 3, votedFor: "a" } }]);
+});
+
+test("a snapshot is written before it is acknowledged", () => {
+  const b = follower();
+  b.receive({ kind: "InstallSnapshotRequest", from: "a", term: 1, lastIncludedIndex: 9, round: 0 });
+  const snapshot = { index: 9, term: 1, configuration: three, configurationIndex: 1 };
+  expect(sent(b.step({ kind: "snapshot-fetched", snapshot }), "AppendEntriesResponse")).toEqual([]);
+  expect(b.writes).toMatchObject([{ snapshot }]);
+});

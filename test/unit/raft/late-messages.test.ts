@@ -1,7 +1,7 @@
 /** Messages that arrive late, twice, or at a member whose role has changed. */
 
 import { describe, expect, test } from "vitest";
-import { TestMember, entry, kinds, logOf, sent, voters } from "./member.ts";
+import { TestMember, entry, group, kinds, logOf, sent, voters } from "./member.ts";
 
 const three = voters("a", "b", "c");
 const heartbeat = {
@@ -77,6 +77,22 @@ describe("a campaign", () => {
     expect(b.raft).toMatchObject({ role: "PreCandidate", currentTerm: 2 });
   });
 
+  test("is not won by a refused vote, and ends with the newer term of an answer", () => {
+    const b = follower();
+    b.receive({ kind: "TimeoutNowRequest", from: "a", term: 1, lastLogIndex: 1 });
+    b.persist();
+    b.receive({ kind: "RequestVoteResponse", from: "c", term: 2, voteGranted: false });
+    expect(b.raft.role).toBe("Candidate");
+    b.receive({ kind: "RequestVoteResponse", from: "a", term: 3, voteGranted: false });
+    expect(b.raft).toMatchObject({ role: "Follower", currentTerm: 3 });
+  });
+
+  test("that is over does not depose its winner with a late request for a vote", () => {
+    const a = leader();
+    a.receive({ kind: "RequestVoteRequest", from: "c", term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: false });
+    expect(a.raft.role).toBe("Leader");
+  });
+
   test("is not disturbed by a snapshot that was fetched for the former leader", () => {
     const b = follower();
     b.wait(700);
@@ -88,6 +104,18 @@ describe("a campaign", () => {
 describe("a follower", () => {
   test("refuses proposals, and names its leader", () => {
     expect(follower().propose(1)).toMatchObject([{ kind: "refused", refusal: { code: "NOT_LEADER", leader: "a" } }]);
+  });
+
+  test.each([{ group: "other" }, { to: "c" }])("ignores a message with %j", (address) => {
+    const message = { ...heartbeat, term: 9, group, to: "b", ...address };
+    expect(follower().step({ kind: "receive", message })).toEqual([]);
+  });
+
+  test("checks the log again for a heartbeat that differs from the last in its place", () => {
+    for (const place of [{ prevLogIndex: 2 }, { prevLogTerm: 2 }])
+      expect(sent(follower().receive({ ...heartbeat, ...place }), "AppendEntriesResponse")).toMatchObject([
+        { success: false },
+      ]);
   });
 
   test("refuses a request for a read index at once", () => {

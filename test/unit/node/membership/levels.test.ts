@@ -190,3 +190,20 @@ test("a cluster is raised as far as all members that are asked allow, and needs 
   expect([levelsAt(2, { b: 3 }, "b").levels.next(), levelsAt(2, {}, "a").levels.next()]).toEqual([3, 3]);
   expect(() => levelsAt(2, { b: 2 }, "b").levels.next()).toThrow("supports level 2 only");
 });
+
+test("a request for the level that the cluster has succeeds without a change", async () => {
+  const { raise, proposed } = raiseOf(() => Promise.resolve());
+  expect(await raise.answer({ ...question, level: 1 }, 1_000)).toMatchObject({ reply: { value: { changed: false } } });
+  expect(proposed).toEqual([]);
+});
+
+test.each([
+  [1, 1, true],
+  [2, 2, false],
+])("at level %i traces have schema %i, and a program of level 2 names a next level: %s", (level, schema, hasNext) => {
+  const schemas: number[] = [];
+  const trace = { useSchema: (used: number) => schemas.push(used) };
+  const replica = { machine: MachineLog.started(level).state };
+  const levels = new Levels({ config: { newestLevel: 2 }, replica, trace } as unknown as LevelsOptions);
+  expect([schemas, levels.nextSummary !== ""]).toEqual([[schema], hasNext]);
+});

@@ -13,16 +13,16 @@ import { MachineLog } from "../../machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 
-/** Lets a leader keep the voters of a cluster until nothing changes. `silent` has not been heard for long. */
-async function settle(voters: string, learners: string, silent = "") {
+/** Lets a leader keep the voters of a cluster until nothing changes. `silent` has not been heard for long. All members lack `lag` entries; one is allowed. */
+async function settle(voters: string, learners: string, silent = "", { level = 4, lag = 0, role = "Leader" } = {}) {
   const log = new MachineLog(emptyState());
-  log.accept({ kind: "cluster-init", clusterId: "c", level: 4 });
+  log.accept({ kind: "cluster-init", clusterId: "c", level });
   let configuration: Configuration = {
     voters: voters.split(" ").map(member),
     learners: learners.split(" ").filter(Boolean).map(member),
   };
   const raft = {
-    ...{ role: "Leader", commitIndex: 1, nowMs: replacedAfterMs, options: { maxPromoteLag: 1 }, log: { lastIndex: 1 } },
+    ...{ role, commitIndex: 1, nowMs: replacedAfterMs, options: { maxPromoteLag: 1 }, log: { lastIndex: 1 + lag } },
     progress: { get: (id: string) => ({ heardMs: id === silent ? 0 : replacedAfterMs, matchIndex: 1 }) },
     get configurations() {
       return [{ index: 1, configuration }];
@@ -61,4 +61,17 @@ test("an upgraded cluster with more voters than the default keeps them", async (
 
 test("a new cluster promotes learners without a setting", async () => {
   expect(await settle("a", "b c")).toEqual({ steps: ["promote b", "promote c"], count: null });
+});
+
+test("only a leader promotes, and only a learner that lacks no more entries than allowed", async () => {
+  expect((await settle("a", "b", "", { lag: 1 })).steps).toEqual(["promote b"]);
+  expect((await settle("a", "b", "", { lag: 2 })).steps).toEqual([]);
+  expect((await settle("a", "b", "", { role: "Follower" })).steps).toEqual([]);
+});
+
+test("below level 4 every member votes, as in older programs", async () => {
+  expect(await settle("a b c d e", "f g", "c", { level: 3 })).toEqual({
+    steps: ["promote f", "promote g"],
+    count: null,
+  });
 });

@@ -26,6 +26,17 @@ test("a node has one key, also if it is needed twice at the same time", async ()
   expect(loaded.sealKey).toEqual(keys.sealKey);
 });
 
+test("a node without files accepts plain connections, and a founder gets the keys that it lacks", async () => {
+  const directory = join(mkdtempSync(join(tmpdir(), "blixard-keys-")), "tls");
+  onTestFinished(() => rmSync(join(directory, ".."), { recursive: true, force: true }));
+  const keys = await NodeKeys.load("n1", directory);
+  expect([keys.isClosed, await keys.reload(() => false)]).toEqual([false, false]);
+  const { hash } = await keys.requireOwn();
+  const { own, sealKey } = await keys.requireFounderKeys();
+  expect([own.hash, sealKey.length]).toEqual([hash, 32]);
+  expect((await NodeKeys.load("n1", directory)).sealKey).toEqual(sealKey);
+});
+
 describe("keys that are read again", () => {
   /** Returns the keys of a node with a certificate, and the directory with their files. */
   async function certified() {

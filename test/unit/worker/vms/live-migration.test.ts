@@ -146,3 +146,49 @@ test("a target whose process ends while it reports the disk leaves the guest at 
   ]);
   expect(getVm(run.log.state, "web")).toMatchObject({ owner: "n1", observed: "running" });
 });
+
+const keep = (run: Scenario) =>
+  ({
+    kind: "vm-keep",
+    name: name("web"),
+    uuid: uuidFor("web"),
+    move: migratingVmOf(run),
+    reason: "cancelled",
+  }) as const;
+
+test("without a lease, no guest continues at the source and no process starts at the target", () => {
+  const source = moving("n1");
+  source.ask(begin);
+  source.handle({ kind: "memory-asked", question: question(source) });
+  source.succeed("send-memory");
+  source.mayRun = false;
+  expect(source.ask(keep(source))).toEqual([]);
+  const target = moving("n2");
+  target.mayRun = false;
+  expect(target.ask(begin)).toEqual([]);
+});
+
+test.each([{ uuid: "another" }, { move: 1 }])(
+  "the source waits five seconds for a move with %j, then refuses",
+  (other) => {
+    const run = moving("n1");
+    run.ask(begin);
+    expect(run.handle({ kind: "memory-asked", question: { ...question(run), ...other } })).toEqual([]);
+    expect(run.pass(4_999)).toEqual([]);
+    expect(run.pass(1)).toEqual(["refuse-memory: this worker knows of no such move of VM web"]);
+  },
+);
+
+test("the memory of a move that was cancelled meanwhile is not confirmed, and not handed over", () => {
+  const source = moving("n1");
+  source.ask(begin);
+  source.handle({ kind: "memory-asked", question: question(source) });
+  source.log.accept(keep(source));
+  source.results.set("ask-guest", true);
+  expect(source.succeed("send-memory")).toEqual(["refuse-memory: the move of VM web is over"]);
+  expect(source.handle({ kind: "changed" })).toContain("resume");
+  const target = moving("n2");
+  target.ask(begin);
+  target.log.accept(keep(target));
+  expect(target.succeed("fetch-memory", { stillMs: 5, bytes: 1 }).join()).not.toMatch(/ReceiveVm|hand-over/);
+});

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { getVm } from "../../../../src/machine/state/query.ts";
-import { create } from "../../machine/machine-log.ts";
+import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const restart = { when: "on-failure", limit: 0, backoffMs: 1_000 } as const;
@@ -43,4 +43,22 @@ test("a VM is reported as unhealthy after the allowed failures, and ended if its
     ...["stop within 30000 ms", "trace VmEnded host-stop", "trace ReportVm 1 failed"],
     "submit vm-report failed it was unhealthy: there was no answer",
   ]);
+});
+
+test("an unhealthy VM is not ended without a restart policy, and not checked after it was stopped", () => {
+  const health = { probe: { kind: "process" }, intervalMs: 1_000, timeoutMs: 500, threshold: 1 } as const;
+  run.ask(create("web", { node: "n1", health }));
+  run.results.set("probe", "there was no answer");
+  expect(run.pass(1_000)).toEqual(["probe", expect.stringContaining("submit health-report")]);
+  expect(run.pass(1_000)).toEqual(["probe"]);
+  run.ask({ kind: "vm-stop", name: name("web"), force: false });
+  expect(run.pass(1_000)).toEqual([]);
+});
+
+test("a worker without a lease reports no health and ends no unhealthy VM", () => {
+  const health = { probe: { kind: "process" }, intervalMs: 1_000, timeoutMs: 500, threshold: 1 } as const;
+  run.ask(create("web", { node: "n1", restart, health }));
+  run.results.set("probe", "there was no answer");
+  run.mayRun = false;
+  expect(run.pass(1_000)).toEqual(["probe"]);
 });

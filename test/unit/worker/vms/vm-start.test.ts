@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { hasRun } from "../../../../src/machine/decisions/local-volume.ts";
+import { bondLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -141,4 +142,29 @@ test("an attempt of a task ends when its time since the launch is over, also aft
     "read-output",
     "submit vm-report failed it took longer than 5000 ms",
   ]);
+});
+
+test("a deletion does not wait for a graceful stop in progress, and nothing else shortens that", () => {
+  run.ask(create("web", { node: "n1" }));
+  run.held.add("stop");
+  expect(run.ask({ kind: "vm-stop", name: name("web"), force: false })).toContain("stop within 30000 ms");
+  expect(run.pass(1_000)).toEqual([]);
+  expect(run.ask({ kind: "vm-delete", name: name("web") })).toEqual(["stop by force"]);
+});
+
+test("the end of the lease stops each VM once, except those that are bound to the worker", () => {
+  run = new Scenario("n1", bondLevel);
+  run.ask(create("web", { node: "n1" }));
+  run.ask(create("bound", { node: "n1", failover: "never" }));
+  run.held.add("stop");
+  run.mayRun = false;
+  expect(run.handle({ kind: "lease-ended" })).toEqual(["stop by force"]);
+  expect(run.handle({ kind: "lease-ended" })).toEqual([]);
+});
+
+test("no process is launched if the lease has ended during the check of its disk", () => {
+  run.held.add("check-disk");
+  run.ask(create("web", { node: "n1", diskMib: 8 }));
+  run.mayRun = false;
+  expect(run.succeed("check-disk")).not.toContain("launch");
 });
