@@ -71,7 +71,7 @@ test("a database that cannot have a write-ahead log is refused", async () => {
   await expect(makeDurable(connection, 1024)).rejects.toMatchObject({ code: "DISK_FAILED" });
 });
 
-test("rows are dropped up to and including a generation, and each step ends before the row that it returns", async () => {
+test("rows are dropped up to and including a generation, and a step ends before the row that it returns", async () => {
   await prepare();
   await addGroup("a", 1);
   await addGroup("b", 2, 3, 2, 1, 2);

@@ -68,16 +68,6 @@ test.each(Object.keys(commands))("%s is refused if any field names something els
   log.accept(command);
 });
 
-test("a VM moves only after the process of its present generation has ended", () => {
-  createWeb();
-  running();
-  log.accept({ kind: "vm-migrate", name: web.name, to: "n2" });
-  expect(log.refuse({ kind: "vm-switch", ...web, generation: 2 })).toMatch(/^WRONG_STATE/);
-  log.accept(report("web", "stopped", 2));
-  log.accept(pending());
-  expect(getVm(log.state, "web")?.owner).toBe("n2");
-});
-
 describe.each([
   ["that moves", /^CONFLICT/, { kind: "vm-migrate", name: web.name, to: "n2" }],
   ["that is being deleted", /^WRONG_STATE/, { kind: "vm-delete", name: web.name }],

@@ -166,7 +166,7 @@ test("a program is refused only below the level of the cluster", () => {
   expect(levels.refusalOf(1)).toMatch(/^the cluster is at level 2; this node knows 1\./);
 });
 
-test("an entry that raises the level is received after the fence, and never above the level of the program", async () => {
+test("an entry that raises the level is received after the fence, if the program supports it", async () => {
   const { levels, storage } = levelsAt(1);
   const mayReceive = async (level: number): Promise<boolean> => {
     const message = { kind: "AppendEntriesRequest", entries: [entry({ kind: "cluster-level", level })] };
@@ -181,7 +181,7 @@ test("an entry that raises the level is received after the fence, and never abov
   expect(storage.format).toBe(formatOf(3));
 });
 
-test("a cluster is raised as far as all members that are asked allow, and needs a leader that supports the next level", () => {
+test("a cluster is raised as far as its members allow, by a leader that supports the next level", () => {
   expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel([])).toBe(2);
   expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel(["c"])).toBe(3);
   expect(levelsAt(1, { b: 4, c: 4 }).levels.targetLevel([])).toBe(3);

@@ -13,7 +13,10 @@ import { MachineLog } from "../../machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 
-/** Lets a leader keep the voters of a cluster until nothing changes. `silent` has not been heard for long. All members lack `lag` entries; one is allowed. */
+/**
+ * Lets a leader keep the voters of a cluster until nothing changes. `silent` has not been heard for long. All members
+ * lack `lag` entries; one is allowed.
+ */
 async function settle(voters: string, learners: string, silent = "", { level = 4, lag = 0, role = "Leader" } = {}) {
   const log = new MachineLog(emptyState());
   log.accept({ kind: "cluster-init", clusterId: "c", level });
