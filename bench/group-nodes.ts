@@ -8,7 +8,8 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { encodeEnvelope } from "../src/machine/envelope.ts";
 import { type Attempt, Attempts } from "../src/node/requests/attempts.ts";
-import { Loop } from "../src/node/host/loop.ts";
+import { timers } from "../src/node/host/timers.ts";
+import { Loop } from "../src/shell/loop.ts";
 import type { Member } from "../src/raft/configuration.ts";
 import type { ConfigurationChange } from "../src/raft/event.ts";
 import type { GroupId, RaftMessage } from "../src/raft/message.ts";
@@ -109,7 +110,7 @@ export class GroupNodes {
   async close(): Promise<void> {
     clearInterval(this.#expiry);
     for (const { loops, trace, storages } of this.#nodes) {
-      for (const loop of loops) await loop.stop();
+      for (const loop of loops) await new Promise<void>((idle) => loop.stop(idle));
       trace.close();
       for (const storage of storages) await storage.close();
     }
@@ -205,7 +206,7 @@ function openLoop(
   const { tickMs, diskStallMs, rows, open } = limits;
   const here: Attempts[] = [];
   const loop = new Loop({
-    ...{ storage, trace, clock, tickMs, diskStallMs, send },
+    ...{ storage, trace, clock, timers, tickMs, diskStallMs, send },
     output(group, output) {
       if (output.kind === "fetch-snapshot") stopAll(`${member.id} fell behind what ${output.from} keeps`);
       seats.get(group)?.attempts.settle(output);

@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { makeEntry } from "../src/entry.ts";
 import { encodeEnvelope } from "../src/machine/envelope.ts";
 import { newestLevel } from "../src/machine/model/level.ts";
-import { Loop } from "../src/node/host/loop.ts";
+import { timers } from "../src/node/host/timers.ts";
+import { Loop } from "../src/shell/loop.ts";
 import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
 import { Attempts } from "../src/node/requests/attempts.ts";
 import type { Configuration } from "../src/raft/configuration.ts";
@@ -84,7 +85,7 @@ class Leader {
       loop.handle(group, { kind: "receive", message });
     });
     const loop: Loop = new Loop({
-      ...{ storage, trace, clock, tickMs: never, diskStallMs: never },
+      ...{ storage, trace, clock, timers, tickMs: never, diskStallMs: never },
       send: (message, own) => transport.send(message, own),
       output: (_, output) => void attempts.settle(output),
       gather: (busy) => attempts.gather(busy),

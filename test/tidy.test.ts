@@ -53,13 +53,17 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   tla: { uses: [], types: [] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
   replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
+  shell: { uses: ["raft", "machine", "worker", "replica"], types: ["storage", "trace", "transport"] },
   storage: { uses: [], types: ["raft"] },
   trace: { uses: [], types: ["raft"] },
   transport: { uses: [], types: ["raft", "machine", "storage"] },
   vm: { uses: [], types: ["machine"] },
   verify: { uses: ["tla", "trace"], types: [] },
-  sim: { uses: ["raft", "machine", "worker", "replica", "trace", "storage"], types: ["transport"] },
-  node: { uses: ["raft", "machine", "worker", "replica", "storage", "transport", "vm", "trace", "metrics"], types: [] },
+  sim: { uses: ["raft", "machine", "worker", "replica", "shell", "trace", "storage"], types: ["transport"] },
+  node: {
+    uses: ["raft", "machine", "worker", "replica", "shell", "storage", "transport", "vm", "trace", "metrics"],
+    types: [],
+  },
   cli: { uses: ["transport", "metrics"], types: ["machine", "node"] },
   checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
   commands: { uses: ["cli", "checks", "verify", "sim", "node", "trace", "transport"], types: ["machine"] },
@@ -161,7 +165,7 @@ describe("folders", () => {
   });
 
   test("verify and tla import none of the code that they check", () => {
-    const checked = ["raft", "machine", "worker", "replica", "node", "storage", "transport"];
+    const checked = ["raft", "machine", "worker", "replica", "shell", "node", "storage", "transport"];
     const wrong = imports.filter(
       ({ from, to }) => ["verify", "tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
     );
@@ -201,7 +205,7 @@ describe("folders", () => {
 
 describe("pure folders", () => {
   const pure = handwritten.filter(({ path }) =>
-    ["raft", "machine", "worker", "tla", "replica"].includes(folderOf(path)),
+    ["raft", "machine", "worker", "tla", "replica", "shell"].includes(folderOf(path)),
   );
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],

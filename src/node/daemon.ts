@@ -24,10 +24,11 @@ import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/confi
 import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
-import { Loop } from "./host/loop.ts";
+import { Loop } from "../shell/loop.ts";
 import { nodeSecurity } from "./host/node-security.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
+import { timers } from "./host/timers.ts";
 import { TraceCheck } from "./host/trace-check.ts";
 import { Leases } from "./leases/leases.ts";
 import { Certificates } from "./membership/certificates.ts";
@@ -185,6 +186,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     replica,
     traceCheck: config.traceCheck === null ? null : new TraceCheck(config.traceCheck, log.for("trace")),
     clock: monotonicClock,
+    timers,
     machine: () => replica.machine,
     addressOf,
     dialNode,

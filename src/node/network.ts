@@ -24,7 +24,7 @@ import {
 } from "./host/concrete.ts";
 import type { DaemonConfig } from "./host/config.ts";
 import type { Log } from "./host/log.ts";
-import type { Loop } from "./host/loop.ts";
+import type { Loop } from "../shell/loop.ts";
 import { DaemonPort } from "./host/daemon-port.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";

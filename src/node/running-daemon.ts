@@ -13,7 +13,7 @@ import type { DaemonConfig } from "./host/config.ts";
 import { endFreeVms } from "./host/end-vms.ts";
 import { every } from "./host/every.ts";
 import type { Log } from "./host/log.ts";
-import type { Loop } from "./host/loop.ts";
+import type { Loop } from "../shell/loop.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
@@ -214,7 +214,7 @@ export class RunningDaemon implements Daemon {
     monitoring.close();
     await network.server.close(openCallsMs);
     await network.transport.close();
-    await Promise.all([loop.stop(), executor.completeLaunches()]);
+    await Promise.all([new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches()]);
     trace.close();
     await storage.close();
     this.#resolveStopped(ended);
@@ -230,7 +230,7 @@ export class RunningDaemon implements Daemon {
     this.#ending = Promise.resolve();
     this.#endHousekeeping();
     leases.stop();
-    await loop.stop();
+    await new Promise<void>((idle) => loop.stop(idle));
     await network.transport.close();
     await network.server.close(0);
     await storage.close().catch(() => undefined);

@@ -208,11 +208,6 @@ export class Replica {
 
   /** Notes that a write is durable. Returns the actions that follow. */
   written(started: StartedWrite, nowMs: number): readonly Output[] {
-    return this.noteWritten(started, nowMs).flatMap((event) => this.handle(event, nowMs));
-  }
-
-  /** Notes that a write is durable. Returns the events that the caller must pass to `handle`. */
-  noteWritten(started: StartedWrite, nowMs: number): readonly RaftEvent[] {
     this.#write.written(started, nowMs);
     // The trace line follows the deletion on disk, because a node that restarts before the deletion may still send
     // these entries.
@@ -220,8 +215,8 @@ export class Replica {
     if (trimTo !== undefined && levelOf(this.#machine) > 1) this.#append({ event: "Trim", index: trimTo });
     const { sequence, rowsIndex: index } = started;
     return [
-      ...(sequence === null ? [] : [{ kind: "persisted", sequence } as const]),
-      ...(index === null ? [] : [{ kind: "rows-durable", index } as const]),
+      ...(sequence === null ? [] : this.handle({ kind: "persisted", sequence }, nowMs)),
+      ...(index === null ? [] : this.handle({ kind: "rows-durable", index }, nowMs)),
     ];
   }
 

@@ -185,6 +185,7 @@ function newClients(world: World, history: History, options: SimulationOptions):
 
 function resultOf(world: World, history: History): Omit<SimulationResult, "seed" | "faults" | "schedule" | "upgraded"> {
   const nodes = [...world.nodes.values()].filter((node) => node.incarnation > 0);
+  for (const node of nodes) node.flush();
   const stats: SimulationStats = {
     ...world.stats,
     virtualSeconds: world.scheduler.nowMs / 1_000,

@@ -76,7 +76,7 @@ import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
-import type { Clock } from "./loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { TraceNotices } from "./trace-notices.ts";
 import type { Security } from "../../transport/security.ts";
 

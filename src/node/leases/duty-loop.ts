@@ -20,7 +20,7 @@ import type {
 import type { Attempt } from "../requests/attempts.ts";
 import type { Log } from "../host/log.ts";
 import type { FailoverCount } from "../metrics/failover-count.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { OwnSession } from "../requests/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 

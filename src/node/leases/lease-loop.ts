@@ -13,7 +13,7 @@ import { WorkerLease } from "../../worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseTimes, WorkerView } from "../../worker/lease/worker-lease.ts";
 import { every } from "../host/every.ts";
 import type { Log } from "../host/log.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { OwnSession } from "../requests/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 

@@ -31,7 +31,7 @@ import {
 import type { PeerTransport } from "../../transport/transport.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { Log } from "../host/log.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";

@@ -13,7 +13,7 @@ import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { PlacedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { refuseOccupied } from "./occupied-worker.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";

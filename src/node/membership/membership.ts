@@ -26,7 +26,7 @@ import { newToken, pinOf, useOfToken } from "./join-token.ts";
 import type { Levels } from "./levels.ts";
 import type { Log } from "../host/log.ts";
 import { MemberChanges } from "./member-changes.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import type { Requests } from "../requests/requests.ts";
 import { SeedCalls, dialSeed, explainSeed } from "./seed.ts";
 import { RemovalCheck } from "./removal-check.ts";

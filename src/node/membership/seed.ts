@@ -6,7 +6,7 @@ import type { AddMemberRequest, AddMemberResponse } from "../../transport/messag
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { pinOf } from "./join-token.ts";
 import type { Security } from "../../transport/security.ts";
 

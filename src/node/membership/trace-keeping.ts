@@ -9,7 +9,7 @@ import { keptCheckpoints } from "../../machine/model/checkpoint-record.ts";
 import { listCheckpoints } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { OwnSession } from "../requests/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 

@@ -5,7 +5,8 @@ import type { Reply } from "../../machine/model/commands.ts";
 import type { ConfigurationChange, Proposal, Refusal } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { Output } from "../../replica/replica.ts";
-import type { Clock, Loop } from "../host/loop.ts";
+import type { Loop } from "../../shell/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { ProposalCount } from "../metrics/proposal-count.ts";
 import { OpenAttempts } from "./open-attempts.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../../errors.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import type { Requests } from "./requests.ts";
 
 /** Source of messages for a reader. */

@@ -13,7 +13,7 @@ import { isVmCommand } from "../../replica/traced.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import type { LevelQuestion, LevelRaise } from "../membership/level-raise.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 
 /** Functions of the daemon that `Requests` needs. */
 export interface RequestsParts {

@@ -5,7 +5,7 @@ import type { Storage } from "../../storage/storage.ts";
 import type { BackupChunk, BackupRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { Loop } from "../host/loop.ts";
+import type { Loop } from "../../shell/loop.ts";
 import { openRows } from "../host/rows-on-disk.ts";
 import { readAs } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";

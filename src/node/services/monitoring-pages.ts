@@ -8,8 +8,8 @@
 import { UserError } from "../../errors.ts";
 import { type Registry, contentType } from "../../metrics/registry.ts";
 import type { Page } from "../../transport/pages.ts";
-import type { Clock } from "../host/loop.ts";
 import type { PageAnswer } from "../../transport/permissions.ts";
+import type { Clock } from "../../shell/ports.ts";
 
 export interface MonitoringParts {
   readonly registry: Registry;

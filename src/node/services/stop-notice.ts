@@ -3,7 +3,7 @@
  * quorum.
  */
 
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 
 /**
  * The announcement expires after this time, since the command that made it may have ended before it stopped the node.

@@ -5,7 +5,7 @@
 
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { WorkloadKind } from "../../workload-name.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 
 interface SeenVm {
   readonly vm: Pick<VmRecord, "uuid" | "desired">;

@@ -8,7 +8,7 @@ import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Log } from "../host/log.ts";
-import type { Clock } from "../host/loop.ts";
+import type { Clock } from "../../shell/ports.ts";
 import { OwnSession } from "../requests/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 

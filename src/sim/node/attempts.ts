@@ -38,6 +38,7 @@ export class Attempts {
       incarnation,
       world: { network, nodes },
     } = node;
+    node.flush();
     const askedAt = node.traceClock;
     network.carry(node.id, leader, () => {
       nodes.get(leader)?.answerForwarded(question, askedAt, (attempt, answeredAt) => {

@@ -7,7 +7,7 @@ export const crashPoints = [
   "answered",
   /** The trace lines are written. No message was sent. */
   "flushed",
-  /** The first of several messages was sent. */
+  /** A message was sent. Others of the same turn may be missing. */
   "sent",
   /** The write is durable. The core does not know it yet. */
   "written",

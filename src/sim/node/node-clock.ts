@@ -23,6 +23,11 @@ export class NodeClock {
     return Math.round(epochMs + this.#wallMs + this.localMs());
   }
 
+  /** Returns the virtual time in which these clocks advance by `ms`. */
+  trueMs(ms: number): number {
+    return ms / this.#rate;
+  }
+
   /** Changes the rate of the clocks, and lets the wall clock jump. */
   setRate(rate: number, wallJumpMs: number): void {
     this.#offsetMs = this.localMs() - rate * this.#scheduler.nowMs;

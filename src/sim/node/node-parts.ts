@@ -1,6 +1,7 @@
 /** The parts of a simulated node while its daemon runs. */
 
 import type { Replica } from "../../replica/replica.ts";
+import type { Loop } from "../../shell/loop.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { Attempts } from "./attempts.ts";
 import type { Executor } from "./executor.ts";
@@ -10,6 +11,7 @@ import type { SnapshotPull } from "./snapshot-pull.ts";
 /** The parts that exist as long as the process. */
 export interface NodeParts {
   readonly replica: Replica;
+  readonly loop: Loop;
   readonly trace: TraceWriter;
   readonly executor: Executor;
   readonly attempts: Attempts;

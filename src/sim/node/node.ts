@@ -1,30 +1,37 @@
-/** A simulated node. It does for a replica what the daemon does, on a virtual disk, network and clock. */
+/** A simulated node. It runs the shells of the daemon on a virtual disk, network and clock. */
 
-import { present } from "../../assert.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
 import { Replica } from "../../replica/replica.ts";
 import type { Output } from "../../replica/replica.ts";
+import { Loop } from "../../shell/loop.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
+import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { appliesOf } from "./applies.ts";
 import { Attempts } from "./attempts.ts";
 import { Died, type CrashPoint } from "./crash-point.ts";
 import { Executor } from "./executor.ts";
 import { disconnectPeers, isMachineReachable } from "./peer-disconnection.ts";
 import { Host } from "./host.ts";
-import { isExternal, type ExternalOutput } from "./external-output.ts";
 import { Leases } from "./leases.ts";
 import { MemoryTrace } from "./memory-trace.ts";
 import { NodeClock } from "./node-clock.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { NodeDisk, SnapshotOnDisk, WriteFate } from "../disk/node-disk.ts";
-import { NodeWriter, type DiskTrouble } from "./node-writer.ts";
+import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
+import { PlantedReplica } from "./planted-replica.ts";
+import { virtualTimers } from "./virtual-timers.ts";
 import type { Attempt, Question } from "../world/question.ts";
 import { SimulatedProcess, restartAfterMs } from "./simulated-process.ts";
 import { SnapshotPull, type PulledSnapshot } from "./snapshot-pull.ts";
 import { clusterId, recordProblem, describeError, groupName, type NodeState, type World } from "../world/world.ts";
+
+/** Share of the starts after which the ticks that the loop leaves out are checked, which is slow. */
+const tickCheckChance = 0.1;
+/** Time in which a node that was removed sends its last messages. */
+const leaveMs = 1;
 
 export class SimulatedNode extends SimulatedProcess {
   readonly member: Member;
@@ -42,7 +49,7 @@ export class SimulatedNode extends SimulatedProcess {
   trouble: DiskTrouble | null = null;
   /** Whether a fault has changed the disk in a way that a checksum may detect. */
   wasDamaged = false;
-  readonly #writer: NodeWriter;
+  readonly #writes: DiskWrites;
   #parts: NodeParts | null = null;
 
   constructor(world: World, member: Member) {
@@ -52,7 +59,7 @@ export class SimulatedNode extends SimulatedProcess {
     this.disk = world.openDisk(member.name);
     this.host = new Host(world, this);
     this.clock = new NodeClock(world.scheduler, this.chance.between(0, 1_000));
-    this.#writer = new NodeWriter(this);
+    this.#writes = new DiskWrites(this);
   }
 
   get id(): NodeId {
@@ -86,21 +93,15 @@ export class SimulatedNode extends SimulatedProcess {
     this.disk.load((found) => {
       if (found.kind === "damaged") return this.#stopDamaged(found.what);
       this.enter(() => this.#boot(found.stored));
-      this.every(this.chance.between(0, this.world.tickMs), this.world.tickMs, () => this.#tick());
     });
   }
 
-  /** Passes time. Checks that a tick that the daemon leaves out has no effect. */
-  #tick(): void {
-    const { replica } = this;
-    if (replica === null) return;
-    if (this.#writer.isStalled) return this.handle({ kind: "disk-stalled" });
-    const isNeeded = this.world.planted !== null || replica.nextTickMs <= this.clock.localMs();
-    const outputs = this.#step({ kind: "tick" });
-    if (!isNeeded && outputs.length > 0)
-      recordProblem(this.world, `${this.member.name}: a tick that can be left out had an effect: ${outputs[0]?.kind}`);
-    this.#carryOut(outputs);
-    this.#writer.pump();
+  /** Checks that a tick that the loop leaves out has no effect. */
+  #checkTick(replica: Replica): void {
+    const nowMs = this.clock.localMs();
+    const [output] = replica.nextTickMs <= nowMs ? [] : replica.handle({ kind: "tick" }, nowMs);
+    if (output !== undefined)
+      recordProblem(this.world, `${this.member.name}: a tick that can be left out had an effect: ${output.kind}`);
   }
 
   /** A node must not start with a damaged disk. */
@@ -118,7 +119,7 @@ export class SimulatedNode extends SimulatedProcess {
     const changeEvent = world.planted?.changeEvent ?? ((event: TraceEvent) => event);
     const trace = this.trace.open(this.incarnation, this.clock.wallMs(), changeEvent);
     const stored = found === undefined ? undefined : (world.planted?.restore?.(found) ?? found);
-    const replica = new Replica({
+    const options = {
       group: groupName,
       self: this.id,
       raft: world.raft,
@@ -128,10 +129,14 @@ export class SimulatedNode extends SimulatedProcess {
       stored,
       nowMs: this.clock.localMs(),
       apply: appliesOf(this),
-    });
+    };
+    const replica = world.planted === null ? new Replica(options) : new PlantedReplica(options, this, world.planted);
+    const loop = this.#newLoop(trace);
+    loop.add(replica);
     trace.flush();
     const parts = {
       replica,
+      loop,
       trace,
       executor: new Executor(this, replica),
       attempts: new Attempts(this),
@@ -139,7 +144,35 @@ export class SimulatedNode extends SimulatedProcess {
     };
     this.#parts = { ...parts, leases: world.leases === null ? null : new Leases(this, world.leases) };
     this.reachPoint("restored");
+    loop.start();
     this.#parts.executor.start();
+    if (world.planted === null && this.chance.happens(tickCheckChance))
+      this.every(world.tickMs, world.tickMs, () => this.#checkTick(replica));
+  }
+
+  /** Creates the loop of the daemon. The node may crash wherever the loop acts on the world outside. */
+  #newLoop(trace: TraceWriter): Loop {
+    const { tickMs, diskStallMs } = this.world;
+    const isAlive = (): boolean => this.#parts?.trace === trace;
+    let flushedAt = trace.clock;
+    const flush = (): void => {
+      if (!isAlive() || flushedAt === trace.clock) return;
+      flushedAt = trace.clock;
+      this.reachPoint("stepped");
+      trace.flush();
+      this.reachPoint("flushed");
+    };
+    return new Loop({
+      ...{ storage: this.#writes, trace: { flush }, tickMs, diskStallMs },
+      clock: () => this.clock.localMs(),
+      timers: virtualTimers(this),
+      send: (message, clock) => void (isAlive() && this.#send(message, clock)),
+      output: (_group, output) => void (isAlive() && this.#carryOut(output)),
+      gather: () => {},
+      fatal: (error) => {
+        throw error;
+      },
+    });
   }
 
   /**
@@ -154,16 +187,17 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   /** Handles a disk error. The storage is fail-stop, and so is the daemon. A supervisor restarts it. */
-  stopAfterDiskError(): void {
+  #stopAfterDiskError(): void {
     this.#stop("down", "lost");
     const { least, most } = restartAfterMs;
     this.world.scheduler.after(this.chance.between(least, most), () => this.start());
-    throw new Died();
   }
 
   #stop(state: NodeState, fate: WriteFate): void {
     this.state = state;
-    this.#writer.crash(fate);
+    this.#writes.crash(fate);
+    this.#parts?.loop.stop();
+    this.#parts?.trace.close();
     this.#parts?.executor.stop();
     this.#parts = null;
     this.clearInbox();
@@ -171,6 +205,7 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   protected override onError(error: unknown): void {
+    if (error instanceof DiskError) return this.#stopAfterDiskError();
     recordProblem(this.world, `${this.member.name}: ${describeError(error)}`);
     this.flush();
     this.#stop("broken", "lost");
@@ -187,85 +222,46 @@ export class SimulatedNode extends SimulatedProcess {
   /** Handles an incoming message. */
   receive(message: RaftMessage, clock: number): void {
     if (this.isFull) return;
-    // This repeats `enter` without a closure, because messages are by far the most frequent events.
-    if (this.state !== "up") return this.enter(() => this.#deliver(message, clock));
-    try {
-      this.#deliver(message, clock);
-    } catch (error) {
-      this.handleError(error);
-    }
+    this.enter(() => {
+      this.observe(clock);
+      this.handle({ kind: "receive", message });
+    });
   }
 
-  #deliver(message: RaftMessage, clock: number): void {
-    this.observe(clock);
-    this.handle({ kind: "receive", message });
-  }
-
-  /** Passes an event to the core, carries out its outputs, and starts the next writes. */
+  /** Passes an event to the loop. */
   handle(event: RaftEvent): void {
-    if (this.#parts === null) return;
-    this.stepOnly(event);
-    this.#writer.pump();
+    this.#parts?.loop.handle(groupName, event);
   }
 
-  applyCommitted(): void {
-    if (this.replica !== null) this.#carryOut(this.replica.applyCommitted(this.clock.localMs()));
-  }
-
-  /** Passes an event to the core and carries out its outputs, without starting writes. */
-  stepOnly(event: RaftEvent): void {
-    this.#carryOut(this.#step(event));
-  }
-
-  #step(event: RaftEvent, apply?: (changed: RaftEvent) => readonly Output[]): readonly Output[] {
-    const { planted, chance } = this.world;
-    const replica = present(this.replica, "a node that takes a step is up");
-    if (planted === null) return apply === undefined ? replica.handle(event, this.clock.localMs()) : apply(event);
-    const handle = (next: RaftEvent): readonly Output[] => replica.handle(next, this.clock.localMs());
-    const changed = planted.before?.(replica.raft, event, chance) ?? event;
-    const outputs = (apply ?? handle)(changed);
-    return planted.after?.(replica, outputs, event, { handle, clock: this.traceClock }) ?? outputs;
-  }
-
-  #carryOut(outputs: readonly Output[]): void {
-    if (outputs.length === 0) return;
-    let [leaving, answers, removed] = [0, 0, false];
-    for (const output of outputs) {
-      if (output.kind === "removed") removed = true;
-      else if (output.kind === "role" && output.role === "Leader") this.world.stats.elections += 1;
-      else if ("id" in output) answers += 1;
-      else if (isExternal(output)) leaving += 1;
+  #carryOut(output: Output): void {
+    if ("id" in output) {
+      this.#parts?.attempts.settle(output.id, output);
+      return this.reachPoint("answered");
     }
-    if (leaving + answers === 0 && !removed) return;
-    this.reachPoint("stepped");
-    for (const output of outputs) if ("id" in output) this.#parts?.attempts.settle(output.id, output);
-    if (answers > 0) this.reachPoint("answered");
+    switch (output.kind) {
+      case "role":
+        if (output.role === "Leader") this.world.stats.elections += 1;
+        return;
+      case "applied":
+        this.#parts?.attempts.applied(output.index);
+        if (output.vmsChanged) this.#parts?.executor.wake();
+        return;
+      case "fetch-snapshot":
+        return this.#parts?.pull.begin(output.from, output.atLeastIndex);
+      case "removed":
+        return this.later(leaveMs, () => this.#leave());
+    }
+  }
+
+  #leave(): void {
     this.flush();
-    this.reachPoint("flushed");
-    for (const output of outputs) {
-      if (!isExternal(output)) continue;
-      this.#carryOutExternal(output);
-      if (leaving > 1) this.reachPoint("sent");
-      leaving = 0;
-    }
-    if (!removed) return;
     this.#stop("removed", "kept");
     this.host.endFree();
   }
 
-  #carryOutExternal(output: ExternalOutput): void {
-    if (output.kind === "send") this.#send(output.message, output.clock);
-    else if (output.kind === "applied") this.#applied(output.index, output.vmsChanged);
-    else this.#parts?.pull.begin(output.from, output.atLeastIndex);
-  }
-
   #send(message: RaftMessage, clock: number): void {
     this.world.network.carry(this.id, message.to, () => this.world.nodes.get(message.to)?.receive(message, clock));
-  }
-
-  #applied(index: number, vmsChanged: boolean): void {
-    if (vmsChanged) this.later(0, () => this.#parts?.executor.wake());
-    this.#parts?.attempts.applied(index);
+    this.reachPoint("sent");
   }
 
   /** Calls `run` when the state has reached `index`. */
@@ -303,7 +299,7 @@ export class SimulatedNode extends SimulatedProcess {
       this.observe(clock);
       this.disk.readSnapshot((snapshot) => {
         if (snapshot !== undefined && snapshot.applied.index >= atLeastIndex) done(snapshot, this.traceClock);
-        else this.replica?.writeRowsNow();
+        else this.#parts?.loop.writeRowsNow(groupName);
       });
     });
   }
@@ -315,18 +311,11 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   #install(fetched: PulledSnapshot): void {
-    const replica = present(this.replica, "a node that takes a snapshot is up");
+    if (this.#parts === null) return;
+    const { replica, loop } = this.#parts;
     this.reachPoint("staged");
     const before = replica.appliedIndex;
-    const { snapshot } = fetched;
-    const event: RaftEvent = { kind: "snapshot-fetched", snapshot };
-    const install = (changed: RaftEvent): readonly Output[] =>
-      replica.install(
-        changed.kind === "snapshot-fetched" ? { ...fetched, snapshot: changed.snapshot } : fetched,
-        this.clock.localMs(),
-      );
-    this.#carryOut(this.#step(event, install));
+    loop.install(groupName, fetched);
     if (replica.appliedIndex > before) this.world.stats.snapshotsInstalled += 1;
-    this.#writer.pump();
   }
 }

@@ -17,6 +17,8 @@ export abstract class SimulatedProcess {
   /** The number of starts. */
   incarnation = 0;
   #inbox: (() => void)[] = [];
+  /** Work that follows the present event. Null while no event is handled. */
+  #following: (() => void)[] | null = null;
 
   constructor(world: World, chance: Chance) {
     this.world = world;
@@ -56,6 +58,12 @@ export abstract class SimulatedProcess {
     this.world.scheduler.after(delayMs, () => this.runInIncarnation(incarnation, run));
   }
 
+  /** Runs `run` directly after the present event, like the callback of a promise. */
+  soon(run: () => void): void {
+    if (this.#following === null) this.later(0, run);
+    else this.#following.push(run);
+  }
+
   /**
    * Runs `run` if this is still the same incarnation. Connections end with their process, so a later incarnation does
    * not receive answers to an earlier one.
@@ -85,16 +93,20 @@ export abstract class SimulatedProcess {
   }
 
   #enter(run: () => void): void {
+    if (this.#following !== null) return this.#run(run);
+    const { incarnation } = this;
+    const following: (() => void)[] = (this.#following = []);
+    this.#run(run);
+    for (const next of following) if (this.incarnation === incarnation) this.#run(next);
+    this.#following = null;
+  }
+
+  #run(run: () => void): void {
     if (this.state !== "up") return;
     try {
       run();
     } catch (error) {
-      this.handleError(error);
+      if (!(error instanceof Died)) this.onError(error);
     }
-  }
-
-  /** Handles an error that `run` has thrown: the process crashed, or there is a bug. */
-  protected handleError(error: unknown): void {
-    if (!(error instanceof Died)) this.onError(error);
   }
 }

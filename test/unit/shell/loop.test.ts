@@ -2,18 +2,20 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { Loop, type LoopOptions } from "../../../../src/node/host/loop.ts";
-import type { RaftEvent } from "../../../../src/raft/event.ts";
-import type { RaftMessage } from "../../../../src/raft/message.ts";
-import type { Output, Replica } from "../../../../src/replica/replica.ts";
+import { timers } from "../../../src/node/host/timers.ts";
+import { Loop, type LoopOptions } from "../../../src/shell/loop.ts";
+import type { RaftEvent } from "../../../src/raft/event.ts";
+import type { RaftMessage } from "../../../src/raft/message.ts";
+import type { Output, Replica } from "../../../src/replica/replica.ts";
 
 /** Runs a loop with a replica that returns these outputs for any event. Returns the actions of the loop in order. */
 async function actionsAfter(outputs: readonly Output[]): Promise<readonly string[]> {
   const actions: string[] = [];
   const options: LoopOptions = {
-    trace: { flush: () => actions.push("lines") } as unknown as LoopOptions["trace"],
+    trace: { flush: () => actions.push("lines") },
     storage: {} as LoopOptions["storage"],
     clock: () => 0,
+    timers,
     tickMs: 1000,
     diskStallMs: 1000,
     send: () => actions.push("message"),
@@ -74,9 +76,10 @@ function idleLoop(): { loop: Loop; needs: { nextTickMs: number; ticks: number } 
     applyCommitted: () => [],
   };
   const loop = new Loop({
-    trace: { flush: () => {} } as unknown as LoopOptions["trace"],
+    trace: { flush: () => {} },
     storage: {} as LoopOptions["storage"],
     clock: () => performance.now(),
+    timers,
     tickMs: 10,
     diskStallMs: 1000,
     send: () => {},
@@ -93,7 +96,7 @@ test("ticks that no replica needs are left out", async () => {
   const { loop, needs } = idleLoop();
   await pause(300);
   expect(needs.ticks).toBeLessThan(5);
-  await loop.stop();
+  loop.stop();
 });
 
 test("ticks continue as soon as an event makes them necessary", async () => {
@@ -102,5 +105,5 @@ test("ticks continue as soon as an event makes them necessary", async () => {
   needs.nextTickMs = -Infinity;
   loop.handle("meta", { kind: "disconnected", peer: "b" });
   await vi.waitFor(() => expect(needs.ticks).toBeGreaterThan(5), { timeout: 900, interval: 5 });
-  await loop.stop();
+  loop.stop();
 });

@@ -1,26 +1,26 @@
 /**
- * Main loop of the daemon. It collects the events of one turn of the Node.js event loop, lets the replicas process
- * them, and carries out their effects in the order that Raft requires: first trace lines, then messages and the write
- * of the log in parallel.
+ * Main loop of a node. It collects the events of one turn of the event loop, lets the replicas process them, and
+ * carries out their effects in the order that Raft requires: first trace lines, then messages and the write of the log
+ * in parallel.
  *
  * Only one write of the log is in progress at a time. Entries that arrive meanwhile are written together in the next
  * one (group commit). Rows are written in parallel to the log.
  */
 
-import type { RaftEvent } from "../../raft/event.ts";
-import type { GroupId, RaftMessage } from "../../raft/message.ts";
-import type { FetchedSnapshot, Output, Replica } from "../../replica/replica.ts";
-import { applyPatienceMs, type StartedWrite } from "../../replica/pending-write.ts";
-import type { Storage } from "../../storage/storage.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
-
-/** Returns milliseconds of a monotonic clock. */
-export type Clock = () => number;
+import type { RaftEvent } from "../raft/event.ts";
+import type { GroupId, RaftMessage } from "../raft/message.ts";
+import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
+import { applyPatienceMs, type StartedWrite } from "../replica/pending-write.ts";
+import type { GroupWrite } from "../storage/storage.ts";
+import type { TraceWriter } from "../trace/writer-contract.ts";
+import type { Cancel, Clock, Pending, Timers } from "./ports.ts";
 
 export interface LoopOptions {
-  readonly storage: Storage;
-  readonly trace: TraceWriter;
+  readonly storage: { write(writes: readonly GroupWrite[]): Pending<void> };
+  readonly trace: Pick<TraceWriter, "flush">;
+  /** A monotonic clock. */
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly tickMs: number;
   /** If a write takes longer, this node gives up leadership. */
   readonly diskStallMs: number;
@@ -42,14 +42,6 @@ const longestRestMs = 1000;
 
 type Started = readonly [GroupId, Replica, StartedWrite];
 
-/**
- * Runs `work` after the messages of this turn have been sent, so that it does not delay them. They are sent in
- * `nextTick` callbacks, which may be nested.
- */
-function afterSending(work: () => void): void {
-  process.nextTick(() => queueMicrotask(work));
-}
-
 export class Loop {
   /** Time of the latest event that was passed to a replica. */
   nowMs = 0;
@@ -59,7 +51,7 @@ export class Loop {
   #turnAsked = false;
   #writingSinceMs: number | null = null;
   #writesRows = false;
-  #timer: NodeJS.Timeout | null = null;
+  #cancelTick: Cancel | null = null;
   /** Time of the next tick. */
   #tickAtMs = 0;
   /** Ticks are left out at present, because they would do nothing. */
@@ -108,7 +100,7 @@ export class Loop {
   ask(): void {
     if (this.#turnAsked || this.#stopped) return;
     this.#turnAsked = true;
-    setImmediate(() => this.#guard(() => this.#turn()));
+    this.#options.timers.nextTurn(() => this.#guard(() => this.#turn()));
   }
 
   /** Milliseconds since the write of the log that is in progress began; 0: there is none. */
@@ -116,14 +108,12 @@ export class Loop {
     return this.#writingSinceMs === null ? 0 : this.#options.clock() - this.#writingSinceMs;
   }
 
-  /** Stops processing; resolves when no write is in progress. */
-  stop(): Promise<void> {
+  /** Stops processing. Calls `idle` when no write is in progress. */
+  stop(idle: () => void = () => {}): void {
     this.#stopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    return new Promise((resolve) => {
-      this.#idle.push(resolve);
-      this.#notifyIdle();
-    });
+    this.#cancelTick?.();
+    this.#idle.push(idle);
+    this.#notifyIdle();
   }
 
   #readClock(): number {
@@ -133,7 +123,7 @@ export class Loop {
 
   #notifyIdle(): void {
     if (this.#writingSinceMs !== null || this.#writesRows) return;
-    for (const resolve of this.#idle.splice(0)) resolve();
+    for (const idle of this.#idle.splice(0)) idle();
   }
 
   #handleOutputs(group: GroupId, replica: Replica, outputs: readonly Output[]): void {
@@ -146,10 +136,11 @@ export class Loop {
    * Handles the outputs of a group. Messages wait for the end of the turn, and for their trace lines. A reply to a
    * client is sent at once, and its trace lines are written directly afterwards. This is safe even if the process dies
    * in between, because no other node learns anything from the reply. Replies to other nodes are sent after their trace
-   * lines (`peers.ts`).
+   * lines (`node/peers.ts`).
    */
   #deliver(group: GroupId, outputs: readonly Output[]): void {
-    if (outputs.some((output) => "id" in output)) afterSending(() => this.#guard(() => this.#options.trace.flush()));
+    if (outputs.some((output) => "id" in output))
+      this.#options.timers.afterSending(() => this.#guard(() => this.#options.trace.flush()));
     for (const output of outputs) {
       if (output.kind === "send") {
         this.#messages.push(output);
@@ -171,11 +162,11 @@ export class Loop {
     if (messages.length > 0) this.#options.trace.flush();
     for (const { message, clock } of messages) this.#options.send(message, clock);
     if (messages.length === 0) this.#startWrites();
-    else afterSending(() => this.#guard(() => this.#startWrites()));
+    else this.#options.timers.afterSending(() => this.#guard(() => this.#startWrites()));
     // Messages leave at the end of this turn of the event loop. Apply entries after that, so that the receivers do not
     // wait for it.
     if (messages.length === 0) this.#applyCommitted();
-    else setImmediate(() => this.#guard(() => this.#applyCommitted()));
+    else this.#options.timers.nextTurn(() => this.#guard(() => this.#applyCommitted()));
   }
 
   /**
@@ -269,10 +260,10 @@ export class Loop {
 
   #tickAfter(ms: number): void {
     if (this.#stopped) return;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#cancelTick?.();
     this.#tickAtMs = this.#options.clock() + ms;
     this.#isResting = ms > this.#options.tickMs;
-    this.#timer = setTimeout(() => this.#tick(), ms);
+    this.#cancelTick = this.#options.timers.after(ms, () => this.#tick());
   }
 
   #guard(work: () => void): void {
@@ -285,7 +276,7 @@ export class Loop {
 
   #fail(error: unknown): void {
     this.#stopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#cancelTick?.();
     this.#writingSinceMs = null;
     this.#writesRows = false;
     this.#notifyIdle();

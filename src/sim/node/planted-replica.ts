@@ -1,0 +1,41 @@
+/** A replica whose steps and writes pass through a planted bug. */
+
+import type { RaftEvent } from "../../raft/event.ts";
+import type { StartedWrite } from "../../replica/pending-write.ts";
+import { Replica, type Output, type ReplicaOptions } from "../../replica/replica.ts";
+import type { PlantedBug } from "../planted/planted-bug.ts";
+import type { SimulatedNode } from "./node.ts";
+
+export class PlantedReplica extends Replica {
+  readonly #node: SimulatedNode;
+  readonly #planted: PlantedBug;
+
+  constructor(options: ReplicaOptions, node: SimulatedNode, planted: PlantedBug) {
+    super(options);
+    this.#node = node;
+    this.#planted = planted;
+  }
+
+  override handle(event: RaftEvent, nowMs: number): readonly Output[] {
+    const handle = (next: RaftEvent): readonly Output[] => super.handle(next, nowMs);
+    const outputs = handle(this.#planted.before?.(this.raft, event, this.#node.world.chance) ?? event);
+    return this.#planted.after?.(this, outputs, event, { handle, clock: this.#node.traceClock }) ?? outputs;
+  }
+
+  /** A bug that changes steps may act in every tick. */
+  override get nextTickMs(): number {
+    return (this.#planted.before ?? this.#planted.after) === undefined ? super.nextTickMs : -Infinity;
+  }
+
+  override startWrite(nowMs: number): StartedWrite | undefined {
+    return this.#changed(super.startWrite(nowMs));
+  }
+
+  override startRows(nowMs: number): StartedWrite | undefined {
+    return this.#changed(super.startRows(nowMs));
+  }
+
+  #changed(started: StartedWrite | undefined): StartedWrite | undefined {
+    return started === undefined ? undefined : (this.#planted.write?.(started) ?? started);
+  }
+}

@@ -1,0 +1,65 @@
+/** Timers and pending results for the shells of a simulated node. They end with its process. */
+
+import type { Cancel, Pending, Timers } from "../../shell/ports.ts";
+import type { SimulatedNode } from "./node.ts";
+
+/** Events that arrive within this time belong to one turn. */
+const turnMs = 0.1;
+/** A timer is late by up to this time, so that nodes that start together do not stay in step. */
+const lateMs = 1;
+
+export function virtualTimers(node: SimulatedNode): Timers {
+  const after = (ms: number, work: () => void): Cancel => {
+    let isCancelled = false;
+    node.later(node.clock.trueMs(ms) + node.chance.between(0, lateMs), () => void (isCancelled || work()));
+    return () => void (isCancelled = true);
+  };
+  return {
+    after,
+    every(periodMs, work) {
+      let isCancelled = false;
+      node.every(node.chance.between(0, periodMs), periodMs, () => void (isCancelled || work()));
+      return () => void (isCancelled = true);
+    },
+    nextTurn: (work) => node.later(turnMs, work),
+    afterSending: (work) => node.soon(work),
+  };
+}
+
+/**
+ * Starts an operation, like `new Promise`. Only its first outcome counts. The caller must call `then` during the
+ * present event.
+ */
+export function pending<Value>(
+  node: SimulatedNode,
+  start: (done: (value: Value) => void, failed: (error: unknown) => void) => void,
+): Pending<Value> {
+  const outcome = new Outcome<Value>(node);
+  start(outcome.done, outcome.failed);
+  return outcome;
+}
+
+class Outcome<Value> implements Pending<Value> {
+  readonly #node: SimulatedNode;
+  #isOpen = true;
+  #onDone: ((value: Value) => void) | null = null;
+  #onFailed: ((error: unknown) => void) | null = null;
+
+  constructor(node: SimulatedNode) {
+    this.#node = node;
+  }
+
+  readonly done = (value: Value): void => this.#end(() => this.#onDone?.(value));
+  readonly failed = (error: unknown): void => this.#end(() => this.#onFailed?.(error));
+
+  // oxlint-disable-next-line unicorn/no-thenable -- the shells take promises and these objects alike
+  then(done: (value: Value) => void, failed: (error: unknown) => void): void {
+    this.#onDone = done;
+    this.#onFailed = failed;
+  }
+
+  #end(report: () => void): void {
+    if (this.#isOpen) this.#node.soon(report);
+    this.#isOpen = false;
+  }
+}
