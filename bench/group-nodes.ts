@@ -7,7 +7,8 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { encodeEnvelope } from "../src/machine/envelope.ts";
-import { type Attempt, Attempts } from "../src/node/requests/attempts.ts";
+import { type Attempt, Attempts } from "../src/shell/attempts.ts";
+import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
 import { timers } from "../src/node/host/timers.ts";
 import { Loop } from "../src/shell/loop.ts";
 import type { Member } from "../src/raft/configuration.ts";
@@ -155,7 +156,7 @@ function initialise(attempts: Attempts): Promise<void> {
  */
 async function change(attempts: Attempts, wanted: ConfigurationChange, deadline: number): Promise<void> {
   for (;;) {
-    const attempt: Attempt = await attempts.change(wanted, patienceMs);
+    const attempt: Attempt = await new Promise((done) => attempts.change(wanted, patienceMs, done));
     if (attempt.kind === "changed") return;
     await waitUntil(deadline, `${JSON.stringify(wanted)} is done, it is ${JSON.stringify(attempt)}`);
   }
@@ -226,7 +227,14 @@ function openLoop(
       stored: undefined,
       nowMs: clock(),
     });
-    const attempts = new Attempts(group, loop, clock, open);
+    const attempts = new Attempts({
+      group,
+      loop,
+      clock,
+      wallClock: Date.now,
+      bound: open,
+      count: new ProposalCount(group),
+    });
     loop.add(replica);
     here.push(attempts);
     seats.set(group, { loop, replica, attempts });

@@ -5,7 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 import { encodeEnvelope } from "../src/machine/envelope.ts";
-import type { Attempts } from "../src/node/requests/attempts.ts";
+import type { Attempts } from "../src/shell/attempts.ts";
 import { machineCpuSeconds, usageOf } from "./children.ts";
 import { GroupNodes } from "./group-nodes.ts";
 import type { GroupsFigures, GroupsPoint, GroupsSetting } from "./growth-axes.ts";

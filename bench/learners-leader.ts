@@ -11,7 +11,7 @@ import { newestLevel } from "../src/machine/model/level.ts";
 import { timers } from "../src/node/host/timers.ts";
 import { Loop } from "../src/shell/loop.ts";
 import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
-import { Attempts } from "../src/node/requests/attempts.ts";
+import { Attempts } from "../src/shell/attempts.ts";
 import type { Configuration } from "../src/raft/configuration.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions, type RaftState } from "../src/raft/state.ts";
@@ -91,7 +91,14 @@ class Leader {
       gather: (busy) => attempts.gather(busy),
       fatal: stop,
     });
-    const attempts = new Attempts(group, loop, clock, 1000, new ProposalCount(group));
+    const attempts = new Attempts({
+      group,
+      loop,
+      clock,
+      wallClock: Date.now,
+      bound: 1000,
+      count: new ProposalCount(group),
+    });
     const replica = new Replica({
       ...{ group, self: self.id, raft: defaultRaftOptions, rows: { maxRows: 65_536, maxDelayMs: 500 } },
       ...{ random: seededRandom(1), trace, nowMs: 0, stored: undefined },

@@ -19,6 +19,7 @@ import {
   openTraceWithUpkeep,
   qemuDescriber,
   serverCheck,
+  wallClock,
 } from "./host/concrete.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
 import { identify } from "./host/identify.ts";
@@ -36,7 +37,7 @@ import { Levels } from "./membership/levels.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network } from "./network.ts";
 import { askLevelTask, askPeer } from "./peers.ts";
-import { Attempts } from "./requests/attempts.ts";
+import { Attempts } from "../shell/attempts.ts";
 import { ProposalCount } from "./metrics/proposal-count.ts";
 import { Monitoring } from "./monitoring.ts";
 import { Requests } from "./requests/requests.ts";
@@ -105,7 +106,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     fatal: fail,
   });
   loop.add(replica);
-  const attempts = new Attempts(group, loop, node.clock, maxOpenRequests, new ProposalCount(group, registry));
+  const attempts = new Attempts({ ...node, loop, bound: maxOpenRequests, count: new ProposalCount(group, registry) });
   const requests: Requests = new Requests(group, replica, attempts, node.clock, {
     ...node,
     ask: (leader, of, question, timeoutMs) => askPeer(network.transport, trace, leader, of, question, timeoutMs),
@@ -186,6 +187,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     replica,
     traceCheck: config.traceCheck === null ? null : new TraceCheck(config.traceCheck, log.for("trace")),
     clock: monotonicClock,
+    wallClock,
     timers,
     machine: () => replica.machine,
     addressOf,

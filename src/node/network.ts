@@ -36,7 +36,7 @@ import type { Levels } from "./membership/levels.ts";
 import { Membership } from "./membership/membership.ts";
 import type { Monitoring } from "./monitoring.ts";
 import { askVmHere, peerHandlers, type VmHere } from "./peers.ts";
-import type { Attempts } from "./requests/attempts.ts";
+import type { Attempts } from "../shell/attempts.ts";
 import { Followers } from "./requests/followers.ts";
 import type { Requests } from "./requests/requests.ts";
 import { machineUse } from "./services/machine-use.ts";

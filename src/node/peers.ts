@@ -15,7 +15,7 @@ import type { KeyQuestion } from "./membership/certificates.ts";
 import type { LevelTask } from "./membership/level-raise.ts";
 import type { Log } from "./host/log.ts";
 import type { Loop } from "../shell/loop.ts";
-import type { Attempt } from "./requests/attempts.ts";
+import type { Attempt } from "../shell/attempts.ts";
 import type { Question, Requests } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
 

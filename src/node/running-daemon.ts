@@ -26,7 +26,7 @@ import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Monitoring } from "./monitoring.ts";
 import type { Network } from "./network.ts";
 import { fetchSnapshot } from "./peers.ts";
-import type { Attempts } from "./requests/attempts.ts";
+import type { Attempts } from "../shell/attempts.ts";
 import type { Requests } from "./requests/requests.ts";
 import type { Executor } from "./worker/executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";

@@ -86,6 +86,8 @@ export const build = readBuildInfo();
 /** Monotonic clock, in milliseconds. */
 export const monotonicClock: Clock = () => performance.now();
 
+export const wallClock: Clock = () => Date.now();
+
 /** Clock for leases. All processes of the machine read the same time. */
 export const leaseClock: Clock = sinceBootMs;
 

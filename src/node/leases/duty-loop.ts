@@ -17,7 +17,7 @@ import type {
   PendingRenewal,
   Submission,
 } from "../../worker/duties/duty-event.ts";
-import type { Attempt } from "../requests/attempts.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 import type { Log } from "../host/log.ts";
 import type { FailoverCount } from "../metrics/failover-count.ts";
 import type { Clock } from "../../shell/ports.ts";

@@ -12,7 +12,7 @@ import { configurationInForce } from "../../raft/state.ts";
 import { nextRaiseStep, obstacleNow, type Raise, type RaiseStep } from "../../replica/raise-rules.ts";
 import type { ProgramLevels } from "../../transport/messages.generated.ts";
 import type { PeerContact } from "../../transport/transport.ts";
-import type { Attempt } from "../requests/attempts.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 import type { LevelsOptions } from "./levels.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 

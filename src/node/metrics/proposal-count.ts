@@ -2,7 +2,7 @@
 
 import { type Counter, type Histogram, Registry } from "../../metrics/registry.ts";
 import type { GroupId } from "../../raft/message.ts";
-import type { Attempt } from "../requests/attempts.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 
 export class ProposalCount {
   readonly #committed: Counter;

@@ -11,7 +11,7 @@ import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../replica/traced.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { Attempt, Attempts } from "./attempts.ts";
+import type { Attempt, Attempts } from "../../shell/attempts.ts";
 import type { LevelQuestion, LevelRaise } from "../membership/level-raise.ts";
 import type { Clock } from "../../shell/ports.ts";
 
@@ -204,11 +204,11 @@ export class Requests {
       case "change": {
         const refusal = this.#parts.levelRaise().refusalOfChange;
         return refusal === null
-          ? this.#attempts.change(question.change, timeoutMs)
+          ? new Promise((done) => this.#attempts.change(question.change, timeoutMs, done))
           : Promise.resolve({ kind: "refused", refusal });
       }
       case "transfer":
-        return this.#attempts.transfer(question.to, timeoutMs);
+        return new Promise((done) => this.#attempts.transfer(question.to, timeoutMs, done));
       case "renew-lease":
         return this.#parts.renew(question.node, question.epoch, timeoutMs);
       case "assert-off":

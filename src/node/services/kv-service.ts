@@ -22,7 +22,7 @@ import type { PutInFrame } from "../../transport/put-frame.ts";
 import type { CallContext, ServiceHandlers, SessionHandler, SessionStream } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { clientIdOf } from "../requests/client-id.ts";
-import type { Answered, Attempt } from "../requests/attempts.ts";
+import type { Answered, Attempt } from "../../shell/attempts.ts";
 import { maxMessageBytes } from "../host/concrete.ts";
 import { envelopeOf, hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";

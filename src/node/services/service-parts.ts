@@ -11,7 +11,7 @@ import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Caller } from "../../transport/caller.ts";
 import { clientIdOf } from "../requests/client-id.ts";
-import type { Attempts } from "../requests/attempts.ts";
+import type { Attempts } from "../../shell/attempts.ts";
 import type { Followers } from "../requests/followers.ts";
 import type { Requests } from "../requests/requests.ts";
 import { freshness } from "./views.ts";

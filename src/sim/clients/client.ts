@@ -12,7 +12,7 @@ import type { Chance } from "../world/chance.ts";
 import { programCommand } from "./program-commands.ts";
 import type { History, ReadAnswer } from "./history.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { Attempt } from "../world/question.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 import { isGone } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 
@@ -346,7 +346,7 @@ export class Client {
       const answer = (attempt: Attempt): void => {
         network.carry(node.id, me, () => {
           if (finished) return;
-          if (attempt.kind === "refused" || attempt.kind === "lost") return again();
+          if (attempt.kind === "refused" || attempt.kind === "lost" || attempt.kind === "late") return again();
           finished = true;
           done(attempt);
           this.#finish();

@@ -20,7 +20,7 @@ import { leaderOf } from "../world/operator.ts";
 import type { Operator } from "../world/operator.ts";
 import { advance } from "../world/time-steps.ts";
 import type { Pause } from "../world/time-steps.ts";
-import type { Attempt } from "../world/question.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 import { firstDifference } from "./watched.ts";
 import { recordProblem, isGone } from "../world/world.ts";
 import type { World } from "../world/world.ts";

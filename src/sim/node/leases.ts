@@ -19,7 +19,7 @@ import type {
 import { WorkerLease } from "../../worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseQuestion, LeaseTimes } from "../../worker/lease/worker-lease.ts";
 import type { SimulatedNode } from "./node.ts";
-import type { Attempt } from "../world/question.ts";
+import type { Attempt } from "../../shell/attempts.ts";
 
 export interface LeaseWorld {
   readonly terms: LeaseTerms;

@@ -1,9 +1,10 @@
 /** The parts of a simulated node while its daemon runs. */
 
 import type { Replica } from "../../replica/replica.ts";
+import type { Attempts } from "../../shell/attempts.ts";
 import type { Loop } from "../../shell/loop.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
-import type { Attempts } from "./attempts.ts";
+import type { Forwarding } from "./forwarding.ts";
 import type { Executor } from "./executor.ts";
 import type { Leases } from "./leases.ts";
 import type { SnapshotPull } from "./snapshot-pull.ts";
@@ -15,6 +16,7 @@ export interface NodeParts {
   readonly trace: TraceWriter;
   readonly executor: Executor;
   readonly attempts: Attempts;
+  readonly forwarding: Forwarding;
   readonly pull: SnapshotPull;
   /** Null if workers hold no leases in this simulation. */
   readonly leases: Leases | null;

@@ -5,12 +5,13 @@ import type { Member } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
 import { Replica } from "../../replica/replica.ts";
 import type { Output } from "../../replica/replica.ts";
+import { Attempts, type Attempt } from "../../shell/attempts.ts";
 import { Loop } from "../../shell/loop.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { appliesOf } from "./applies.ts";
-import { Attempts } from "./attempts.ts";
+import { Forwarding } from "./forwarding.ts";
 import { Died, type CrashPoint } from "./crash-point.ts";
 import { Executor } from "./executor.ts";
 import { disconnectPeers, isMachineReachable } from "./peer-disconnection.ts";
@@ -23,7 +24,7 @@ import type { NodeDisk, SnapshotOnDisk, WriteFate } from "../disk/node-disk.ts";
 import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
 import { PlantedReplica } from "./planted-replica.ts";
 import { virtualTimers } from "./virtual-timers.ts";
-import type { Attempt, Question } from "../world/question.ts";
+import type { Question } from "../world/question.ts";
 import { SimulatedProcess, restartAfterMs } from "./simulated-process.ts";
 import { SnapshotPull, type PulledSnapshot } from "./snapshot-pull.ts";
 import { clusterId, recordProblem, describeError, groupName, type NodeState, type World } from "../world/world.ts";
@@ -32,6 +33,8 @@ import { clusterId, recordProblem, describeError, groupName, type NodeState, typ
 const tickCheckChance = 0.1;
 /** Time in which a node that was removed sends its last messages. */
 const leaveMs = 1;
+const maxOpenRequests = 100_000;
+const expireEveryMs = 500;
 
 export class SimulatedNode extends SimulatedProcess {
   readonly member: Member;
@@ -133,18 +136,25 @@ export class SimulatedNode extends SimulatedProcess {
     const replica = world.planted === null ? new Replica(options) : new PlantedReplica(options, this, world.planted);
     const loop = this.#newLoop(trace);
     loop.add(replica);
+    const attempts = new Attempts({
+      ...{ group: groupName, loop, bound: maxOpenRequests, count: { add: () => {} } },
+      clock: () => this.clock.localMs(),
+      wallClock: () => this.clock.wallMs(),
+    });
     trace.flush();
     const parts = {
       replica,
       loop,
       trace,
       executor: new Executor(this, replica),
-      attempts: new Attempts(this),
+      attempts,
+      forwarding: new Forwarding(this, attempts),
       pull: new SnapshotPull(this),
     };
     this.#parts = { ...parts, leases: world.leases === null ? null : new Leases(this, world.leases) };
     this.reachPoint("restored");
     loop.start();
+    this.every(expireEveryMs, expireEveryMs, () => attempts.expire());
     this.#parts.executor.start();
     if (world.planted === null && this.chance.happens(tickCheckChance))
       this.every(world.tickMs, world.tickMs, () => this.#checkTick(replica));
@@ -168,7 +178,7 @@ export class SimulatedNode extends SimulatedProcess {
       timers: virtualTimers(this),
       send: (message, clock) => void (isAlive() && this.#send(message, clock)),
       output: (_group, output) => void (isAlive() && this.#carryOut(output)),
-      gather: () => {},
+      gather: (busy) => this.#parts?.attempts.gather(busy),
       fatal: (error) => {
         throw error;
       },
@@ -234,16 +244,13 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   #carryOut(output: Output): void {
-    if ("id" in output) {
-      this.#parts?.attempts.settle(output.id, output);
-      return this.reachPoint("answered");
-    }
+    if (this.#parts?.attempts.settle(output) === true) return this.reachPoint("answered");
     switch (output.kind) {
       case "role":
         if (output.role === "Leader") this.world.stats.elections += 1;
         return;
       case "applied":
-        this.#parts?.attempts.applied(output.index);
+        this.#parts?.forwarding.applied(output.index);
         if (output.vmsChanged) this.#parts?.executor.wake();
         return;
       case "fetch-snapshot":
@@ -266,7 +273,7 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Calls `run` when the state has reached `index`. */
   whenApplied(index: number, run: () => void): void {
-    this.#parts?.attempts.whenApplied(index, run);
+    this.#parts?.forwarding.whenApplied(index, run);
   }
 
   /** Appends a trace line that must be written before the action that it reports. */
@@ -282,14 +289,14 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Makes one attempt at `question`, here or at the leader that this node knows. */
   ask(question: Question, done: (attempt: Attempt) => void): void {
-    this.#parts?.attempts.ask(question, done);
+    this.#parts?.forwarding.ask(question, done);
   }
 
   /** Handles a request that another node has forwarded. */
   answerForwarded(question: Question, clock: number, done: (attempt: Attempt, clock: number) => void): void {
     this.enter(() => {
       this.observe(clock);
-      this.#parts?.attempts.answerForwarded(question, done);
+      this.#parts?.forwarding.answerForwarded(question, done);
     });
   }
 

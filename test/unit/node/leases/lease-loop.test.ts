@@ -1,7 +1,7 @@
 /** A worker renews its lease in time despite elections and lost answers (row W6). */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Attempt, Attempts } from "../../../../src/node/requests/attempts.ts";
+import type { Attempt, Attempts } from "../../../../src/shell/attempts.ts";
 import { parseConfig } from "../../../../src/node/host/config.ts";
 import { makeLog } from "../../../../src/node/host/log.ts";
 import { Requests } from "../../../../src/node/requests/requests.ts";

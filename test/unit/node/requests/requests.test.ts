@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { decodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
-import type { Attempt, Attempts } from "../../../../src/node/requests/attempts.ts";
+import type { Attempt, Attempts } from "../../../../src/shell/attempts.ts";
 import { Requests } from "../../../../src/node/requests/requests.ts";
 import type { Replica } from "../../../../src/replica/replica.ts";
 

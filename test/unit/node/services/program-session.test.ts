@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/errors.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
-import type { Answered, Attempt } from "../../../../src/node/requests/attempts.ts";
+import type { Answered, Attempt } from "../../../../src/shell/attempts.ts";
 import { kvService } from "../../../../src/node/services/kv-service.ts";
 import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
 import { type SessionRequest, writeSessionRequest } from "../../../../src/transport/messages.generated.ts";

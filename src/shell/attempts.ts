@@ -1,13 +1,12 @@
 /** Pending requests of this node to its own Raft core, collected into batches. */
 
-import type { Payload } from "../../entry.ts";
-import type { Reply } from "../../machine/model/commands.ts";
-import type { ConfigurationChange, Proposal, Refusal } from "../../raft/event.ts";
-import type { GroupId, NodeId } from "../../raft/message.ts";
-import type { Output } from "../../replica/replica.ts";
-import type { Loop } from "../../shell/loop.ts";
-import type { Clock } from "../../shell/ports.ts";
-import { ProposalCount } from "../metrics/proposal-count.ts";
+import type { Payload } from "../entry.ts";
+import type { Reply } from "../machine/model/commands.ts";
+import type { ConfigurationChange, Proposal, Refusal } from "../raft/event.ts";
+import type { GroupId, NodeId } from "../raft/message.ts";
+import type { Output } from "../replica/replica.ts";
+import type { Loop } from "./loop.ts";
+import type { Clock } from "./ports.ts";
 import { OpenAttempts } from "./open-attempts.ts";
 
 /** Result of one attempt. */
@@ -69,21 +68,36 @@ class Open implements Proposal {
 /** Payload of attempts that are not proposals. */
 const noPayload = new Uint8Array(0);
 
+export interface AttemptsOptions {
+  readonly group: GroupId;
+  readonly loop: Loop;
+  /** The clock of the loop. */
+  readonly clock: Clock;
+  /** The time that new entries get. */
+  readonly wallClock: Clock;
+  /** Maximum number of attempts without an answer. */
+  readonly bound: number;
+  /** Counts proposals by their result and duration. */
+  readonly count: { add(kind: Attempt["kind"], ms: number): void };
+}
+
 /** Pending attempts of this node on one group. Their number is limited; further ones are refused at once. */
 export class Attempts {
   readonly #group: GroupId;
   readonly #loop: Loop;
   readonly #clock: Clock;
+  readonly #wallClock: Clock;
   readonly #bound: number;
-  readonly #count: ProposalCount;
+  readonly #count: AttemptsOptions["count"];
   readonly #open = new OpenAttempts<Open>();
   #proposals: Proposal[] = [];
   #reads: number[] = [];
 
-  constructor(group: GroupId, loop: Loop, clock: Clock, bound: number, count = new ProposalCount(group)) {
+  constructor({ group, loop, clock, wallClock, bound, count }: AttemptsOptions) {
     this.#group = group;
     this.#loop = loop;
     this.#clock = clock;
+    this.#wallClock = wallClock;
     this.#bound = bound;
     this.#count = count;
   }
@@ -114,21 +128,15 @@ export class Attempts {
     this.#loop.ask();
   }
 
-  change(change: ConfigurationChange, timeoutMs: number): Promise<Attempt> {
-    return this.#single(timeoutMs, (id) =>
-      this.#loop.handle(this.#group, { kind: "change", id, change, timeMs: Date.now() }),
-    );
+  change(change: ConfigurationChange, timeoutMs: number, done: Answered): void {
+    const open = this.#enter(timeoutMs, done);
+    if (open !== null)
+      this.#loop.handle(this.#group, { kind: "change", id: open.id, change, timeMs: this.#wallClock() });
   }
 
-  transfer(to: NodeId | null, timeoutMs: number): Promise<Attempt> {
-    return this.#single(timeoutMs, (id) => this.#loop.handle(this.#group, { kind: "transfer", id, to }));
-  }
-
-  #single(timeoutMs: number, act: (id: number) => void): Promise<Attempt> {
-    return new Promise((resolve) => {
-      const open = this.#enter(timeoutMs, resolve);
-      if (open !== null) act(open.id);
-    });
+  transfer(to: NodeId | null, timeoutMs: number, done: Answered): void {
+    const open = this.#enter(timeoutMs, done);
+    if (open !== null) this.#loop.handle(this.#group, { kind: "transfer", id: open.id, to });
   }
 
   #enter(
@@ -156,7 +164,7 @@ export class Attempts {
     if (this.#proposals.length > (busy ? Math.max(leastBatch, this.#open.size * batchShare) : 0)) {
       const proposals = this.#proposals;
       this.#proposals = [];
-      this.#loop.handle(this.#group, { kind: "propose", proposals, timeMs: Date.now() });
+      this.#loop.handle(this.#group, { kind: "propose", proposals, timeMs: this.#wallClock() });
     }
     if (this.#reads.length === 0) return;
     const ids = this.#reads;

@@ -3,25 +3,24 @@
  */
 
 import { encodeEnvelope } from "../../machine/envelope.ts";
-import type { Proposal } from "../../raft/event.ts";
 import { isVmCommand } from "../../replica/traced.ts";
 import type { SimulatedNode } from "./node.ts";
-import type { Attempt, Question } from "../world/question.ts";
+import type { Attempt, Attempts } from "../../shell/attempts.ts";
+import type { Question } from "../world/question.ts";
 
 type Done = (attempt: Attempt) => void;
 
-/** Proposals within this time form one batch. */
-const gatherMs = 0.2;
+/** Longer than callers wait, so that they also get late answers. */
+const timeoutMs = 10_000;
 
-export class Attempts {
+export class Forwarding {
   readonly #node: SimulatedNode;
-  readonly #open = new Map<number, Done>();
-  #nextId = 1;
-  #proposals: Proposal[] = [];
+  readonly #attempts: Attempts;
   #waiters: { readonly index: number; readonly run: () => void }[] = [];
 
-  constructor(node: SimulatedNode) {
+  constructor(node: SimulatedNode, attempts: Attempts) {
     this.#node = node;
+    this.#attempts = attempts;
   }
 
   /** Makes one attempt at `question`. Requests and answers between nodes carry the logical clock, like messages. */
@@ -30,7 +29,7 @@ export class Attempts {
     const raft = node.replica?.raft;
     if (raft === undefined) return;
     // A follower's core asks the leader for a read index by itself.
-    if (raft.role === "Leader" || question.kind === "read-index") return this.#attempt(question, done);
+    if (raft.role === "Leader" || question.kind === "read-index") return this.attemptHere(question, timeoutMs, done);
     const { leader } = raft;
     if (leader === null)
       return done({ kind: "refused", refusal: { code: "NO_LEADER", message: "no leader is known", leader: null } });
@@ -57,17 +56,10 @@ export class Attempts {
    * answer is sent.
    */
   answerForwarded(question: Question, done: (attempt: Attempt, clock: number) => void): void {
-    this.#attempt(question, (attempt) => {
+    this.attemptHere(question, timeoutMs, (attempt) => {
       this.#node.flush();
       done(attempt, this.#node.traceClock);
     });
-  }
-
-  /** Handles the answer of the core. */
-  settle(id: number, attempt: Attempt): void {
-    const done = this.#open.get(id);
-    this.#open.delete(id);
-    done?.(attempt);
   }
 
   /** Calls `run` when the state has reached `index`. */
@@ -84,34 +76,22 @@ export class Attempts {
     for (const waiter of ready) waiter.run();
   }
 
-  #attempt(question: Question, done: Done): void {
-    if (question.kind === "renew-lease") {
-      return this.#node.parts?.leases?.renew(question.node, question.epoch, done);
-    }
-    const id = this.#nextId++;
-    this.#open.set(id, done);
-    const node = this.#node;
+  /** Makes one attempt at this node, which should be the leader. */
+  attemptHere(question: Question, withinMs: number, done: Done): void {
     switch (question.kind) {
       case "submit": {
         const { envelope } = question;
-        this.#proposals.push({
-          id,
-          kind: isVmCommand(envelope.command) ? "vm" : "command",
-          payload: encodeEnvelope(envelope),
-        });
-        if (this.#proposals.length === 1) node.later(gatherMs, () => this.#gather());
-        return;
+        const kind = isVmCommand(envelope.command) ? "vm" : "command";
+        return this.#attempts.propose(kind, encodeEnvelope(envelope), withinMs, done);
       }
       case "read-index":
-        return node.handle({ kind: "read", ids: [id] });
+        return this.#attempts.read(withinMs, done);
       case "change":
-        return node.handle({ kind: "change", id, change: question.change, timeMs: node.clock.wallMs() });
+        return this.#attempts.change(question.change, withinMs, done);
       case "transfer":
-        return node.handle({ kind: "transfer", id, to: question.to });
+        return this.#attempts.transfer(question.to, withinMs, done);
+      case "renew-lease":
+        return this.#node.parts?.leases?.renew(question.node, question.epoch, done);
     }
-  }
-
-  #gather(): void {
-    this.#node.handle({ kind: "propose", proposals: this.#proposals.splice(0), timeMs: this.#node.clock.wallMs() });
   }
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { OpenAttempts } from "../../../../src/node/requests/open-attempts.ts";
+import { OpenAttempts } from "../../../src/shell/open-attempts.ts";
 
 test("a waiting attempt is found by its id exactly once", () => {
   fc.assert(
