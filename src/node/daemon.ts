@@ -110,8 +110,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const requests: Requests = new Requests(group, replica, attempts, node.clock, {
     ...node,
     ask: (leader, of, question, timeoutMs) => askPeer(network.transport, trace, leader, of, question, timeoutMs),
-    renew: (worker, epoch, timeoutMs) => leases.duties.renew(worker, epoch, timeoutMs),
-    assertOff: (worker, asserted) => leases.duties.assertOff(worker, asserted),
+    renew: (worker, epoch, timeoutMs) => new Promise((done) => leases.duties.renew(worker, epoch, timeoutMs, done)),
+    assertOff: (worker, asserted) => new Promise((done) => leases.duties.assertOff(worker, asserted, done)),
     levelRaise: () => levels.raise,
   });
   const levels: Levels = new Levels({

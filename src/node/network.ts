@@ -24,6 +24,7 @@ import {
 } from "./host/concrete.ts";
 import type { DaemonConfig } from "./host/config.ts";
 import type { Log } from "./host/log.ts";
+import { promiseOf } from "./host/task-promise.ts";
 import type { Loop } from "../shell/loop.ts";
 import { DaemonPort } from "./host/daemon-port.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
@@ -167,7 +168,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     clusterId: () => identity.clusterId,
     epoch: () => identity.epoch,
     followers: new Followers(requests, monotonicClock),
-    acquireLease: (timeoutMs) => leases.worker.acquire(timeoutMs),
+    acquireLease: (timeoutMs) => promiseOf(leases.worker.acquire(timeoutMs)),
     leaseLeftMs: () => leases.worker.leftMs(),
     health: leases.duties.health,
     membership: () => network().membership,

@@ -1,16 +1,18 @@
 /** The leases of a node: its own lease as a worker, and the leases of all workers while it is the leader. */
 
+import { randomUUID } from "node:crypto";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { leaseClock, monotonicClock } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
-import { DutyLoop } from "./duty-loop.ts";
+import { DutyLoop } from "../../shell/duty-loop.ts";
 import type { FailoverCount } from "../metrics/failover-count.ts";
 import type { Executor } from "../worker/executor.ts";
-import { LeaseLoop } from "./lease-loop.ts";
+import { LeaseLoop } from "../../shell/lease-loop.ts";
 import type { Log } from "../host/log.ts";
+import { timers } from "../host/timers.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface LeasesOptions {
@@ -23,6 +25,8 @@ export interface LeasesOptions {
   readonly log: Log;
   readonly failoverCount: FailoverCount;
 }
+
+const noRoomPauseMs = 2_000;
 
 export class Leases {
   readonly duties: DutyLoop;
@@ -39,13 +43,15 @@ export class Leases {
       options.trace.flush();
     };
     this.duties = new DutyLoop({
-      ...{ policy: config.failover, replica, requests, trace },
+      ...{ policy: config.failover, noRoomPauseMs, replica, requests, trace },
+      sessionId: randomUUID(),
       clock: monotonicClock,
       log: log.for("failover", replica.raft.group),
       count: failoverCount,
     });
     this.worker = new LeaseLoop({
-      ...{ self, terms: config.lease, machine: () => replica.machine, requests, trace },
+      ...{ self, terms: config.lease, machine: () => replica.machine, requests, trace, timers },
+      sessionId: randomUUID(),
       clock: leaseClock,
       vms: executor.leased,
       log: log.for("lease", replica.raft.group),

@@ -3,6 +3,7 @@
  * were checked, and it reports to the cluster how full the budget of the traces is.
  */
 
+import { randomUUID } from "node:crypto";
 import { levelOf, traceLevel } from "../../machine/model/level.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import { keptCheckpoints } from "../../machine/model/checkpoint-record.ts";
@@ -10,7 +11,8 @@ import { listCheckpoints } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { OwnSession } from "../requests/own-session.ts";
+import { promiseOf } from "../host/task-promise.ts";
+import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface TraceKeepingOptions {
@@ -34,7 +36,7 @@ export class TraceKeeping {
 
   constructor(options: TraceKeepingOptions) {
     this.#options = options;
-    this.#session = new OwnSession(options.requests);
+    this.#session = new OwnSession(options.requests, randomUUID());
   }
 
   /** Must be called periodically. */
@@ -54,7 +56,7 @@ export class TraceKeeping {
     const { self: node, name, notices, clock } = this.#options;
     this.#isReporting = true;
     try {
-      await this.#session.submit({ kind: "trace-use", node, name, percent }, submitTimeoutMs);
+      await promiseOf(this.#session.submit({ kind: "trace-use", node, name, percent }, submitTimeoutMs));
       if (notices.unreported === percent) notices.unreported = null;
     } catch {
       // The log of the daemon has the same warning, and the next attempt follows.

@@ -1,4 +1,4 @@
-/** Commands that a node sends once. Those of its worker have a session: see `own-session.ts`. */
+/** Commands that a node sends once. Those of its worker have a session: see `shell/own-session.ts`. */
 
 import { randomUUID } from "node:crypto";
 import type { Command, Envelope } from "../../machine/model/commands.ts";

@@ -11,7 +11,7 @@ import type { Request, Result, VmEffect, VmEvent } from "../../worker/vms/event.
 import { newWorker, type StepContext, type Worker } from "../../worker/vms/worker.ts";
 import type { VmHandle } from "../../vm/driver.ts";
 import { leaseClock } from "../host/concrete.ts";
-import type { LeasedVms } from "../leases/lease-loop.ts";
+import type { LeasedVms } from "../../shell/lease-loop.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
@@ -106,12 +106,9 @@ export class Executor {
       const { processes, launching } = this.#worker;
       return processes.size + launching - countOutliving(this.#worker, this.#options.machine());
     },
-    renew: async (untilMs) => {
-      this.#handle({ kind: "lease-renewed", untilMs });
-      await Promise.all(this.#renewals);
-    },
+    renew: (untilMs) => this.#handle({ kind: "lease-renewed", untilMs }),
     endAll: () => this.#handle({ kind: "lease-ended" }),
-    wake: () => this.wake(),
+    wake: () => void Promise.all(this.#renewals).then(() => this.wake()),
   };
 
   /** Returns the handle of a VM that runs here, or undefined. */

@@ -1,5 +1,6 @@
 /** The QEMU of this machine: keeps the record of the worker up to date, and gives each guest its processor. */
 
+import { randomUUID } from "node:crypto";
 import { UserError } from "../../errors.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
@@ -9,7 +10,8 @@ import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Log } from "../host/log.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { OwnSession } from "../requests/own-session.ts";
+import { promiseOf } from "../host/task-promise.ts";
+import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface LocalQemuOptions {
@@ -33,7 +35,7 @@ export class LocalQemu {
 
   constructor(options: LocalQemuOptions) {
     this.#options = options;
-    this.#session = new OwnSession(options.requests);
+    this.#session = new OwnSession(options.requests, randomUUID());
   }
 
   /** Returns the record for a registration; undefined if the cluster records no QEMU, or it does not answer. */
@@ -71,7 +73,7 @@ export class LocalQemu {
     const { machine, self: node } = this.#options;
     const qemu = await this.#options.describe();
     if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
-    await this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs);
+    await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs));
   }
 
   #warn(error: unknown): void {

@@ -5,6 +5,7 @@
 
 import type { DriverName } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
+import type { LeasedVms } from "../../shell/lease-loop.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../../worker/vms/event.ts";
 import { countOutliving } from "../../worker/vms/free-process.ts";
 import { step } from "../../worker/vms/step.ts";
@@ -48,7 +49,6 @@ export class Executor {
   }
 
   start(): void {
-    this.#node.parts?.leases?.start();
     this.#handle({ kind: "started", directories: this.#node.host.directories() });
   }
 
@@ -62,19 +62,13 @@ export class Executor {
     return this.#worker.isReady;
   }
 
-  /** The number of processes that need the lease. */
-  get leased(): number {
-    return this.#node.host.processes.size - countOutliving(this.#worker, this.#replica.machine);
-  }
-
-  /** Must be called when the lease has expired. */
-  endAll(): void {
-    this.#handle({ kind: "lease-ended" });
-  }
-
-  renew(untilMs: number): void {
-    this.#handle({ kind: "lease-renewed", untilMs });
-  }
+  readonly leased: LeasedVms = {
+    known: () => this.started,
+    running: () => this.#node.host.processes.size - countOutliving(this.#worker, this.#replica.machine),
+    renew: (untilMs) => this.#handle({ kind: "lease-renewed", untilMs }),
+    endAll: () => this.#handle({ kind: "lease-ended" }),
+    wake: () => this.wake(),
+  };
 
   /** Must be called when the applied state has changed. */
   wake(): void {

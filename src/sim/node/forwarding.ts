@@ -91,7 +91,7 @@ export class Forwarding {
       case "transfer":
         return this.#attempts.transfer(question.to, withinMs, done);
       case "renew-lease":
-        return this.#node.parts?.leases?.renew(question.node, question.epoch, done);
+        return this.#node.parts?.leases?.renew(question.node, question.epoch, withinMs, done);
     }
   }
 }

@@ -151,10 +151,14 @@ export class SimulatedNode extends SimulatedProcess {
       forwarding: new Forwarding(this, attempts),
       pull: new SnapshotPull(this),
     };
-    this.#parts = { ...parts, leases: world.leases === null ? null : new Leases(this, world.leases) };
+    this.#parts = {
+      ...parts,
+      leases: world.leases === null ? null : new Leases(this, replica, parts.executor.leased, world.leases),
+    };
     this.reachPoint("restored");
     loop.start();
     this.every(expireEveryMs, expireEveryMs, () => attempts.expire());
+    this.#parts.leases?.start();
     this.#parts.executor.start();
     if (world.planted === null && this.chance.happens(tickCheckChance))
       this.every(world.tickMs, world.tickMs, () => this.#checkTick(replica));

@@ -3,27 +3,28 @@
  * events.
  */
 
-import { unreachable } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
-import type { LeaseTerms } from "../../worker/lease/lease-keeper.ts";
-import type { NodeId } from "../../machine/model/records.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import type { TracedClusterStep } from "../../trace/event.ts";
-import { WorkerLease } from "../../worker/lease/worker-lease.ts";
-import type { LeaseEffect, LeaseEvent, LeaseTimes, WorkerView } from "../../worker/lease/worker-lease.ts";
-import { every } from "../host/every.ts";
-import type { Log } from "../host/log.ts";
-import type { Clock } from "../../shell/ports.ts";
-import { OwnSession } from "../requests/own-session.ts";
-import type { Requests } from "../requests/requests.ts";
+import { unreachable } from "../assert.ts";
+import { UserError } from "../errors.ts";
+import type { Reply } from "../machine/model/commands.ts";
+import type { LeaseTerms } from "../worker/lease/lease-keeper.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import type { TracedClusterStep } from "../trace/event.ts";
+import { WorkerLease } from "../worker/lease/worker-lease.ts";
+import type { LeaseEffect, LeaseEvent, LeaseTimes, WorkerView } from "../worker/lease/worker-lease.ts";
+import { OwnSession } from "./own-session.ts";
+import type { Cancel, Clock, LogRequests, ShellLog, Timers } from "./ports.ts";
+import { spawn, wait, type Task } from "./task.ts";
 
 /** The functions of the executor that the lease needs. */
 export interface LeasedVms {
   /** Whether adoption is complete, so that all running VMs are known. */
   known(): boolean;
   running(): number;
-  renew(untilMs: number): Promise<void>;
+  /** Gives a new deadline to the watchdogs. */
+  renew(untilMs: number): void;
   endAll(): void;
+  /** Checks the VMs when the watchdogs have the latest deadline. */
   wake(): void;
 }
 
@@ -31,12 +32,17 @@ export interface LeaseLoopOptions {
   readonly self: NodeId;
   readonly terms: LeaseTerms;
   readonly machine: () => MachineState;
-  readonly requests: Requests;
+  readonly requests: LogRequests;
+  /** Unique id of the session with which leases are acquired. */
+  readonly sessionId: string;
   readonly vms: LeasedVms;
   readonly trace: (step: TracedClusterStep) => void;
-  readonly log: Log;
+  readonly log: ShellLog;
   /** The clock that the watchdogs use as well: `sinceBootMs`. */
   readonly clock: Clock;
+  readonly timers: Timers;
+  /** Intervals that differ from those for `terms`. */
+  readonly times?: Partial<LeaseTimes>;
 }
 
 const answerTimeoutMs = 5_000;
@@ -61,21 +67,19 @@ export class LeaseLoop {
   readonly #times: LeaseTimes;
   readonly #lease: WorkerLease;
   readonly #session: OwnSession;
-  #stopTimer: (() => void) | null = null;
-  /** Resolves when the watchdogs have the latest deadline. */
-  #deadlineSet = Promise.resolve();
+  #stopTimer: Cancel | null = null;
 
   constructor(options: LeaseLoopOptions) {
     const { self, terms, clock, requests } = options;
     this.#options = options;
-    this.#times = timesFor(terms);
+    this.#times = { ...timesFor(terms), ...options.times };
     this.#lease = new WorkerLease({ self, terms, times: this.#times }, clock());
-    this.#session = new OwnSession(requests);
+    this.#session = new OwnSession(requests, options.sessionId);
   }
 
   start(): void {
     const everyMs = Math.max(10, Math.min(100, this.#options.terms.leaseMs / 20));
-    this.#stopTimer = every(everyMs, () => this.#step({ kind: "time" }));
+    this.#stopTimer = this.#options.timers.every(everyMs, () => this.#step({ kind: "time" }));
   }
 
   stop(): void {
@@ -95,7 +99,7 @@ export class LeaseLoop {
   }
 
   /** Gets a lease before this node is a worker. Throws `UserError TIMEOUT`. */
-  async acquire(timeoutMs: number): Promise<void> {
+  *acquire(timeoutMs: number): Task<void> {
     const { clock, requests } = this.#options;
     const deadline = clock() + timeoutMs;
     this.#step({ kind: "wanted" });
@@ -106,7 +110,7 @@ export class LeaseLoop {
           node: this.#options.self,
         });
       this.#step({ kind: "time" });
-      await requests.nextChange(Math.min(left, 50));
+      yield* wait(requests.nextChange(Math.min(left, 50)));
     }
   }
 
@@ -128,53 +132,55 @@ export class LeaseLoop {
       case "log":
         return log[effect.level](effect.message, effect.fields);
       case "read":
-        return void this.#read(effect);
+        return spawn(this.#read(effect));
       case "acquire":
-        return void this.#acquire(effect);
+        return spawn(this.#acquire(effect));
       case "renew":
-        return void this.#renew(effect);
+        return spawn(this.#renew(effect));
       case "set-deadline":
-        this.#deadlineSet = vms.renew(effect.untilMs);
-        return;
+        return vms.renew(effect.untilMs);
       case "end-vms":
         return vms.endAll();
       case "check-vms":
-        return void this.#deadlineSet.then(() => vms.wake());
+        return vms.wake();
       default:
         return unreachable(effect);
     }
   }
 
-  async #read({ question }: Extract<LeaseEffect, { kind: "read" }>): Promise<void> {
-    const { requests } = this.#options;
-    const isCurrent = await requests.linearize(answerTimeoutMs).then(
-      () => true,
-      (error: unknown) => this.#logDelay(error),
-    );
+  *#read({ question }: Extract<LeaseEffect, { kind: "read" }>): Task<void> {
+    let isCurrent = false;
+    try {
+      yield* wait(this.#options.requests.linearize(answerTimeoutMs));
+      isCurrent = true;
+    } catch (error) {
+      this.#logDelay(error);
+    }
     this.#step({ kind: "read-answered", question, isCurrent });
   }
 
-  async #acquire({ question, command }: Extract<LeaseEffect, { kind: "acquire" }>): Promise<void> {
-    const reply = await this.#session.submit(command, answerTimeoutMs).catch((error: unknown) => {
+  *#acquire({ question, command }: Extract<LeaseEffect, { kind: "acquire" }>): Task<void> {
+    let reply: Reply | null = null;
+    try {
+      reply = yield* this.#session.submit(command, answerTimeoutMs);
+    } catch (error) {
       this.#logDelay(error);
-      return null;
-    });
+    }
     this.#step({ kind: "acquire-answered", question, reply });
   }
 
-  #logDelay(error: unknown): false {
+  #logDelay(error: unknown): void {
     this.#options.log.debug("no lease yet", { error: String(error) });
-    return false;
   }
 
-  async #renew({ question }: Extract<LeaseEffect, { kind: "renew" }>): Promise<void> {
+  *#renew({ question }: Extract<LeaseEffect, { kind: "renew" }>): Task<void> {
     const { requests, self, log } = this.#options;
-    const isGranted = await requests
-      .renewLease(self, question.epoch, this.#times.renewTimeoutMs)
-      .catch((error: unknown) => {
-        log.warn("the lease could not be renewed", { error: String(error) });
-        return false;
-      });
+    let isGranted = false;
+    try {
+      isGranted = yield* wait(requests.renewLease(self, question.epoch, this.#times.renewTimeoutMs));
+    } catch (error) {
+      log.warn("the lease could not be renewed", { error: String(error) });
+    }
     this.#step({ kind: "renew-answered", question, isGranted });
   }
 }

@@ -1,13 +1,14 @@
 /** A worker renews its lease in time despite elections and lost answers (row W6). */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Attempt, Attempts } from "../../../../src/shell/attempts.ts";
-import { parseConfig } from "../../../../src/node/host/config.ts";
-import { makeLog } from "../../../../src/node/host/log.ts";
-import { Requests } from "../../../../src/node/requests/requests.ts";
-import { LeaseLoop } from "../../../../src/node/leases/lease-loop.ts";
-import type { Replica } from "../../../../src/replica/replica.ts";
-import { MachineLog, worker } from "../../machine/machine-log.ts";
+import type { Attempt, Attempts } from "../../../src/shell/attempts.ts";
+import { parseConfig } from "../../../src/node/host/config.ts";
+import { makeLog } from "../../../src/node/host/log.ts";
+import { timers } from "../../../src/node/host/timers.ts";
+import { Requests } from "../../../src/node/requests/requests.ts";
+import { LeaseLoop } from "../../../src/shell/lease-loop.ts";
+import type { Replica } from "../../../src/replica/replica.ts";
+import { MachineLog, worker } from "../machine/machine-log.ts";
 
 const { lease: terms, failover } = parseConfig({ name: "a", listen: "127.0.0.1:0", dataDir: "a" });
 const granted: Attempt = { kind: "renewed", granted: true };
@@ -45,7 +46,7 @@ beforeEach(async () => {
   const vms = {
     known: () => true,
     running: () => 1,
-    renew: () => Promise.resolve(),
+    renew: () => undefined,
     endAll: () => void (ended += 1),
     wake: () => undefined,
   };
@@ -54,6 +55,8 @@ beforeEach(async () => {
     terms,
     machine: () => log.state,
     requests: new Requests("meta", replica, {} as Attempts, () => time, neighbours),
+    sessionId: "lease",
+    timers,
     vms,
     trace: () => undefined,
     log: makeLog("a", "error", () => undefined),

@@ -1,0 +1,140 @@
+/**
+ * Carries out the decisions of `LeaderDuties` for workers while this daemon is the leader. It passes time, requests and
+ * answers to it as events.
+ */
+
+import { unreachable } from "../assert.ts";
+import { UserError } from "../errors.ts";
+import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { TracedClusterStep } from "../trace/event.ts";
+import { LeaderDuties } from "../worker/duties/leader-duties.ts";
+import type { CommandAnswer, DutyEffect, DutyEvent, PendingRenewal, Submission } from "../worker/duties/duty-event.ts";
+import type { Attempt } from "./attempts.ts";
+import { OwnSession } from "./own-session.ts";
+import type { Clock, LogRequests, ShellLog } from "./ports.ts";
+import { spawn, wait, type Task } from "./task.ts";
+
+/** Measures how long failovers take. */
+export interface FailoverNotes {
+  noteExpiry(worker: NodeId, silentMs: number, nowMs: number): void;
+  noteMove(name: string, from: NodeId): void;
+  passTime(machine: MachineState, nowMs: number): void;
+}
+
+export interface DutyLoopOptions {
+  readonly policy: FailoverPolicy;
+  /** Pause before the next attempt to move a VM for which no worker had room. */
+  readonly noRoomPauseMs: number;
+  readonly replica: Replica;
+  readonly requests: LogRequests;
+  /** Unique id of the session with which commands are submitted. */
+  readonly sessionId: string;
+  readonly trace: (step: TracedClusterStep) => void;
+  readonly clock: Clock;
+  readonly log: ShellLog;
+  readonly count: FailoverNotes;
+}
+
+const submitTimeoutMs = 5_000;
+
+type Done = (attempt: Attempt) => void;
+
+interface Waiting {
+  readonly timeoutMs: number;
+  readonly done: Done;
+}
+
+export class DutyLoop {
+  readonly #options: DutyLoopOptions;
+  readonly #duties: LeaderDuties;
+  readonly #session: OwnSession;
+  /** Requests without an answer, by id. */
+  readonly #waiting = new Map<number, Waiting>();
+  #lastRequest = 0;
+
+  constructor(options: DutyLoopOptions) {
+    this.#options = options;
+    this.#duties = new LeaderDuties({ policy: options.policy, noRoomPauseMs: options.noRoomPauseMs });
+    this.#session = new OwnSession(options.requests, options.sessionId);
+  }
+
+  /** Must be called periodically. */
+  passTime(): void {
+    const { replica, clock, count } = this.#options;
+    this.#step({ kind: "time" });
+    count.passTime(replica.machine, clock());
+  }
+
+  /** Returns the health of a worker as this node assesses it while it is the leader. */
+  readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> =>
+    this.#duties.healthOf(this.#options.replica.machine, node, this.#options.clock());
+
+  /** Handles the request of a worker to renew its lease. */
+  renew(node: NodeId, epoch: number, timeoutMs: number, done: Done): void {
+    this.#ask(timeoutMs, done, (request) => ({ kind: "renewal-requested", request, node, epoch }));
+  }
+
+  /** Handles the assertion of an operator that the machine of a worker is off (row W8). */
+  assertOff(node: NodeId, asserted: string, done: Done): void {
+    this.#ask(submitTimeoutMs, done, (request) => ({ kind: "off-asserted", request, node, asserted }));
+  }
+
+  #ask(timeoutMs: number, done: Done, eventFor: (request: number) => DutyEvent): void {
+    const request = ++this.#lastRequest;
+    this.#waiting.set(request, { timeoutMs, done });
+    this.#step(eventFor(request));
+  }
+
+  #answer(request: number, attempt: Attempt): void {
+    this.#waiting.get(request)?.done(attempt);
+    this.#waiting.delete(request);
+  }
+
+  #step(event: DutyEvent): void {
+    const { replica, clock } = this.#options;
+    for (const effect of this.#duties.step(event, replica, clock())) this.#carryOut(effect);
+  }
+
+  #carryOut(effect: DutyEffect): void {
+    const { trace, log, count, clock } = this.#options;
+    switch (effect.kind) {
+      case "trace":
+        if (effect.step.event === "ExpireLease") count.noteExpiry(effect.step.worker, effect.step.silentMs, clock());
+        return trace(effect.step);
+      case "log":
+        return log[effect.level](effect.message, effect.fields);
+      case "submit":
+        return spawn(this.#submit(effect.submission));
+      case "confirm-leadership":
+        return spawn(this.#confirm(effect.renewal));
+      case "answer":
+        return this.#answer(effect.request, effect.answer);
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  *#submit(submission: Submission): Task<void> {
+    let answer: CommandAnswer;
+    try {
+      answer = { kind: "replied", reply: yield* this.#session.submit(submission.command, submitTimeoutMs) };
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      answer = { kind: "refused", refusal: { code: error.code, message: error.message, leader: null } };
+    }
+    const { command } = submission;
+    if (command.kind === "vm-reassign" && answer.kind === "replied" && answer.reply.ok)
+      this.#options.count.noteMove(command.name, command.from);
+    this.#step({ kind: "submit-answered", submission, answer });
+  }
+
+  *#confirm(renewal: PendingRenewal): Task<void> {
+    const timeoutMs = this.#waiting.get(renewal.request)?.timeoutMs ?? 0;
+    const attempt = yield* wait(this.#options.requests.attemptHere({ kind: "read-index" }, timeoutMs));
+    if (attempt.kind === "readable") this.#step({ kind: "leadership-confirmed", renewal });
+    else this.#answer(renewal.request, attempt);
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Session for the commands of the daemon itself. Each command is submitted once, and the cluster forgets its reply when
+ * it has been received.
+ */
+
+import type { Command, Reply } from "../machine/model/commands.ts";
+import { clientOfNode } from "../machine/model/requester.ts";
+import type { LogRequests } from "./ports.ts";
+import { wait, type Task } from "./task.ts";
+
+export class OwnSession {
+  readonly #requests: LogRequests;
+  readonly #client: string;
+  readonly #open = new Set<number>();
+  #sequence = 0;
+
+  /** No other session may ever have the same `id`. */
+  constructor(requests: LogRequests, id: string) {
+    this.#client = clientOfNode(id);
+    this.#requests = requests;
+  }
+
+  /** Returns the reply when this node has applied the entry. Throws `UserError` if the outcome is not known in time. */
+  *submit(command: Command, timeoutMs: number): Task<Reply> {
+    const sequence = ++this.#sequence;
+    this.#open.add(sequence);
+    try {
+      const acknowledged = Math.min(...this.#open);
+      return yield* wait(this.#requests.submit({ client: this.#client, sequence, acknowledged, command }, timeoutMs));
+    } finally {
+      this.#open.delete(sequence);
+    }
+  }
+}

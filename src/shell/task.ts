@@ -1,0 +1,44 @@
+/**
+ * Work of several steps that waits in between. A task is written like an async function, with `yield* wait(...)` for
+ * `await`. Unlike such a function, it does not need the event loop of Node.js, so the simulator can run it.
+ */
+
+import type { Pending } from "./ports.ts";
+
+type Wait = (done: (value: unknown) => void, failed: (error: unknown) => void) => void;
+
+export type Task<Value> = Generator<Wait, Value, unknown>;
+
+/** Returns the result, or throws its error. */
+export function* wait<Value>(pending: Pending<Value>): Task<Value> {
+  return (yield (done, failed) => void pending.then(done, failed)) as Value;
+}
+
+/** Runs a task until it waits for the first time, and continues it whenever a result has come. */
+export function run<Value>(task: Task<Value>, done: (value: Value) => void, failed: (error: unknown) => void): void {
+  const advance = (resume: () => IteratorResult<Wait, Value>): void => {
+    let step: IteratorResult<Wait, Value>;
+    try {
+      step = resume();
+    } catch (error) {
+      return failed(error);
+    }
+    if (step.done === true) return done(step.value);
+    step.value(
+      (value) => advance(() => task.next(value)),
+      (error) => advance(() => task.throw(error)),
+    );
+  };
+  advance(() => task.next());
+}
+
+/** Runs a task for which nobody waits. An error in it is a bug, and is not caught. */
+export function spawn(task: Task<void>): void {
+  run(
+    task,
+    () => {},
+    (error) => {
+      throw error;
+    },
+  );
+}
