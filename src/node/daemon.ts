@@ -42,7 +42,7 @@ import { ProposalCount } from "./metrics/proposal-count.ts";
 import { Monitoring } from "./monitoring.ts";
 import { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
-import { Executor } from "./worker/executor.ts";
+import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
 
@@ -132,7 +132,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const { drivers, probes } = await probedDrivers(config, images, qemu);
   const runs = openRunDirectories(config);
-  const executor: Executor = new Executor({
+  const executor: LocalExecutor = new LocalExecutor({
     ...{ ...node, drivers, runs, images, requests },
     bootDeadlineMs: config.bootDeadlineMs,
     stopGraceMs: config.stopGraceMs,

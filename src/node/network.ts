@@ -43,7 +43,7 @@ import type { Requests } from "./requests/requests.ts";
 import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
-import type { Executor } from "./worker/executor.ts";
+import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/security.ts";
@@ -66,7 +66,7 @@ export interface NetworkParts {
   readonly qemu: LocalQemu;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly runs: RunDirectories;
-  readonly executor: Executor;
+  readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly dialNode: DialNode;
   readonly traceCheck: TraceCheck | null;

@@ -28,7 +28,7 @@ import type { Network } from "./network.ts";
 import { fetchSnapshot } from "./peers.ts";
 import type { Attempts } from "../shell/attempts.ts";
 import type { Requests } from "./requests/requests.ts";
-import type { Executor } from "./worker/executor.ts";
+import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 
@@ -64,7 +64,7 @@ export interface RunningParts {
   readonly traceKeeping: TraceKeeping;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
-  readonly executor: Executor;
+  readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly network: Network;
   readonly traceCheck: TraceCheck | null;

@@ -155,7 +155,7 @@ export const livePhases: readonly Phase[] = [
   },
   {
     name: "sending its memory",
-    begins: ({ source }) => source.parts?.executor.memory.isSending(vmUuid) === true,
+    begins: ({ source }) => source.parts?.vms.memory.isSending(vmUuid) === true,
     error: ({ source }) => setHostFault(source, "send", "fails", longMs),
     timeout: ({ source }) => cutOff(source, hangMs),
   },

@@ -9,7 +9,7 @@ import { leaseClock, monotonicClock } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import { DutyLoop } from "../../shell/duty-loop.ts";
 import type { FailoverCount } from "../metrics/failover-count.ts";
-import type { Executor } from "../worker/executor.ts";
+import type { LocalExecutor } from "../worker/local-executor.ts";
 import { LeaseLoop } from "../../shell/lease-loop.ts";
 import type { Log } from "../host/log.ts";
 import { timers } from "../host/timers.ts";
@@ -20,7 +20,7 @@ export interface LeasesOptions {
   readonly config: DaemonConfig;
   readonly replica: Replica;
   readonly requests: Requests;
-  readonly executor: Executor;
+  readonly executor: LocalExecutor;
   readonly trace: TraceWriter;
   readonly log: Log;
   readonly failoverCount: FailoverCount;
@@ -31,7 +31,7 @@ const noRoomPauseMs = 2_000;
 export class Leases {
   readonly duties: DutyLoop;
   readonly worker: LeaseLoop;
-  readonly #executor: Executor;
+  readonly #executor: LocalExecutor;
   #stopped = false;
 
   constructor(options: LeasesOptions) {

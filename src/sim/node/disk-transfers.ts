@@ -3,7 +3,7 @@
 import { isFree } from "../../machine/decisions/migration.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
-import type { Waiting } from "./executor.ts";
+import type { Waiting } from "./virtual-vms.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const answerWithinMs = 1_500;

@@ -10,7 +10,7 @@ import { copyKey } from "../../machine/model/volume-record.ts";
 import { attachedDisks } from "../../volume-layout.ts";
 import { kindOf } from "../../workload-name.ts";
 import type { FoundVm, Request } from "../../worker/vms/event.ts";
-import type { Waiting } from "./executor.ts";
+import type { Waiting } from "./virtual-vms.ts";
 import { GuestDisks } from "./guest-disks.ts";
 import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
@@ -377,7 +377,7 @@ export class Host {
     const process = this.processes.get(uuid);
     if (process?.exit !== null) return;
     this.#end(process, { how: how as VmExit["how"], code, signal: null });
-    this.#node.enter(() => this.#node.parts?.executor.ended(uuid));
+    this.#node.enter(() => this.#node.parts?.vms.ended(uuid));
   }
 
   #end(process: Process, exit: VmExit): void {

@@ -4,7 +4,7 @@
  */
 
 import type { MemoryQuestion, Request, VmEffect, VmEvent } from "../../worker/vms/event.ts";
-import type { Waiting } from "./executor.ts";
+import type { Waiting } from "./virtual-vms.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const askEveryMs = 400;
@@ -61,7 +61,7 @@ export class MemoryTransfers {
       );
     network.carry(node.id, from, () => {
       const source = nodes.get(from);
-      source?.enter(() => source.parts?.executor.memory.asked(connection, question, traceClock, reply));
+      source?.enter(() => source.parts?.vms.memory.asked(connection, question, traceClock, reply));
     });
     node.later(askEveryMs, () => this.fetch(request, waiting));
   }

@@ -2,12 +2,13 @@
 
 import type { Replica } from "../../replica/replica.ts";
 import type { Attempts } from "../../shell/attempts.ts";
+import type { Executor } from "../../shell/executor.ts";
 import type { Loop } from "../../shell/loop.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { Forwarding } from "./forwarding.ts";
-import type { Executor } from "./executor.ts";
 import type { Leases } from "./leases.ts";
 import type { SnapshotPull } from "./snapshot-pull.ts";
+import type { VirtualVms } from "./virtual-vms.ts";
 
 /** The parts that exist as long as the process. */
 export interface NodeParts {
@@ -15,6 +16,7 @@ export interface NodeParts {
   readonly loop: Loop;
   readonly trace: TraceWriter;
   readonly executor: Executor;
+  readonly vms: VirtualVms;
   readonly attempts: Attempts;
   readonly forwarding: Forwarding;
   readonly pull: SnapshotPull;

@@ -13,7 +13,6 @@ import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { appliesOf } from "./applies.ts";
 import { Forwarding } from "./forwarding.ts";
 import { Died, type CrashPoint } from "./crash-point.ts";
-import { Executor } from "./executor.ts";
 import { disconnectPeers, isMachineReachable } from "./peer-disconnection.ts";
 import { Host } from "./host.ts";
 import { Leases } from "./leases.ts";
@@ -23,6 +22,7 @@ import type { NodeParts } from "./node-parts.ts";
 import type { NodeDisk, SnapshotOnDisk, WriteFate } from "../disk/node-disk.ts";
 import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
 import { PlantedReplica } from "./planted-replica.ts";
+import { VirtualVms } from "./virtual-vms.ts";
 import { virtualTimers } from "./virtual-timers.ts";
 import type { Question } from "../world/question.ts";
 import { SimulatedProcess, restartAfterMs } from "./simulated-process.ts";
@@ -142,11 +142,13 @@ export class SimulatedNode extends SimulatedProcess {
       wallClock: () => this.clock.wallMs(),
     });
     trace.flush();
+    const vms = new VirtualVms(this, replica);
     const parts = {
       replica,
       loop,
       trace,
-      executor: new Executor(this, replica),
+      vms,
+      executor: vms.executor,
       attempts,
       forwarding: new Forwarding(this, attempts),
       pull: new SnapshotPull(this),
@@ -159,7 +161,7 @@ export class SimulatedNode extends SimulatedProcess {
     loop.start();
     this.every(expireEveryMs, expireEveryMs, () => attempts.expire());
     this.#parts.leases?.start();
-    this.#parts.executor.start();
+    this.#parts.executor.start(this.host.directories());
     if (world.planted === null && this.chance.happens(tickCheckChance))
       this.every(world.tickMs, world.tickMs, () => this.#checkTick(replica));
   }

@@ -48,7 +48,7 @@ const launchingForeign: Required<Pick<PlantedBug, "changeNode">> = {
     const launchForeign = (): void => {
       node.later(checkIntervalMs, launchForeign);
       const vm =
-        node.replica === null || node.parts?.executor.started !== true
+        node.replica === null || node.parts?.executor.leased.known() !== true
           ? undefined
           : listVms(node.replica.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
       if (vm === undefined || node.host.processes.has(vm.uuid)) return;

@@ -53,7 +53,7 @@ function repeat(
 ): void {
   node.later(everyMs, () => {
     repeat(node, everyMs, act);
-    if (node.replica !== null && node.parts?.executor.started === true) act(node, listVms(node.replica.machine));
+    if (node.replica !== null && node.parts?.executor.leased.known() === true) act(node, listVms(node.replica.machine));
   });
 }
 

@@ -1,48 +1,49 @@
 /** Submits the commands of this worker about its VMs. Each is repeated until there is an answer, which is final. */
 
-import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
-import type { Command, Reply } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/requester.ts";
-import type { Log } from "../host/log.ts";
-import type { Requests } from "../requests/requests.ts";
+import { UserError } from "../errors.ts";
+import type { Command, Reply } from "../machine/model/commands.ts";
+import { clientOfNode } from "../machine/model/requester.ts";
+import type { LogRequests, Pending, ShellLog } from "./ports.ts";
+import { wait, type Task } from "./task.ts";
 
 /** Time limit of one attempt. */
 const attemptMs = 5_000;
 const retryPauseMs = 500;
 
 export class VmCommands {
-  readonly #requests: Requests;
-  readonly #log: Log;
-  readonly #client = clientOfNode(randomUUID());
+  readonly #requests: LogRequests;
+  readonly #log: ShellLog;
+  readonly #client: string;
   #sequence = 0;
   /** Sequence numbers of the commands without an answer. */
   readonly #open = new Set<number>();
 
-  constructor(requests: Requests, log: Log) {
+  constructor(requests: LogRequests, sessionId: string, log: ShellLog) {
+    this.#client = clientOfNode(sessionId);
     this.#requests = requests;
     this.#log = log;
   }
 
-  /** Resolves when this node has applied everything that was committed before. */
-  catchUp(signal: AbortSignal): Promise<void> {
+  /** Returns when this node has applied everything that was committed before. */
+  catchUp(signal: AbortSignal): Task<void> {
     return this.#persist(signal, () => this.#requests.linearize(attemptMs));
   }
 
   /**
-   * Submits a command. Resolves when this node has applied it; if it resolved earlier, the worker would decide the same
+   * Submits a command. Returns when this node has applied it; if it returned earlier, the worker would decide the same
    * again.
    */
-  async submit(command: Command, signal: AbortSignal): Promise<Reply> {
+  *submit(command: Command, signal: AbortSignal): Task<Reply> {
     const sequence = ++this.#sequence;
     this.#open.add(sequence);
-    const attempt = (): Promise<Reply> => {
+    const attempt = (): Pending<Reply> => {
       const acknowledged = Math.min(...this.#open);
       return this.#requests.submit({ client: this.#client, sequence, acknowledged, command }, attemptMs);
     };
-    const reply = await this.#persist(signal, attempt, (error) => this.#logDelay(command, error));
+    const reply = yield* this.#persist(signal, attempt, (error) => this.#logDelay(command, error));
     this.#open.delete(sequence);
-    while (this.#requests.appliedIndex < reply.index && !signal.aborted) await this.#requests.nextChange(retryPauseMs);
+    while (this.#requests.appliedIndex < reply.index && !signal.aborted)
+      yield* wait(this.#requests.nextChange(retryPauseMs));
     return reply;
   }
 
@@ -53,14 +54,14 @@ export class VmCommands {
     else this.#log.debug("a report waits", { vm, kind: command.kind, error });
   }
 
-  async #persist<T>(signal: AbortSignal, attempt: () => Promise<T>, failed?: (error: string) => void): Promise<T> {
+  *#persist<T>(signal: AbortSignal, attempt: () => Pending<T>, failed?: (error: string) => void): Task<T> {
     for (;;) {
       try {
-        return await attempt();
+        return yield* wait(attempt());
       } catch (error) {
         if (!(error instanceof UserError)) throw error;
         failed?.(error.message);
-        await this.#requests.nextChange(retryPauseMs);
+        yield* wait(this.#requests.nextChange(retryPauseMs));
         signal.throwIfAborted();
       }
     }

@@ -1,0 +1,145 @@
+/** Connects the executor to the drivers, disks and images of this machine, and to the trace of the daemon. */
+
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { Executor, type MachineRequest } from "../../shell/executor.ts";
+import type { LeasedVms } from "../../shell/lease-loop.ts";
+import type { Result } from "../../worker/vms/event.ts";
+import type { VmHandle } from "../../vm/driver.ts";
+import { leaseClock } from "../host/concrete.ts";
+import { timers } from "../host/timers.ts";
+import type { VmHere } from "../peers.ts";
+import type { ExecutorOptions } from "./executor-options.ts";
+import { VolumeTransfers } from "./volume-transfers.ts";
+import { HeldVolumes } from "./held-volumes.ts";
+import { IncomingVolumes } from "./incoming-volumes.ts";
+import { LocalVms } from "./local-vms.ts";
+import { MemoryTransfers } from "./memory-transfers.ts";
+import { Snapshots } from "./snapshots.ts";
+import { VmImages } from "./vm-images.ts";
+
+/**
+ * Time limits of live migrations. The source aborts a move if the memory is not sent within the first limit, or the VM
+ * is not handed over within the second one after the guest was suspended.
+ */
+const moves = { sendWithinMs: 120_000, handOverWithinMs: 5_000 };
+/** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
+const lastLaunchesMs = 5_000;
+
+export class LocalExecutor {
+  readonly #options: ExecutorOptions;
+  readonly #executor: Executor;
+  readonly #vms: LocalVms;
+  readonly #images: VmImages;
+  readonly memory: MemoryTransfers;
+  readonly disks: VolumeTransfers;
+  readonly heldVolumes: HeldVolumes;
+  readonly incomingVolumes: IncomingVolumes;
+  readonly snapshots: Snapshots;
+
+  constructor(options: ExecutorOptions) {
+    this.#options = options;
+    this.#vms = new LocalVms(options, (event) => this.#executor.handle(event));
+    this.#images = new VmImages(options.images);
+    this.disks = new VolumeTransfers(options, this.#vms);
+    this.heldVolumes = new HeldVolumes(options, this.#vms);
+    this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
+    this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
+    this.memory = new MemoryTransfers(options, this.#vms, this.disks, (event) => this.#executor.handle(event));
+    this.#executor = this.#newExecutor();
+  }
+
+  #newExecutor(): Executor {
+    const { self, drivers, bootDeadlineMs, stopGraceMs, trace, group, vmCount } = this.#options;
+    const { machine, requests, log, mayRun, fail } = this.#options;
+    return new Executor({
+      ...{ machine, requests, log, mayRun, fail, timers },
+      worker: { self, drivers: new Set(drivers.keys()), bootDeadlineMs, stopGraceMs, moves },
+      vms: {
+        perform: (request, signal) => this.#perform(request, signal),
+        // The end of a process must be reported after its start.
+        settled: () => this.#vms.watchNew(),
+        release: (uuid) => this.#vms.release(uuid),
+        answerMemory: (answer) => this.memory.answer(answer),
+        stop: () => this.#vms.stop(),
+      },
+      sessionId: randomUUID(),
+      trace: (step) => {
+        vmCount.noteStep(step, leaseClock());
+        trace.append(group, step);
+        trace.flush();
+      },
+      noteRequest: (request) => vmCount.noteRequest(request, leaseClock()),
+      clock: leaseClock,
+    });
+  }
+
+  /** Adopts the VMs that an earlier daemon left running, then starts the missing ones. */
+  async start(): Promise<void> {
+    await this.#options.runs.removeIncoming();
+    this.#executor.start(await this.#vms.directories());
+  }
+
+  /** Must be called when the applied state has changed. */
+  wake(): void {
+    this.#executor.wake();
+  }
+
+  /** Detaches from the VMs. They continue to run, and no further launch begins. */
+  stop(): void {
+    this.#executor.stop();
+  }
+
+  /**
+   * Waits after `stop` until the launches that have begun are complete, so that the next daemon finds their processes.
+   * Of a launch that is broken off, nobody knows whether the program ran, so it costs a task its attempt.
+   */
+  async completeLaunches(): Promise<void> {
+    const { launches } = this.#executor;
+    const launched = new Promise<void>((done) => launches.whenSettled(done));
+    await Promise.race([launched, delay(lastLaunchesMs, undefined, { ref: false })]);
+    if (launches.size > 0) this.#options.log.warn("launches are broken off", { count: launches.size });
+    this.#vms.stop();
+  }
+
+  /** The functions that the lease of this worker uses (row W6). */
+  get leased(): LeasedVms {
+    return this.#executor.leased;
+  }
+
+  /** Returns the handle of a VM that runs here, or undefined. */
+  handleOf(uuid: string): VmHandle | undefined {
+    return this.#vms.handleOf(uuid);
+  }
+
+  /** Returns the information about a VM that only this node has. */
+  localInfoOf(uuid: string): VmHere {
+    const handle = this.#vms.handleOf(uuid);
+    const doing = this.#images.doingFor(uuid) || this.disks.doingFor(uuid);
+    const blocked = handle?.blocked ?? null;
+    const guest = handle?.guest;
+    return {
+      ...(guest === undefined ? {} : { guest }),
+      ...{ pid: handle?.identity.pid ?? 0, doing },
+      ...this.#vms.filesOf(uuid),
+      ...(blocked === null ? {} : { blocked }),
+    };
+  }
+
+  async #perform(request: MachineRequest, signal: AbortSignal): Promise<Result> {
+    switch (request.kind) {
+      case "bring-image":
+        return void (await this.#images.fetch(request.vm, signal));
+      case "fetch-memory":
+        return this.memory.fetch(request, signal);
+      case "copy-disk":
+        return this.disks.fetch(request, signal);
+      case "mirror-disk":
+        return void (await this.memory.mirror(request.question, signal));
+      case "send-memory":
+        return void (await this.memory.send(request.question));
+      default:
+        return this.#vms.perform(request);
+    }
+  }
+}

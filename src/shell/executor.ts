@@ -1,0 +1,186 @@
+/**
+ * Carries out the decisions of `worker/vms` with the trace, the log and the VMs of a machine, and reports every outcome
+ * as an event.
+ */
+
+import { withAdvice } from "../errors.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import type { TracedClusterStep } from "../trace/event.ts";
+import type { Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
+import { countOutliving } from "../worker/vms/free-process.ts";
+import { step } from "../worker/vms/step.ts";
+import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
+import type { LeasedVms } from "./lease-loop.ts";
+import type { Cancel, Clock, LogRequests, Pending, ShellLog, Timers } from "./ports.ts";
+import { run } from "./task.ts";
+import { Unsettled } from "./unsettled.ts";
+import { VmCommands } from "./vm-commands.ts";
+
+/** Requests that do not go to the log. */
+export type MachineRequest = Exclude<Request, { readonly kind: "catch-up" | "submit" }>;
+
+/** The processes, disks and images of a machine. What happens to them by itself must be passed to `Executor.handle`. */
+export interface MachineVms {
+  /** `signal` is aborted when the outcome is not needed any more. */
+  perform(request: MachineRequest, signal: AbortSignal): Pending<Result>;
+  /** Called after the outcome of each request was handled. */
+  settled(): void;
+  release(uuid: string): void;
+  answerMemory(answer: Extract<VmEffect, { kind: "confirm-memory" | "refuse-memory" }>): void;
+  /** Detaches from the VMs. */
+  stop(): void;
+}
+
+export interface ExecutorPorts {
+  readonly worker: Parameters<typeof newWorker>[0];
+  readonly vms: MachineVms;
+  readonly machine: () => MachineState;
+  readonly requests: LogRequests;
+  /** Unique id of the session with which reports are submitted. */
+  readonly sessionId: string;
+  /** Writes a line before it returns, because the action that the line reports follows. */
+  readonly trace: (step: TracedClusterStep) => void;
+  readonly log: ShellLog;
+  /** Called before each request is carried out. */
+  readonly noteRequest: (request: Request) => void;
+  /** The clock that the watchdogs use as well. */
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Whether this worker holds its lease, so that it may start VMs. The constructor does not call it. */
+  readonly mayRun: () => boolean;
+  /** Called if the worker cannot continue: its trace cannot be written, or an invariant is violated. */
+  readonly fail: (error: unknown) => void;
+  /** Replaces the decisions of the worker. */
+  readonly step?: typeof step;
+}
+
+/** The maximum delay of a timer in Node. */
+const longestMs = 2 ** 31 - 1;
+
+export class Executor {
+  readonly #ports: ExecutorPorts;
+  readonly #worker: Worker;
+  readonly #commands: VmCommands;
+  /** Requests whose outcome is needed, by id. */
+  readonly #open = new Map<number, AbortController>();
+  readonly #renewals = new Unsettled();
+  /** The launches that have begun and are not complete. */
+  readonly launches = new Unsettled();
+  #events: VmEvent[] = [];
+  #isBusy = false;
+  #cancelWake: Cancel | null = null;
+  #stopped = false;
+
+  constructor(ports: ExecutorPorts) {
+    this.#ports = ports;
+    this.#commands = new VmCommands(ports.requests, ports.sessionId, ports.log);
+    this.#worker = newWorker(ports.worker, { machine: ports.machine(), nowMs: ports.clock(), mayRun: false });
+  }
+
+  /** Adopts the VMs that an earlier daemon left running in these directories, then starts the missing ones. */
+  start(directories: readonly string[]): void {
+    this.handle({ kind: "started", directories });
+  }
+
+  /** Must be called when the applied state has changed. */
+  wake(): void {
+    this.handle({ kind: "changed" });
+  }
+
+  /** Detaches from the VMs. They continue to run, and no further launch begins. */
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelWake?.();
+    for (const controller of this.#open.values()) controller.abort(new Error("the daemon stops"));
+    this.#ports.vms.stop();
+  }
+
+  /** The functions that the lease of this worker uses (row W6). */
+  readonly leased: LeasedVms = {
+    known: () => this.#worker.isReady,
+    running: () => {
+      const { processes, launching } = this.#worker;
+      return processes.size + launching - countOutliving(this.#worker, this.#ports.machine());
+    },
+    renew: (untilMs) => this.handle({ kind: "lease-renewed", untilMs }),
+    endAll: () => this.handle({ kind: "lease-ended" }),
+    wake: () => this.#renewals.whenSettled(() => this.wake()),
+  };
+
+  /** Handles an event. Events that occur while effects are carried out are handled after them. */
+  handle(event: VmEvent): void {
+    if (this.#stopped) return;
+    this.#events.push(event);
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    const decide = this.#ports.step ?? step;
+    try {
+      for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
+        for (const effect of decide(this.#worker, next, this.#context())) this.#carryOut(effect);
+    } catch (error) {
+      this.stop();
+      this.#ports.fail(error);
+    }
+    this.#isBusy = false;
+  }
+
+  #context(): StepContext {
+    const { machine, clock, mayRun } = this.#ports;
+    return { machine: machine(), nowMs: clock(), mayRun: mayRun() };
+  }
+
+  #carryOut(effect: VmEffect): void {
+    const { trace, log, vms } = this.#ports;
+    switch (effect.kind) {
+      case "trace":
+        return trace(effect.step);
+      case "log":
+        return log[effect.level](effect.message, effect.fields);
+      case "wake":
+        return this.#wakeAt(effect.atMs);
+      case "cancel":
+        this.#open.get(effect.id)?.abort(new Error("the VM has a newer request"));
+        return void this.#open.delete(effect.id);
+      case "release":
+        return vms.release(effect.uuid);
+      case "confirm-memory":
+      case "refuse-memory":
+        return vms.answerMemory(effect);
+      default:
+        return this.#request(effect);
+    }
+  }
+
+  #wakeAt(atMs: number): void {
+    const { clock, timers } = this.#ports;
+    this.#cancelWake?.();
+    const leftMs = Math.min(longestMs, Math.max(1, atMs - clock()));
+    this.#cancelWake = timers.after(leftMs, () => this.handle({ kind: "time" }));
+  }
+
+  #request(request: Request & { readonly id: number }): void {
+    this.#ports.noteRequest(request);
+    const { id, kind } = request;
+    const controller = new AbortController();
+    this.#open.set(id, controller);
+    if (kind === "renew") this.#renewals.add(id);
+    if (kind === "launch") this.launches.add(id);
+    const done = (result: Result): void => this.#settle({ kind: "done", id, result });
+    const failed = (error: unknown): void => {
+      // No VM may be started until it is known what runs here, so this error is fatal.
+      if (kind === "adopt") this.#ports.fail(error);
+      else this.#settle({ kind: "failed", id, reason: withAdvice(error) });
+    };
+    const { signal } = controller;
+    if (request.kind === "catch-up") run(this.#commands.catchUp(signal), () => done(undefined), failed);
+    else if (request.kind === "submit") run(this.#commands.submit(request.command, signal), done, failed);
+    else this.#ports.vms.perform(request, signal).then(done, failed);
+  }
+
+  #settle(event: Extract<VmEvent, { kind: "done" | "failed" }>): void {
+    if (this.#open.delete(event.id)) this.handle(event);
+    this.#ports.vms.settled();
+    this.#renewals.settle(event.id);
+    this.launches.settle(event.id);
+  }
+}

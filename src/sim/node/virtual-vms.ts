@@ -1,0 +1,118 @@
+/** Connects the executor of the daemon to the virtual processes of a simulated host. */
+
+import type { DriverName } from "../../machine/model/records.ts";
+import type { Replica } from "../../replica/replica.ts";
+import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
+import type { Pending } from "../../shell/ports.ts";
+import type { Result } from "../../worker/vms/event.ts";
+import { step } from "../../worker/vms/step.ts";
+import { Died } from "./crash-point.ts";
+import { fetchDisk } from "./disk-transfers.ts";
+import { MemoryTransfers } from "./memory-transfers.ts";
+import { mayCrashInLaunch } from "./node-faults.ts";
+import type { SimulatedNode } from "./node.ts";
+import { shellPorts } from "./shell-ports.ts";
+import { pending } from "./virtual-timers.ts";
+
+const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { sendWithinMs: 4_000, handOverWithinMs: 1_500 } };
+const drivers: ReadonlySet<DriverName> = new Set<DriverName>(["process", "qemu"]);
+
+/** Callbacks for the outcome of a request. */
+export interface Waiting {
+  readonly done: (result?: Result) => void;
+  readonly failed: (reason: string) => void;
+  /** Returns false if the request has an outcome or was cancelled. */
+  readonly isOpen: () => boolean;
+}
+
+export class VirtualVms implements MachineVms {
+  readonly executor: Executor;
+  readonly memory: MemoryTransfers;
+  readonly #node: SimulatedNode;
+
+  constructor(node: SimulatedNode, replica: Replica) {
+    this.#node = node;
+    this.memory = new MemoryTransfers(node, (event) => this.executor.handle(event));
+    const { planted } = node.world;
+    this.executor = new Executor({
+      ...shellPorts(node, "executor"),
+      worker: { self: node.id, drivers, ...times },
+      vms: this,
+      machine: () => replica.machine,
+      trace: (line) => node.record(line),
+      noteRequest: (request) => void (request.kind === "submit" && node.host.checkReport(request.command)),
+      clock: () => planted?.workerClockMs?.(node) ?? node.clock.localMs(),
+      mayRun: () => node.parts?.leases?.mayRun() ?? true,
+      fail: (error) => {
+        throw error;
+      },
+      step: (worker, event, context) => {
+        const effects = step(worker, event, context);
+        return planted?.vmEffects?.(node, effects) ?? effects;
+      },
+    });
+  }
+
+  /** Must be called when a process has ended, for whatever reason. Its start is reported first. */
+  ended(uuid: string): void {
+    const { host } = this.#node;
+    const process = host.processes.get(uuid);
+    if (process === undefined || process.exit === null) return;
+    const { exit, ready: wasUp } = process;
+    host.processes.delete(uuid);
+    this.#node.soon(() => this.executor.handle({ kind: "ended", uuid, exit, wasUp }));
+  }
+
+  perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {
+    let hasOutcome = false;
+    return pending(this.#node, (done, failed) =>
+      this.#perform(request, {
+        done: (result) => {
+          hasOutcome = true;
+          done(result);
+        },
+        failed: (reason) => {
+          hasOutcome = true;
+          failed(reason);
+        },
+        isOpen: () => !hasOutcome && !signal.aborted,
+      }),
+    );
+  }
+
+  readonly answerMemory: MachineVms["answerMemory"] = (answer) => this.memory.answer(answer);
+
+  // Virtual processes have no handles that must be watched or closed.
+  settled(): void {}
+  release(): void {}
+  stop(): void {}
+
+  #perform(request: MachineRequest, waiting: Waiting): void {
+    const { done } = waiting;
+    const { host } = this.#node;
+    switch (request.kind) {
+      case "launch":
+        // The daemon may crash between the trace line and the start of the process.
+        if (mayCrashInLaunch(this.#node)) throw new Died();
+        return done(host.launch(request));
+      case "adopt":
+        return done(host.findVm(request.uuid));
+      case "list-directories":
+        return done(host.directories());
+      case "copy-disk":
+        return fetchDisk(this.#node, request, waiting);
+      case "fetch-memory":
+        return this.memory.fetch(request, waiting);
+      case "mirror-disk":
+        return this.memory.mirror(request.question, waiting);
+      case "send-memory":
+        return this.memory.send(request.question, waiting);
+      case "read-end-reason":
+        return done(null);
+      case "read-output":
+        return done("");
+      default:
+        return host.perform(request, waiting);
+    }
+  }
+}
