@@ -12,7 +12,7 @@ import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/transport.ts";
 import { makeRoom } from "./host/v8-flags.ts";
 import type { KeyQuestion } from "./membership/certificates.ts";
-import type { LevelTask } from "./membership/level-raise.ts";
+import type { LevelTask } from "../shell/level-raise.ts";
 import type { Log } from "./host/log.ts";
 import type { Loop } from "../shell/loop.ts";
 import type { Attempt } from "../shell/attempts.ts";

@@ -14,6 +14,21 @@ export function* wait<Value>(pending: Pending<Value>): Task<Value> {
   return (yield (done, failed) => void pending.then(done, failed)) as Value;
 }
 
+/** Waits for all outcomes. Returns for each whether it is a success. */
+export function* waitForAll(all: readonly Pending<unknown>[]): Task<readonly boolean[]> {
+  const successes = all.map(() => false);
+  let left = all.length;
+  if (left === 0) return successes;
+  yield (done) => {
+    const note = (at: number, isSuccess: boolean) => (): void => {
+      successes[at] = isSuccess;
+      if (--left === 0) done(undefined);
+    };
+    for (const [at, pending] of all.entries()) pending.then(note(at, true), note(at, false));
+  };
+  return successes;
+}
+
 /** Runs a task until it waits for the first time, and continues it whenever a result has come. */
 export function run<Value>(task: Task<Value>, done: (value: Value) => void, failed: (error: unknown) => void): void {
   const advance = (resume: () => IteratorResult<Wait, Value>): void => {

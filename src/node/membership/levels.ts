@@ -18,11 +18,12 @@ import type { EpochTrace } from "../../trace/epoch-trace.ts";
 import type { TraceSchema } from "../../trace/event.ts";
 import type { ProgramLevels } from "../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../transport/transport.ts";
-import { build, formatOf } from "../host/concrete.ts";
+import { build, formatOf, wallClock } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
-import { LevelRaise, type LevelTask } from "./level-raise.ts";
+import { LevelRaise, type LevelTask } from "../../shell/level-raise.ts";
 import type { Log } from "../host/log.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface LevelsOptions {
@@ -52,7 +53,13 @@ export class Levels {
     this.#options = options;
     this.#level = levelOf(options.replica.machine);
     options.trace.useSchema(schemaOf(this.#level));
-    this.raise = new LevelRaise({ ...options, program: () => this.program(), carryOut: (task) => this.carryOut(task) });
+    this.raise = new LevelRaise({
+      ...{ ...options, wallClock },
+      envelopeOf: oneTimeEnvelope,
+      program: () => this.program(),
+      contact: (member) => options.transport().contact(member),
+      carryOut: (task) => this.carryOut(task),
+    });
   }
 
   /** The levels and the version of this node, for peers and for status commands. */

@@ -12,7 +12,8 @@ import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../replica/traced.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
-import type { LevelQuestion, LevelRaise } from "../membership/level-raise.ts";
+import type { LevelQuestion, LevelRaise } from "../../shell/level-raise.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { Clock } from "../../shell/ports.ts";
 
 /** Functions of the daemon that `Requests` needs. */
@@ -215,7 +216,7 @@ export class Requests {
         return this.#parts.assertOff(question.node, question.asserted);
       case "raise-level":
       case "hold-level":
-        return this.#parts.levelRaise().answer(question, timeoutMs);
+        return promiseOf(this.#parts.levelRaise().answer(question, timeoutMs));
     }
   }
 

@@ -8,9 +8,12 @@ import { levelOf, newestLevel } from "../../machine/model/level.ts";
 import { members, type Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
+import { obstacleTo } from "../../replica/raise-rules.ts";
+import { spawn, type Task } from "../../shell/task.ts";
 import type { Chance } from "../world/chance.ts";
 import { writeFates } from "../disk/node-disk.ts";
 import { leaderOf } from "../world/operator.ts";
+import { contactOf } from "./raise-ports.ts";
 import { UpgradedNode } from "./upgraded-node.ts";
 import { countFault, isGone, type World } from "../world/world.ts";
 
@@ -23,6 +26,7 @@ export type RaiseMoment = "begun" | "fenced" | "confirmed" | "proposed" | "appli
 /** The newest level that the new program supports. */
 const newLevel = newestLevel;
 const lookEveryMs = 150;
+const raiseWithinMs = 2_000;
 const backForMs = 2_000;
 const strikeChance = 0.25;
 const oldAgainChance = 0.25;
@@ -127,7 +131,18 @@ export class Upgrade {
       ({ id }) => this.nodes.get(id)?.state !== "up",
     );
     const without = !this.#isCalm && this.chance.happens(0.5) ? offline.map(({ id }) => id) : [];
-    leader.enter(() => (this.#obstacle = leader.raise.begin(this.#level + 1, without) ?? ""));
+    leader.enter(() => spawn(this.#askToRaise(leader, this.#level + 1, without)));
+  }
+
+  *#askToRaise(leader: UpgradedNode, level: number, without: readonly NodeId[]): Task<void> {
+    if (this.#world.planted?.countsRemovedNodes === true) {
+      const voters = [...this.nodes.values()].map(({ member }) => member);
+      this.#obstacle = obstacleTo(level, { voters, learners: [] }, without, (id) => contactOf(leader, id)) ?? "";
+      if (this.#obstacle !== "") return;
+    }
+    if (leader.raise === null) return;
+    const attempt = yield* leader.raise.answer({ kind: "raise-level", level, without }, raiseWithinMs);
+    this.#obstacle = attempt.kind === "refused" ? attempt.refusal.message : "";
   }
 
   /** Called after each step at `node`. This node or the leader may crash or be cut off shortly afterwards. */

@@ -10,7 +10,8 @@ import { levelOf } from "../../machine/model/level.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { RaftMessage } from "../../raft/message.ts";
 import { levelOfMessage } from "../../replica/entry-level.ts";
-import { LevelRaise } from "./level-raise.ts";
+import { LevelRaise } from "../../shell/level-raise.ts";
+import { raisePorts } from "./raise-ports.ts";
 import { SimulatedNode } from "../node/node.ts";
 import type { Attempt } from "../../shell/attempts.ts";
 import type { Question } from "../world/question.ts";
@@ -28,8 +29,8 @@ export class UpgradedNode extends SimulatedNode {
   fence = 1;
   /** The level of the cluster at the last check. The node refuses peers whose programs do not support it. */
   level = 1;
-  raise = new LevelRaise(this);
   readonly upgrade: Upgrade;
+  #raise: LevelRaise | null = null;
 
   constructor(world: World, member: Member, upgrade: Upgrade) {
     super(world, member);
@@ -39,13 +40,19 @@ export class UpgradedNode extends SimulatedNode {
   override start(): void {
     if (this.state !== "down") return;
     this.most = this.upgrade.programOf(this);
-    this.raise = new LevelRaise(this);
+    this.#raise = null;
     super.start();
     this.every(
       noticeEveryMs,
       noticeEveryMs,
       () => (this.level = this.replica === null ? 1 : levelOf(this.replica.machine)),
     );
+  }
+
+  /** Null while the node is down. */
+  get raise(): LevelRaise | null {
+    const { replica } = this;
+    return replica === null ? null : (this.#raise ??= new LevelRaise(raisePorts(this, replica)));
   }
 
   /** The `apply` function of the program that this node runs. */
@@ -94,12 +101,9 @@ export class UpgradedNode extends SimulatedNode {
 
   /** Refuses changes of the members while the level is being raised. */
   #refuses({ kind }: Question, done: (attempt: Attempt) => void): boolean {
-    if (kind !== "change" || !this.raise.isUnderWay) return false;
-    done({
-      kind: "refused",
-      refusal: { code: "CHANGE_PENDING", message: "the level of the cluster is being raised", leader: this.id },
-    });
-    return true;
+    const refusal = kind === "change" ? (this.raise?.refusalOfChange ?? null) : null;
+    if (refusal !== null) done({ kind: "refused", refusal });
+    return refusal !== null;
   }
 }
 

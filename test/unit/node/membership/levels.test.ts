@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { makeEntry } from "../../../../src/entry.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
-import { LevelRaise } from "../../../../src/node/membership/level-raise.ts";
+import { LevelRaise } from "../../../../src/shell/level-raise.ts";
 import { Levels, type LevelsOptions } from "../../../../src/node/membership/levels.ts";
 import { makeLog } from "../../../../src/node/host/log.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";

@@ -3,18 +3,19 @@
  * meanwhile.
  */
 
-import type { ErrorCode } from "../../errors.ts";
-import { levelOf } from "../../machine/model/level.ts";
-import { members } from "../../raft/configuration.ts";
-import type { Refusal } from "../../raft/event.ts";
-import type { NodeId } from "../../raft/message.ts";
-import { configurationInForce } from "../../raft/state.ts";
-import { nextRaiseStep, obstacleNow, type Raise, type RaiseStep } from "../../replica/raise-rules.ts";
-import type { ProgramLevels } from "../../transport/messages.generated.ts";
-import type { PeerContact } from "../../transport/transport.ts";
-import type { Attempt } from "../../shell/attempts.ts";
-import type { LevelsOptions } from "./levels.ts";
-import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { ErrorCode } from "../errors.ts";
+import type { Command, Envelope } from "../machine/model/commands.ts";
+import { levelOf } from "../machine/model/level.ts";
+import { members } from "../raft/configuration.ts";
+import type { Refusal } from "../raft/event.ts";
+import type { NodeId } from "../raft/message.ts";
+import { configurationInForce } from "../raft/state.ts";
+import { nextRaiseStep, obstacleNow, type MemberContact, type Raise, type RaiseStep } from "../replica/raise-rules.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { ProgramLevels } from "../transport/messages.generated.ts";
+import type { Attempt } from "./attempts.ts";
+import type { Clock, LogRequests, Pending, ShellLog } from "./ports.ts";
+import { spawn, wait, waitForAll, type Task } from "./task.ts";
 
 /** Tasks that the leader gives to each member. */
 export type LevelTask =
@@ -27,9 +28,28 @@ export type LevelQuestion =
   | { readonly kind: "raise-level"; readonly level: number; readonly without: readonly NodeId[] }
   | { readonly kind: "hold-level"; readonly level: number };
 
-interface LevelRaiseOptions extends LevelsOptions {
-  readonly program: () => ProgramLevels;
-  readonly carryOut: (task: LevelTask) => Promise<void>;
+type Program = Pick<ProgramLevels, "most" | "held" | "sinceMs">;
+
+interface Contact extends MemberContact {
+  readonly program: Program | null;
+}
+
+export interface LevelRaiseOptions {
+  readonly self: NodeId;
+  readonly config: { readonly newestLevel: number; readonly raiseLevelAfterMs: number };
+  readonly replica: Replica;
+  readonly requests: Pick<LogRequests, "attemptHere">;
+  /** Puts a command into a session of its own. */
+  readonly envelopeOf: (command: Command) => Envelope;
+  readonly program: () => Program;
+  /** Returns what this node knows about another member. */
+  readonly contact: (member: NodeId) => Contact;
+  /** Carries out a task at this node. */
+  readonly carryOut: (task: LevelTask) => Pending<void>;
+  /** Asks a member to carry out a task. Fails if it did not confirm it in time. */
+  readonly ask: (member: NodeId, task: LevelTask, timeoutMs: number) => Pending<void>;
+  readonly wallClock: Clock;
+  readonly log: ShellLog;
 }
 
 const confirmWithinMs = 10_000;
@@ -51,7 +71,7 @@ export class LevelRaise {
       : null;
   }
 
-  answer(question: LevelQuestion, timeoutMs: number): Promise<Attempt> {
+  answer(question: LevelQuestion, timeoutMs: number): Task<Attempt> {
     return question.kind === "hold-level"
       ? this.#hold(question.level)
       : this.#raise(question.level, question.without, timeoutMs);
@@ -59,10 +79,10 @@ export class LevelRaise {
 
   /** Runs periodically. The leader raises the level automatically, some time after the last member was upgraded. */
   maintain(): void {
-    const { config, replica, log, program } = this.#options;
+    const { config, replica, program, wallClock } = this.#options;
     const { machine, raft } = replica;
     const level = levelOf(machine) + 1;
-    const nowMs = Date.now();
+    const nowMs = wallClock();
     if (raft.role !== "Leader" || level > config.newestLevel || this.#raising || nowMs - this.#triedMs < retryPauseMs)
       return;
     if (machine.cluster.size === 0 || obstacleNow(raft, level, [], (id) => this.#contact(id)) !== null) return;
@@ -70,13 +90,16 @@ export class LevelRaise {
     const isHeld = programs.some(({ held }) => held >= level);
     if (isHeld || nowMs - Math.max(...programs.map(({ sinceMs }) => sinceMs)) < config.raiseLevelAfterMs) return;
     this.#triedMs = nowMs;
-    void this.#raise(level, [], confirmWithinMs * 2).then((attempt) => {
-      if (attempt.kind !== "replied" || !attempt.reply.ok)
-        log.warn("the level of the cluster could not be raised", { clusterLevel: level, attempt });
-    });
+    spawn(this.#raiseUnasked(level));
   }
 
-  async #raise(level: number, without: readonly NodeId[], timeoutMs: number): Promise<Attempt> {
+  *#raiseUnasked(level: number): Task<void> {
+    const attempt = yield* this.#raise(level, [], confirmWithinMs * 2);
+    if (attempt.kind !== "replied" || !attempt.reply.ok)
+      this.#options.log.warn("the level of the cluster could not be raised", { clusterLevel: level, attempt });
+  }
+
+  *#raise(level: number, without: readonly NodeId[], timeoutMs: number): Task<Attempt> {
     const { replica, log, carryOut, self } = this.#options;
     const { raft } = replica;
     if (raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
@@ -92,8 +115,8 @@ export class LevelRaise {
       let step = next();
       if (step.kind === "fence") {
         log.info("raising the level of the cluster", { clusterLevel: level, without });
-        await carryOut({ kind: "fence", level });
-        const confirmed = await this.#askOthers(
+        yield* wait(carryOut({ kind: "fence", level }));
+        const confirmed = yield* this.#askOthers(
           { kind: "fence", level },
           without,
           Math.min(confirmWithinMs, timeoutMs / 2),
@@ -108,7 +131,7 @@ export class LevelRaise {
           `${step.members.map(({ name }) => name).join(", ")} did not confirm that they refuse older programs`,
         );
       log.info("all members keep older programs out; proposing the level", { clusterLevel: level });
-      return await this.#propose(level, timeoutMs / 2);
+      return yield* this.#propose(level, timeoutMs / 2);
     } catch (error) {
       return this.#refused(
         "WRONG_STATE",
@@ -120,25 +143,25 @@ export class LevelRaise {
   }
 
   /** Proposes one level after another up to `goal`. */
-  async #propose(goal: number, timeoutMs: number): Promise<Attempt> {
-    const { replica, requests } = this.#options;
+  *#propose(goal: number, timeoutMs: number): Task<Attempt> {
+    const { replica, requests, envelopeOf } = this.#options;
     for (let level = levelOf(replica.machine) + 1; ; level += 1) {
-      const envelope = oneTimeEnvelope({ kind: "cluster-level", level });
-      const attempt = await requests.attemptHere({ kind: "submit", envelope }, timeoutMs);
+      const envelope = envelopeOf({ kind: "cluster-level", level });
+      const attempt = yield* wait(requests.attemptHere({ kind: "submit", envelope }, timeoutMs));
       if (level >= goal || attempt.kind !== "replied" || !attempt.reply.ok) return attempt;
     }
   }
 
   /** Holds a level. All members store this, so that the next leader knows it. */
-  async #hold(level: number): Promise<Attempt> {
+  *#hold(level: number): Task<Attempt> {
     const { replica, carryOut } = this.#options;
     if (replica.raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
-    await carryOut({ kind: "hold", level });
+    yield* wait(carryOut({ kind: "hold", level }));
     // An older program does not support this request. The other members inform it after its upgrade.
     const without = this.#others().filter(
       ({ id }) => this.#contact(id).lostMs !== 0 || (this.#contact(id).program?.most ?? 1) < level,
     );
-    await this.#askOthers(
+    yield* this.#askOthers(
       { kind: "hold", level },
       without.map(({ id }) => id),
       confirmWithinMs,
@@ -147,10 +170,10 @@ export class LevelRaise {
   }
 
   /** Gives a task to all members except `without`, and returns those that confirmed it. */
-  async #askOthers(task: LevelTask, without: readonly NodeId[], timeoutMs: number): Promise<readonly NodeId[]> {
+  *#askOthers(task: LevelTask, without: readonly NodeId[], timeoutMs: number): Task<readonly NodeId[]> {
     const asked = this.#others().filter(({ id }) => !without.includes(id));
-    const answers = await Promise.allSettled(asked.map(({ id }) => this.#options.ask(id, task, timeoutMs)));
-    return asked.filter((_, at) => answers[at]?.status === "fulfilled").map(({ id }) => id);
+    const confirmed = yield* waitForAll(asked.map(({ id }) => this.#options.ask(id, task, timeoutMs)));
+    return asked.filter((_, at) => confirmed[at]).map(({ id }) => id);
   }
 
   #others() {
@@ -158,9 +181,9 @@ export class LevelRaise {
     return members(configurationInForce(replica.raft).configuration).filter(({ id }) => id !== self);
   }
 
-  #contact(id: NodeId): PeerContact {
-    const { self, program, transport } = this.#options;
-    return id === self ? { program: program(), lostMs: 0 } : transport().contact(id);
+  #contact(id: NodeId): Contact {
+    const { self, program, contact } = this.#options;
+    return id === self ? { program: program(), lostMs: 0 } : contact(id);
   }
 
   #refusal(code: ErrorCode, message: string): Refusal {
