@@ -14,7 +14,8 @@ import { LeaderDuties } from "../worker/duties/leader-duties.ts";
 import type { CommandAnswer, DutyEffect, DutyEvent, PendingRenewal, Submission } from "../worker/duties/duty-event.ts";
 import type { Attempt } from "./attempts.ts";
 import { OwnSession } from "./own-session.ts";
-import type { Clock, LogRequests, ShellLog } from "./ports.ts";
+import type { LogRequests } from "./log-requests.ts";
+import type { Clock, ShellLog } from "./ports.ts";
 import { spawn, wait, type Task } from "./task.ts";
 
 /** Measures how long failovers take. */

@@ -13,7 +13,8 @@ import type { TracedClusterStep } from "../trace/event.ts";
 import { WorkerLease } from "../worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseTimes, WorkerView } from "../worker/lease/worker-lease.ts";
 import { OwnSession } from "./own-session.ts";
-import type { Cancel, Clock, LogRequests, ShellLog, Timers } from "./ports.ts";
+import type { LogRequests } from "./log-requests.ts";
+import type { Cancel, Clock, ShellLog, Timers } from "./ports.ts";
 import { spawn, wait, type Task } from "./task.ts";
 
 /** The functions of the executor that the lease needs. */

@@ -14,7 +14,8 @@ import { nextRaiseStep, obstacleNow, type MemberContact, type Raise, type RaiseS
 import type { Replica } from "../replica/replica.ts";
 import type { ProgramLevels } from "../transport/messages.generated.ts";
 import type { Attempt } from "./attempts.ts";
-import type { Clock, LogRequests, Pending, ShellLog } from "./ports.ts";
+import type { LogRequests } from "./log-requests.ts";
+import type { Clock, Pending, ShellLog } from "./ports.ts";
 import { spawn, wait, waitForAll, type Task } from "./task.ts";
 
 /** Tasks that the leader gives to each member. */

@@ -5,7 +5,7 @@
 
 import type { Command, Reply } from "../machine/model/commands.ts";
 import { clientOfNode } from "../machine/model/requester.ts";
-import type { LogRequests } from "./ports.ts";
+import type { LogRequests } from "./log-requests.ts";
 import { wait, type Task } from "./task.ts";
 
 export class OwnSession {

@@ -3,7 +3,8 @@
 import { UserError } from "../errors.ts";
 import type { Command, Reply } from "../machine/model/commands.ts";
 import { clientOfNode } from "../machine/model/requester.ts";
-import type { LogRequests, Pending, ShellLog } from "./ports.ts";
+import type { LogRequests } from "./log-requests.ts";
+import type { Pending, ShellLog } from "./ports.ts";
 import { wait, type Task } from "./task.ts";
 
 /** Time limit of one attempt. */

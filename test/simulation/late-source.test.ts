@@ -10,8 +10,8 @@ import { expectValidResult } from "./valid-result.ts";
 import { playMove, type MoveOutcome } from "./migration-case.ts";
 import { livePhases, vmName, vmUuid, type Stage } from "./migration-cases.ts";
 
-/** Shorter than the rest of the lease. */
-const deafMs = 1_200;
+/** Shorter than the pause between two renewals, so that at most one is lost and the lease lasts. */
+const deafMs = 950;
 
 /** Commits the commands `userCommands` while the source receives no messages and the target cannot continue the VM. */
 function playWithSilentSource(userCommands: (stage: Stage) => readonly Command[]): MoveOutcome {

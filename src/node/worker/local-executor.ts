@@ -92,7 +92,7 @@ export class LocalExecutor {
 
   /**
    * Waits after `stop` until the launches that have begun are complete, so that the next daemon finds their processes.
-   * Of a launch that is broken off, nobody knows whether the program ran, so it costs a task its attempt.
+   * If a launch is interrupted, the program may or may not have run, so a task loses its attempt.
    */
   async completeLaunches(): Promise<void> {
     const { launches } = this.#executor;

@@ -33,7 +33,7 @@ beforeEach(async () => {
     addressOf: () => null,
     renew: () => Promise.reject(new Error("this node does not lead")),
     assertOff: () => Promise.reject(new Error("this node does not lead")),
-    levelRaise: () => ({ refusalOfChange: null, answer: () => Promise.reject(new Error("no level is raised here")) }),
+    levelRaise: () => ({ refusalOfChange: null, answer: () => expect.unreachable("no level is raised here") }),
   };
   const replica = {
     raft: {

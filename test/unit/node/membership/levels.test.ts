@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 import { makeEntry } from "../../../../src/entry.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
+import { promiseOf } from "../../../../src/node/host/task-promise.ts";
+import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
 import { LevelRaise } from "../../../../src/shell/level-raise.ts";
 import { Levels, type LevelsOptions } from "../../../../src/node/membership/levels.ts";
 import { makeLog } from "../../../../src/node/host/log.ts";
@@ -93,7 +95,7 @@ function raiseOf(fence: () => Promise<void>): { readonly raise: LevelRaise; read
     requests: {
       attemptHere: (question: unknown) => (proposed.push(question), Promise.resolve({ kind: "late" })),
     } as unknown as Requests,
-    transport: () => undefined,
+    envelopeOf: oneTimeEnvelope,
     program: () => ({ most: 2 }),
     carryOut: fence,
   };
@@ -106,9 +108,12 @@ test("the level is proposed only after the data is fenced against older programs
   let fenced = (): void => undefined;
   const { raise, proposed } = raiseOf(() => new Promise((done) => (fenced = done)));
   expect(raise.refusalOfChange).toBeNull();
-  const raised = raise.answer(question, 1_000);
+  const raised = promiseOf(raise.answer(question, 1_000));
   expect(raise.refusalOfChange).toMatchObject({ code: "CHANGE_PENDING" });
-  expect(await raise.answer(question, 1_000)).toMatchObject({ kind: "refused", refusal: { code: "CHANGE_PENDING" } });
+  expect(await promiseOf(raise.answer(question, 1_000))).toMatchObject({
+    kind: "refused",
+    refusal: { code: "CHANGE_PENDING" },
+  });
   await new Promise((done) => setImmediate(done));
   expect(proposed).toEqual([]);
   fenced();
@@ -119,7 +124,7 @@ test("the level is proposed only after the data is fenced against older programs
 
 test("the level is not raised if the disk fails", async () => {
   const { raise, proposed } = raiseOf(() => Promise.reject(new Error("no space left")));
-  expect(await raise.answer(question, 1_000)).toMatchObject({
+  expect(await promiseOf(raise.answer(question, 1_000))).toMatchObject({
     kind: "refused",
     refusal: { code: "WRONG_STATE", message: expect.stringContaining("no space left") },
   });
@@ -129,7 +134,7 @@ test("the level is not raised if the disk fails", async () => {
 
 test("a leader does not raise the level above the one that its own program supports", async () => {
   const { raise, proposed } = raiseOf(() => Promise.resolve());
-  expect(await raise.answer({ ...question, level: 3 }, 1_000)).toMatchObject({
+  expect(await promiseOf(raise.answer({ ...question, level: 3 }, 1_000))).toMatchObject({
     kind: "refused",
     refusal: { message: expect.stringContaining("a runs a version that supports level 2 only") },
   });
@@ -139,7 +144,7 @@ test("a leader does not raise the level above the one that its own program suppo
 test("a leader that is left out by request fences its data, too", async () => {
   let fences = 0;
   const { raise, proposed } = raiseOf(() => Promise.resolve(void (fences += 1)));
-  await raise.answer({ ...question, without: ["a"] }, 1_000);
+  await promiseOf(raise.answer({ ...question, without: ["a"] }, 1_000));
   expect([fences, proposed.length]).toEqual([1, 1]);
 });
 

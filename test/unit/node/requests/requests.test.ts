@@ -10,7 +10,7 @@ import type { Replica } from "../../../../src/replica/replica.ts";
 /** In these tests, the level is never raised. */
 const levelRaise = () => ({
   refusalOfChange: null,
-  answer: () => Promise.reject(new Error("no level is raised here")),
+  answer: () => expect.unreachable("no level is raised here"),
 });
 
 const envelope: Envelope = {
