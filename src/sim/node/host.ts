@@ -4,6 +4,7 @@
  */
 
 import { noDeadlineMs } from "../../no-deadline.ts";
+import { mustContinue } from "../../machine/decisions/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmExit, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
@@ -125,7 +126,8 @@ export class Host {
     const vm = this.#node.replica?.machine.vms.get(name);
     const last = this.processes.get(uuid) ?? this.#ended.get(uuid);
     if (last?.afterPowerCut == null || last.generation !== generation || kindOf(name) === "task") return;
-    if (vm?.desired === "running" && vm.generation === generation)
+    // A VM whose memory was lost after the hand-over of a live migration fails; it is never booted instead.
+    if (vm?.desired === "running" && vm.generation === generation && !mustContinue(vm))
       recordProblem(this.#world, `VM ${name} stays ${command.observed} after a power failure of its machine`);
   }
 
