@@ -2,10 +2,8 @@
 
 import { renderTable } from "../../src/cli/views/table.ts";
 import type { Column } from "../../src/cli/views/table.ts";
-import { plantedAreas } from "../../src/sim/planted/planted-bugs.ts";
+import { areaOf } from "./planted-mistakes.ts";
 import type { Search } from "./planted-search.ts";
-
-const areaOf = new Map(Object.entries(plantedAreas).flatMap(([area, bugs]) => bugs.map((make) => [make().name, area])));
 
 const columns: readonly Column<Search>[] = [
   { heading: "AREA", cell: ({ name }) => areaOf.get(name) ?? "" },

@@ -5,8 +5,8 @@
  */
 
 import { parseArgs } from "node:util";
-import { plantedBug, plantedNames } from "../../src/sim/planted/planted-bugs.ts";
 import { knownSeeds, recordSeeds } from "./planted-known.ts";
+import { checksFor, mistakeNames } from "./planted-mistakes.ts";
 import { countOf, tableOf } from "./planted-report.ts";
 import { Control, quickBounds, search } from "./planted-search.ts";
 import type { Search } from "./planted-search.ts";
@@ -25,7 +25,9 @@ const { values: options } = parseArgs({
   },
 });
 
-const names = options.only === undefined ? plantedNames : options.only.split(",").map((name) => plantedBug(name).name);
+const names = options.only?.split(",") ?? mistakeNames;
+// An unknown name is refused before the first run.
+for (const name of names) checksFor(name);
 const known = knownSeeds();
 const searches: Search[] = [];
 const control = new Control();
@@ -41,7 +43,7 @@ for (const name of names) {
   );
 }
 const findings = await control.findings();
-if (options.record) recordSeeds(searches, plantedNames);
+if (options.record) recordSeeds(searches, mistakeNames);
 
 if (options.json) {
   process.stdout.write(`${JSON.stringify({ searches, control: { runs: control.size, findings } }, null, 2)}\n`);

@@ -1,11 +1,11 @@
 /** Searches for a seed that shows a planted bug, and checks the same runs without the bug. */
 
-import { plantedBug } from "../../src/sim/planted/planted-bugs.ts";
-import { conditionsOf, run } from "./planted-conditions.ts";
+import { conditionsOf } from "./planted-conditions.ts";
 import type { Conditions } from "./planted-conditions.ts";
 import { notice } from "./planted-check.ts";
 import type { Detection } from "./planted-check.ts";
 import type { Known } from "./planted-known.ts";
+import { checksFor, runMistake } from "./planted-mistakes.ts";
 
 export interface Search {
   readonly name: string;
@@ -36,7 +36,7 @@ export function quickBounds(known?: Pick<Known, "seed" | "seconds">): SearchBoun
 
 /** Ends with the first run in which one of the expected checks detects the bug. */
 export async function search(name: string, bounds: SearchBounds, control: Control): Promise<Search> {
-  const { caughtBy } = plantedBug(name);
+  const caughtBy = checksFor(name);
   const conditions = conditionsOf(name);
   const began = process.cpuUsage();
   let instead: string | null = null;
@@ -71,7 +71,7 @@ export async function search(name: string, bounds: SearchBounds, control: Contro
 
 async function tryBug(conditions: Conditions, seed: number, name: string | null): Promise<Detection | string | null> {
   try {
-    const { noticed, besides } = await notice(run(conditions, seed, name));
+    const { noticed, besides } = await notice(await runMistake(conditions, seed, name));
     return noticed ?? (besides === null ? null : `only ${besides}`);
   } catch (error) {
     return `the check itself failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;

@@ -4,12 +4,13 @@
  */
 
 import { afterAll, describe, expect, test } from "vitest";
-import { plantedBug, plantedNames } from "../../src/sim/planted/planted-bugs.ts";
+import { plantedBug } from "../../src/sim/planted/planted-bugs.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import { verdictText } from "../../src/verify/report/report.ts";
 import { verifyResult } from "./valid-result.ts";
 import { specialNames } from "./planted-conditions.ts";
 import { knownSeeds } from "./planted-known.ts";
+import { checksFor, mistakeNames } from "./planted-mistakes.ts";
 import { countOf, tableOf } from "./planted-report.ts";
 import { Control, quickBounds, search } from "./planted-search.ts";
 import type { Search } from "./planted-search.ts";
@@ -31,11 +32,11 @@ afterAll(() => {
 });
 
 describe("planted bugs are caught", () => {
-  for (const name of plantedNames) {
-    test(`${name}: ${plantedBug(name).caughtBy.join(", ")}`, { timeout: 300_000 }, async () => {
+  for (const name of mistakeNames) {
+    test(`${name}: ${checksFor(name).join(", ")}`, { timeout: 300_000 }, async () => {
       const found = await search(name, quickBounds(known[name]), control);
       searches.push(found);
-      expect(found.caught?.by ?? found.instead).toSatisfy((by) => plantedBug(name).caughtBy.includes(String(by)));
+      expect(found.caught?.by ?? found.instead).toSatisfy((by) => checksFor(name).includes(String(by)));
     });
   }
 
@@ -45,8 +46,8 @@ describe("planted bugs are caught", () => {
   });
 
   test("every planted bug has a known seed, and there are no other seeds", () => {
-    expect(Object.keys(known)).toEqual(plantedNames);
-    expect(specialNames.filter((name) => !plantedNames.includes(name))).toEqual([]);
+    expect(Object.keys(known)).toEqual(mistakeNames);
+    expect(specialNames.filter((name) => !mistakeNames.includes(name))).toEqual([]);
   });
 });
 

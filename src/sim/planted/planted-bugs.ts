@@ -47,7 +47,7 @@ const all = new Map(
     .map((make) => [make().name, make]),
 );
 
-export const plantedNames: readonly string[] = [...all.keys()];
+const plantedNames: readonly string[] = [...all.keys()];
 
 /** Makes a new instance of a bug for one run. Throws `UserError NOT_FOUND` if the name is unknown. */
 export function plantedBug(name: string): PlantedBug {
