@@ -235,7 +235,7 @@ ClusterAction(i, e) ==
       [] e.event = "Apply"         -> DigestsAreTold(e) /\ Apply(i, e.index, e.vmChanges, e.digests, Configurations(e.configurations),
                                                                  ToldIn(e, "leaseChanges"), ToldIn(e, "roomChanges"))
       [] e.event = "ApplySnapshot" -> Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
-      [] e.event = "RestoreRows"   -> Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
+      [] e.event = "RestoreRows"   -> RestoreOwn(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)

@@ -657,7 +657,7 @@ AreKnownAt(n) ==
 
 (* i reads its rows back after a restart, or takes those of a snapshot.    *)
 (* They are what applying every entry up to n gives.                       *)
-Restore(i, n, digest, table, held) ==
+ReadRows(i, n, digest, table, held) ==
     /\ n = commitIndex[i]
     /\ n > 0 => Has(digests, n) /\ digests[n] = digest
     /\ {k \in (DroppedUpTo + 1)..n : committedLog[k].kind = "vm"} \subseteq DOMAIN outcomes
@@ -672,7 +672,18 @@ Restore(i, n, digest, table, held) ==
            /\ \A vm \in DOMAIN told : Told(told[vm]) = Told(table[vm])
            /\ vms' = [vms EXCEPT ![i] = told]
     /\ applied' = [applied EXCEPT ![i] = n]
-    /\ UNCHANGED <<running, ready, doubtful, standing, reports, finished, outcomes, digests, configurations, holding, grants, lapsed, rooms, free>>
+    /\ UNCHANGED <<running, ready, standing, reports, finished, outcomes, digests, configurations, holding, grants, lapsed, rooms, free>>
+
+Restore(i, n, digest, table, held) == ReadRows(i, n, digest, table, held) /\ UNCHANGED doubtful
+
+(* The rows of a restart may be older than a process of i.  If a power     *)
+(* failure took its run directory too, i knows nothing of this process,    *)
+(* and cannot report its end.                                              *)
+RestoreOwn(i, n, digest, table, held) ==
+    LET known == {table[vm].uuid : vm \in {v \in DOMAIN table :
+                     table[v].owner = i /\ table[v].observed \in {"starting", "running", "paused"}}}
+    IN  /\ ReadRows(i, n, digest, table, held)
+        /\ doubtful' = doubtful \cup {p \in running : p.server = i /\ p.uuid \notin known}
 
 -----------------------------------------------------------------------------
 (* The executor.                                                           *)
