@@ -111,6 +111,8 @@ function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play
   const accepted = [...variants].filter(([, one]) => isAccepted(one)).map(([title]) => title);
   for (const [title, one] of variants) {
     if (variant === null ? accepted.includes(title) : title !== variant) continue;
+    // The operator accepts that what the guest has written is lost.
+    if (variant === "volume-give-up") owner.world.written.clear();
     if (one !== "assert-off") yield* submit(one);
     else if (variant !== null) leader.enter(() => leader.parts!.leases!.assertOff(owner.id, "ada"));
   }
