@@ -196,7 +196,15 @@ function cutOffWithVm({ world, operator, byName }: SimulationParts, diskMib: num
   world.scheduler.after(13_000, () => world.network.heal());
 }
 
+/** The daemon of this worker also stands still, so that only the watchdog can end the VM. */
+function pausedWithVm(parts: SimulationParts): void {
+  cutOffWithVm(parts, 0);
+  parts.world.scheduler.after(3_000, () => parts.byName("n4").pause());
+  parts.world.scheduler.after(13_000, () => parts.byName("n4").resume());
+}
+
 const scripts = {
+  pausedWithVm,
   boundVms,
   cutOffFromDisk: (parts: SimulationParts) => cutOffWithVm(parts, 64),
   cutOffWithoutDisk: (parts: SimulationParts) => cutOffWithVm(parts, 0),
@@ -410,7 +418,7 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
   "answer-given-to-another-request": { faults: [], nodes: 3, thinkMs: 5, vmShare: 0 },
   "read-not-passed-to-the-core": { faults: ["loss"], vmShare: 0 },
   "refused-renewal-taken-for-granted": { ...failover, faults: [], script: "cutOffWithoutDisk" },
-  "watchdog-given-a-later-deadline": failover,
+  "watchdog-given-a-later-deadline": { ...failover, faults: [], script: "pausedWithVm" },
   "line-written-after-its-action": { faults: [], nodes: 3, vmShare: 0.8 },
   "lease-not-asked-before-a-launch": failover,
   "vote-of-older-term": {

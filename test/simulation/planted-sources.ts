@@ -66,7 +66,7 @@ export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
     file: "shell/executor.ts",
     right: "mayRun: mayRun()",
     wrong: "mayRun: true",
-    caughtBy: ["LaunchVm"],
+    caughtBy: ["LaunchVm", "ReportVm"],
   },
 };
 

@@ -36,6 +36,6 @@ export class PlantedReplica extends Replica {
   }
 
   #changed(started: StartedWrite | undefined): StartedWrite | undefined {
-    return started === undefined ? undefined : (this.#planted.write?.(started) ?? started);
+    return started === undefined ? undefined : (this.#planted.write?.(started, this.#node) ?? started);
   }
 }

@@ -31,7 +31,7 @@ export interface PlantedBug {
     step: PlantedStep,
   ) => readonly Output[];
   /** Changes a write to the disk. */
-  readonly write?: (started: StartedWrite) => StartedWrite;
+  readonly write?: (started: StartedWrite, node: SimulatedNode) => StartedWrite;
   /** Changes a trace event. */
   readonly changeEvent?: (event: TraceEvent) => TraceEvent;
   /** After a disk error, the node continues as if the write were durable. */

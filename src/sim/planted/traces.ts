@@ -1,6 +1,5 @@
 /** Planted bugs of the trace: the node works correctly but writes wrong lines. */
 
-import type { RaftState } from "../../raft/state.ts";
 import type { Output } from "../../replica/replica.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
@@ -38,27 +37,17 @@ function withoutClock(kind: string): Required<Pick<PlantedBug, "after">> {
 export const plantedTraces: readonly (() => PlantedBug)[] = [
   () => {
     const reported = new WeakSet<SimulatedNode>();
-    const nodes = new Map<string, SimulatedNode>();
-    let last: RaftState | null = null;
     const { changeNode } = writing((event, append, node) => {
       if (event.event !== "Persist" || !reported.delete(node)) append(event);
     });
     return {
       name: "persist-reported-before-the-disk",
       caughtBy: ["Restart"],
-      changeNode(node) {
-        nodes.set(node.id, node);
-        changeNode(node);
-      },
-      before(raft, event) {
-        last = raft;
-        return event;
-      },
-      write(started) {
-        const node = last === null ? undefined : nodes.get(last.self);
+      changeNode,
+      write(started, node) {
         const { sequence } = started;
-        if (node === undefined || last === null || sequence === null) return started;
-        const { currentTerm: term, role, commitIndex, pending, log } = last;
+        if (node.replica === null || sequence === null) return started;
+        const { currentTerm: term, role, commitIndex, pending, log } = node.replica.raft;
         const count = pending.filter((write) => write.sequence <= sequence).length;
         node.record({ event: "Persist", count, term, role, lastLogIndex: log.lastIndex, commitIndex });
         reported.add(node);
