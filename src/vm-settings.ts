@@ -81,6 +81,16 @@ const table = {
     remark:
       "Adds, enlarges or attaches the disks that are named; the others stay. A microVM gets them at its next start.",
   },
+  replicas: {
+    ...{
+      fields: ["replicas"],
+      needs: "nothing",
+      isKept: true,
+      type: { kind: "count", most: 2, what: "a number of copies" },
+    },
+    help: "Number of workers that have the disks. With 2, the guest writes both copies, and the VM survives the loss of its machine. [default: 1]",
+    remark: "With 1, the second copy is kept as an older one.",
+  },
   network: {
     ...{ fields: ["network", "nics"], needs: "next-start", value: nicsOf },
     remark: "The worker must have the bridges. cloud-init sets fixed addresses at the first boot only.",
@@ -101,7 +111,7 @@ const table = {
       type: { kind: "choice", options: ["never", "lease"] },
     },
     isAtOnce: ({ failover }) => failover !== "never",
-    help: "never: the VM is bound to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk, else lease]",
+    help: "never: the VM is bound to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk that has one copy, else lease]",
     remark: "`never` applies at once.",
   },
   health: {

@@ -49,6 +49,14 @@ groups:
         annotations:
           summary: A {{ $labels.kind }} that should run has not run for {{ $value | humanizeDuration }}.
           next: Run `blixard vm list` or `blixard service list`; `blixard vm status` says why.
+      - alert: BlixardCopyNotInSync
+        expr: max without (instance) (blixard_cluster_vms_without_copy) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync."
+          next: Run `blixard volume list`; `blixard vm status` says why.
       - alert: BlixardNoSpareCapacity
         expr: max without (instance) (blixard_cluster_spare_memory_bytes) < 0
         for: 10m

@@ -65,6 +65,8 @@ const exitShape = shape({
   signal: orNull(isIdentifier),
 });
 
+const ownerFields = { kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier };
+
 const againShape = shape({ uuid: isIdentifier, generation: isCount(1), attempt: isCount(1) });
 
 /** Maximum number of nodes that a checkpoint names: the present members, and former ones. */
@@ -229,6 +231,9 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-attach", shape({ kind: isKind, name: isName, disk: isDiskName, isAttached: isBoolean })],
   ["volume-delete", shape({ kind: isKind, name: isName, disk: isDiskName })],
   ["volume-found", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier })],
+  ["volume-place", shape({ ...ownerFields, since: isCount(0) })],
+  ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) })],
+  ["volume-exclude", shape({ ...ownerFields, reason: isMessage })],
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["trace-use", shape({ kind: isKind, node: isIdentifier, name: isName, percent: isCount(1, 100) })],

@@ -68,6 +68,14 @@ export const alerts: readonly Alert[] = [
     next: "Run `blixard vm list` or `blixard service list`; `blixard vm status` says why.",
   },
   {
+    name: "BlixardCopyNotInSync",
+    severity: "warning",
+    expression: `${ofCluster("blixard_cluster_vms_without_copy")} > 0`,
+    for: "15m",
+    summary: "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync.",
+    next: "Run `blixard volume list`; `blixard vm status` says why.",
+  },
+  {
     name: "BlixardNoSpareCapacity",
     severity: "warning",
     expression: `${ofCluster("blixard_cluster_spare_memory_bytes")} < 0`,

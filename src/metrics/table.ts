@@ -28,7 +28,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 85;
+const methods = 86;
 const streams = 25;
 
 export const sections = {
@@ -211,8 +211,14 @@ export const sections = {
     blixard_cluster_volume_copies: {
       type: "gauge",
       from: "cluster",
-      labels: { state: 5 },
-      help: "Copies of disks besides the disk of the VM: copying, complete, failed (of a move), kept (from before a move), only (with data that the VM lacks).",
+      labels: { state: 8 },
+      help: "Copies of disks besides the disk of the VM: copying, complete, failed (of a move), kept (from before a move), only (with data that the VM lacks); empty, behind, in-sync (second copies).",
+    },
+    blixard_cluster_vms_without_copy: {
+      type: "gauge",
+      from: "cluster",
+      labels: {},
+      help: "VMs that should run with a second copy of their disk, and have none in sync.",
     },
   },
   disk: {

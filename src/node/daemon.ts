@@ -45,6 +45,7 @@ import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
+import { parseAddress } from "../transport/address.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
@@ -134,6 +135,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const runs = openRunDirectories(config);
   const executor: LocalExecutor = new LocalExecutor({
     ...{ ...node, drivers, runs, images, requests },
+    copyPlace: { host: parseAddress(config.listen, 0).host, ports: config.diskPorts },
     bootDeadlineMs: config.bootDeadlineMs,
     stopGraceMs: config.stopGraceMs,
     mayRun: () => leases.worker.mayRun(),

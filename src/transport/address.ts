@@ -78,3 +78,17 @@ export function dialTarget(address: Address): string {
   const scheme = { ipv4: "ipv4", ipv6: "ipv6", name: "dns" }[address.family];
   return `${scheme}:${formatAddress(address)}`;
 }
+
+export interface PortRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Parses `7200-7299`. */
+export function parsePortRange(text: string): PortRange {
+  const [first = 0, last = 0] = /^(\d{1,5})-(\d{1,5})$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (first >= 1 && first <= last && last <= 65_535) return { first, last };
+  throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text)} is not a range of ports`, {
+    next: "Give the first and the last port, such as 7200-7299.",
+  });
+}

@@ -4201,6 +4201,7 @@ export interface VmCreateRequest {
   readonly description: string;
   readonly failover: string;
   readonly bindsDisk: boolean;
+  readonly replicas: number;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -4237,6 +4238,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.description) writer.string(434, message.description);
   if (message.failover) writer.string(442, message.failover);
   if (message.bindsDisk) writer.bool(448, message.bindsDisk);
+  if (message.replicas) writer.uint(456, message.replicas);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -4273,6 +4275,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let description: string = "";
   let failover: string = "";
   let bindsDisk: boolean = false;
+  let replicas: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4375,12 +4378,15 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 448:
         bindsDisk = reader.bool();
         break;
+      case 456:
+        replicas = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas };
 }
 
 export interface SharedFolder {
@@ -5635,6 +5641,102 @@ export function readExtendDiskResponse(reader: Reader, end: number): ExtendDiskR
   }
   reader.ended(end);
   return { waitsFor, disks: disks ?? none };
+}
+
+export interface LinkCopyRequest {
+  readonly step: string;
+  readonly uuid: string;
+  readonly owner: string;
+  readonly since: number;
+  readonly bytes: number;
+  readonly usedBytes: number;
+  readonly link: string;
+}
+
+export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyRequest>): void {
+  if (message.step) writer.string(10, message.step);
+  if (message.uuid) writer.string(18, message.uuid);
+  if (message.owner) writer.string(26, message.owner);
+  if (message.since) writer.uint(32, message.since);
+  if (message.bytes) writer.uint(40, message.bytes);
+  if (message.usedBytes) writer.uint(48, message.usedBytes);
+  if (message.link) writer.string(58, message.link);
+}
+
+export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyRequest {
+  let step: string = "";
+  let uuid: string = "";
+  let owner: string = "";
+  let since: number = 0;
+  let bytes: number = 0;
+  let usedBytes: number = 0;
+  let link: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        step = reader.string("step");
+        break;
+      case 18:
+        uuid = reader.string("uuid");
+        break;
+      case 26:
+        owner = reader.string("owner");
+        break;
+      case 32:
+        since = reader.uint();
+        break;
+      case 40:
+        bytes = reader.uint();
+        break;
+      case 48:
+        usedBytes = reader.uint();
+        break;
+      case 58:
+        link = reader.string("link");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { step, uuid, owner, since, bytes, usedBytes, link };
+}
+
+export interface LinkCopyResponse {
+  readonly link: string;
+  readonly port: number;
+  readonly key: Buffer;
+}
+
+export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResponse>): void {
+  if (message.link) writer.string(10, message.link);
+  if (message.port) writer.uint(16, message.port);
+  if (message.key !== undefined && message.key.length > 0) writer.bytes(26, message.key);
+}
+
+export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyResponse {
+  let link: string = "";
+  let port: number = 0;
+  let key: Buffer = noBytes;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        link = reader.string("link");
+        break;
+      case 16:
+        port = reader.uint();
+        break;
+      case 26:
+        key = reader.bytes();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { link, port, key };
 }
 
 export interface SnapshotListRequest {
@@ -8487,6 +8589,13 @@ export const vmMethods = {
     [false, true] as const,
     [writeVmDiskRequest, readVmDiskRequest],
     [writeVmDiskPiece, readVmDiskPiece],
+  ),
+  linkCopy: method(
+    "/blixard.v1.Vm/LinkCopy",
+    ["node"],
+    [false, false] as const,
+    [writeLinkCopyRequest, readLinkCopyRequest],
+    [writeLinkCopyResponse, readLinkCopyResponse],
   ),
   listVolumes: method(
     "/blixard.v1.Vm/ListVolumes",

@@ -83,6 +83,36 @@ export interface VmMemory {
   receive(pieces: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
+/** The server that receives the second copy of a volume. `link` is its name for this link. */
+export interface CopyTarget {
+  readonly link: string;
+  readonly host: string;
+  readonly port: number;
+  readonly key: Uint8Array;
+  readonly bytes: number;
+}
+
+/** The link over which a guest writes a second copy of its volume. It outlives the daemon. */
+export interface VmLink {
+  /** Whether `attach` has begun, and `detach` has not ended. */
+  readonly exists: boolean;
+  /** Whether a request to the copy has failed. The guest then waits for `detach`. */
+  readonly hasFailed: boolean;
+  onFailure: () => void;
+  /** Returns the name of the link if the guest writes the copy; otherwise null. */
+  name(): Promise<string | null>;
+  /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
+  attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
+  /** Returns a number that changes when the copy has accepted writes. */
+  progress(): Promise<number>;
+  /** Reads from the copy. It does not resolve while the copy hangs. */
+  probe(): Promise<void>;
+  /** Closes the connection, so that requests fail instead of waiting. */
+  cut(): Promise<void>;
+  /** Lets the guest continue without the copy. */
+  detach(): Promise<void>;
+}
+
 /** Disks that a guest gets, loses or gets in another size only at its next start. */
 export interface WaitingDisks {
   readonly names: readonly string[];
@@ -161,6 +191,8 @@ export interface VmHandle {
   readonly guest?: GuestMachine | undefined;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory | undefined;
+  /** Undefined if the driver cannot write a second copy. */
+  readonly link?: VmLink | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */
   readonly addresses?: ((spec: VmSpec) => Promise<readonly string[]>) | undefined;
   /** Releases the VM without affecting it. For the shutdown of the daemon, after which the VM continues to run. */

@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../volume-layout.ts";
-import type { Probe, RunDir, VmIdentity, VmMemory, VmStatus, WaitingDisks } from "./driver.ts";
+import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisks } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
 import type { HeldVolume } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
@@ -50,6 +50,8 @@ export interface VmControl {
   openScreen?(): Promise<Duplex | null>;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory;
+  /** See `VmHandle.link`. */
+  readonly link?: VmLink;
   close(): void;
 }
 

@@ -15,6 +15,8 @@
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse
+ *     link/                 key and name of the link to the second copy, on the owner
+ *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     tap.json              the tap device on a bridge of this machine
  *     agent.sock            socket of the guest's agent
@@ -78,6 +80,7 @@ const staleFiles = [
   "watchdog.json",
   "watchdog.log",
   "guard",
+  "link",
 ] as const;
 
 const lastingFiles = ["console.log", "console.previous.log", "tap.json"] as const;
@@ -124,7 +127,7 @@ export async function clearRunDirectory(dir: RunDir): Promise<void> {
   uuidOf(dir);
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
   await chmod(dir.path, 0o700);
-  for (const file of staleFiles) await rm(join(dir.path, file), { force: true });
+  for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: file === "link" });
   await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(ignoreAbsent);
 }
 

@@ -110,6 +110,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.guest;
   }
 
+  get link(): VmHandle["link"] {
+    return this.#control.link;
+  }
+
   get blocked(): string | null | undefined {
     return this.#control.blocked;
   }

@@ -1,7 +1,8 @@
 /**
  * Chaos test with real daemons: `npm run chaos -- --minutes N --seed S`. Hosts are network namespaces, disks are small
  * file systems, and the seed selects the faults. With `--volumes --deaths N`, VMs with disks move while daemons and
- * guests die; that needs no namespaces. The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a
+ * guests die; with `--replicas`, a disk has a second copy. These two need no namespaces.
+ * The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a
  * requirement.
  */
 
@@ -17,6 +18,7 @@ import { type ChaosReport, ChaosRun } from "./chaos-run.ts";
 import { Hosts, clientHost, whyNoHosts } from "./hosts.ts";
 import { type FaultKind, faultKinds } from "./schedule.ts";
 import { runVolumes } from "./volumes.ts";
+import { missingForQemu } from "../e2e/qemu-here.ts";
 
 const { values } = parseArgs({
   options: {
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     faults: { type: "string", default: faultKinds.join(",") },
     json: { type: "boolean", default: false },
     volumes: { type: "boolean", default: false },
+    replicas: { type: "boolean", default: false },
     deaths: { type: "string", default: "100" },
     driver: { type: "string" },
     vms: { type: "string", default: "2" },
@@ -192,10 +195,12 @@ function textOf(report: ChaosReport): string {
 }
 
 function volumes(): Promise<number> {
-  const { seed, deaths, json, driver, vms } = values;
+  const { seed, deaths, json, driver, vms, replicas } = values;
+  const missing = replicas ? missingForQemu("qemu-nbd") : null;
+  if (missing !== null) refuse(missing);
   if (driver !== undefined && driver !== "qemu" && driver !== "process") refuse(`there is no driver ${driver}`);
-  return runVolumes({ seed: Number(seed), deaths: Number(deaths), vms: Number(vms), driver, json });
+  return runVolumes({ seed: Number(seed), deaths: Number(deaths), vms: Number(vms), driver, replicas, json });
 }
 
-if (values.volumes) process.exitCode = await volumes();
+if (values.volumes || values.replicas) process.exitCode = await volumes();
 else process.exitCode = values.inside === undefined ? await outside() : await inside(values.inside);

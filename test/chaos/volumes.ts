@@ -1,4 +1,4 @@
-/** `npm run chaos -- --volumes`: makes the cluster for a run with disks that move, and prints the result. */
+/** `npm run chaos -- --volumes` or `--replicas`: makes the cluster for a run with disks, and prints the result. */
 
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +11,7 @@ import { missingForQemu } from "../e2e/qemu-here.ts";
 import { drawDeaths } from "./death-plan.ts";
 import { type VolumeReport, VolumeRun } from "./volume-run.ts";
 import type { WritingDriver } from "./writing-vm.ts";
+import { copyText, runWithCopy } from "./copy-run.ts";
 
 export interface VolumeFlags {
   readonly seed: number;
@@ -18,11 +19,13 @@ export interface VolumeFlags {
   readonly vms: number;
   /** By default microVMs, if this machine can start them. */
   readonly driver: WritingDriver | undefined;
+  /** The disk has a second copy, and moves only by failovers. */
+  readonly replicas: boolean;
   readonly json: boolean;
 }
 
 /** Returns the exit status. The data is kept if a check has failed. */
-export async function runVolumes({ seed, deaths, vms, driver, json }: VolumeFlags): Promise<number> {
+export async function runVolumes({ seed, deaths, vms, driver, replicas, json }: VolumeFlags): Promise<number> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "blixard-volumes-")));
   const lastWill = guardProcessesIn(directory);
   const began = performance.now();
@@ -37,12 +40,16 @@ export async function runVolumes({ seed, deaths, vms, driver, json }: VolumeFlag
   try {
     const cluster = await new Cluster(directory).form(3, { flags });
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "4096");
-    const report = await new VolumeRun({
-      ...{ cluster, directory, seed, vms, log },
-      driver: driver ?? (missingForQemu() === null ? "qemu" : "process"),
-      deaths: drawDeaths(seed, deaths, leaseMs),
-    }).run();
-    process.stdout.write(json ? `${JSON.stringify(report)}\n` : textOf(report));
+    const report = replicas
+      ? await runWithCopy(cluster, seed, deaths, log)
+      : await new VolumeRun({
+          ...{ cluster, directory, seed, vms, log },
+          driver: driver ?? (missingForQemu() === null ? "qemu" : "process"),
+          deaths: drawDeaths(seed, deaths, leaseMs),
+        }).run();
+    process.stdout.write(
+      json ? `${JSON.stringify(report)}\n` : "failovers" in report ? copyText(report) : textOf(report),
+    );
     status = report.problems.length === 0 ? 0 : 1;
   } finally {
     await endProcessesIn(directory);

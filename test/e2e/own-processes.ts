@@ -91,7 +91,10 @@ export function killIfThere(pid: number, signal: NodeJS.Signals): void {
 
 function workingDirectory(pid: number): string | null {
   try {
-    return readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, "");
+    const directory = readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, "");
+    // `qemu-nbd` leaves its directory. Its last argument is the file that it serves.
+    const words = directory === "/" ? readFileIfThere(`/proc/${pid}/cmdline`).split("\0") : [];
+    return words[0] === "qemu-nbd" ? (words.at(-2) ?? directory) : directory;
   } catch {
     return null;
   }

@@ -130,7 +130,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "vm-switch", "vm-hand-over", "vm-keep", "vm-rollback", "vm-preempt", "vm-admit", "vm-retry"),
   ...row(byCluster, "vm-reassign", "vm-report", "health-report", "steady-report", "address-report", "lease-acquire"),
   ...row(byCluster, "volume-made", "volume-copied", "volume-found", "volume-dropped", "image-hold", "access"),
-  ...row(byCluster, "survivor-report"),
+  ...row(byCluster, "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
   ...row(byCluster, "worker-report"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),

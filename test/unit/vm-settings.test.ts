@@ -104,6 +104,8 @@ class Stage {
       ...worker("n1", { drivers: ["qemu"], cpus: 8, memoryMib: 4_096, diskMib: 999 }),
       bridges: ["br0"],
     } as never);
+    // It has room for a second copy, but not for the VM.
+    this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
     for (const [at, image] of ["first", "second"].entries()) {
       const manifest = {
         iso: { sha256: "1".repeat(64), bytes: 1 },

@@ -29,6 +29,7 @@ import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
   readonly guest?: GuestMachine;
+  readonly secondCopy?: { readonly worker: string; readonly state: string };
   readonly healthCheck?: HealthCheck;
   readonly health?: string;
   /** Why it is unhealthy. */
@@ -178,6 +179,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],
     ["ended", exitText(vm.exit)],
     ...machineFields(vm, details),
+    ["second copy", secondCopyCell(vm, details)],
     ["addresses", addresses.join(", ") || null],
     ["publishes", publish.length === 0 ? null : publish.map(formatPublishedPort).join(", ")],
     ["access", isolated === undefined ? null : { text: `no other machine: ${isolated}`, tone: "warning" }],
@@ -195,10 +197,18 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
   ];
 }
 
+function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
+  if (secondCopy === undefined) return null;
+  const { worker, state } = secondCopy;
+  if (state === "in-sync") return `in sync on ${worker}`;
+  const text = state === "none" ? "none: no other worker has room" : `${state} on ${worker}`;
+  return { text: doing === "" ? text : `${state}: ${doing}`, tone: "warning" };
+}
+
 /** The settings for which `fieldsOf` has lines of their own. */
 const withOwnLine: readonly SettingName[] = [
   ...(["description", "driver", "image", "program", "cpus", "cpu", "memory", "disk", "volume"] as const),
-  ...(["publish", "share", "device", "restart", "health", "boot-deadline", "label", "placement"] as const),
+  ...(["publish", "share", "device", "restart", "health", "boot-deadline", "label", "placement", "replicas"] as const),
 ];
 
 function otherSettings({ present, hidden }: ViewedSettings): readonly (readonly [string, Cell])[] {

@@ -41,6 +41,19 @@ export function waitForVm(daemon: DaemonSession, name: string, goal: VmGoal, cha
   return watchVm(daemon, name, goal, (seen) => checkGoal(seen, goal, change, name));
 }
 
+/** Waits until a new VM runs, and the second copy of its volume, if it has one, is in sync. */
+export function waitForNewVm(daemon: DaemonSession, name: string, created: VmResponse): Promise<VmResponse> {
+  return watchVm(daemon, name, "running", (seen) => {
+    const result = checkGoal(seen, "running", created, name);
+    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: { state: string } };
+    if (!result.done || secondCopy === undefined || secondCopy.state === "in-sync") return result;
+    return {
+      done: false,
+      state: `${titleOf(name)} runs, but ${seen.vm?.doing || "its second copy is not in sync yet"}`,
+    };
+  });
+}
+
 /**
  * Waits until a VM has reached the state. Throws if the VM has ended and will not start again.
  */

@@ -13,7 +13,7 @@ import { notify } from "../../cli/terminal/output.ts";
 import { parseMebibytes } from "../../cli/flags/size.ts";
 import { exitStatus } from "../../errors.ts";
 import type { DaemonOptions } from "../../node/daemon.ts";
-import { formatAddress, metricsAddress, parseAddress } from "../../transport/address.ts";
+import { formatAddress, metricsAddress, parseAddress, parsePortRange } from "../../transport/address.ts";
 
 const duration = (description: string) =>
   Flags.custom<number>({ parse: async (text) => parseDuration(text) })({ description, helpValue: "TIME" });
@@ -27,7 +27,7 @@ export default class NodeStart extends LocalCommand {
     "Runs in the foreground until it is stopped or interrupted. With --daemon it runs in the background, and its log is in the data directory. A new daemon belongs to no cluster: run `cluster init` or `cluster join` next.";
   static override examples = [
     "<%= config.bin %> node start --id n1 --listen 127.0.0.1:7100 --data-dir ./n1",
-    "<%= config.bin %> node start --id n2 --listen 127.0.0.1:7200 --data-dir /var/lib/blixard --daemon",
+    "<%= config.bin %> node start --id n2 --listen 127.0.0.1:7102 --data-dir /var/lib/blixard --daemon",
     "<%= config.bin %> node start --config /etc/blixard/node.yaml",
   ];
   static override flags = {
@@ -64,6 +64,10 @@ export default class NodeStart extends LocalCommand {
         "Give VMs on QEMU's user network no access to other machines. Their published ports work all the same.",
       env: "BLIXARD_ISOLATE_GUESTS",
       allowNo: true,
+    }),
+    "disk-ports": Flags.custom<string>({ parse: async (text) => (parsePortRange(text), text) })({
+      description: "Ports at which this worker receives second copies of disks, one for each. [default: 7200-7299]",
+      helpValue: "FIRST-LAST",
     }),
     open: Flags.boolean({
       description:
@@ -222,6 +226,7 @@ interface GivenFlags {
   readonly "history-memory"?: number | undefined;
   readonly "trace-file-size"?: number | undefined;
   readonly "program-user"?: string | undefined;
+  readonly "disk-ports"?: string | undefined;
   readonly metrics?: string | undefined;
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
@@ -244,6 +249,7 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     historyMib: flags["history-memory"],
     traceFileMib: flags["trace-file-size"],
     programUser: flags["program-user"],
+    diskPorts: flags["disk-ports"],
     metrics: flags.metrics,
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],

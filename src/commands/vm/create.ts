@@ -2,7 +2,7 @@ import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import { startWaitMs, waitForNewVm } from "../../cli/work/vm-wait.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
@@ -42,12 +42,7 @@ export default class VmCreate extends DaemonCommand {
         args.name,
         "created",
         waits
-          ? await waitForVm(
-              this.waitingDaemon(flags, startWaitMs(flags["boot-deadline"])),
-              args.name,
-              "running",
-              created,
-            )
+          ? await waitForNewVm(this.waitingDaemon(flags, startWaitMs(flags["boot-deadline"])), args.name, created)
           : created,
       ),
     );

@@ -11,13 +11,14 @@ import { recordEvent } from "../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../model/records.ts";
 import { isBound } from "../model/bond.ts";
 import { bondProblem, boundTo, returnEvents } from "./bond.ts";
-import { placeAgain, placeAtCopy } from "./schedule.ts";
+import { placeAgain, placeAtCopy, placeBeside } from "./schedule.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";
 import { withNextSettings } from "../model/vm-size.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { phrase } from "../texts/wording.ts";
+import { copyInSync } from "../state/query.ts";
 
 type Command<K extends LeaseCommand["kind"]> = Extract<LeaseCommand, { kind: K }>;
 
@@ -125,7 +126,8 @@ export function decideReassign(
   if (bond !== null) return bond;
   if (vm.desired === "deleted") return accept(answerFor(vm, true), { table: "vm", key: name, record: null });
   if (isTask(vm)) return reassignTask(state, vm, index);
-  const placed = placeAtCopy(state, vm) ?? placeAgain(state, vm);
+  const copy = copyInSync(state, vm);
+  const placed = copy === undefined ? (placeAtCopy(state, vm) ?? placeAgain(state, vm)) : placeBeside(state, vm, copy);
   if ("accepted" in placed) return placed;
   const { placement } = placed;
   // If the VM was stopped for a move, this completes the move.

@@ -19,6 +19,7 @@ import { volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { wantsSecondCopy } from "../model/volume-record.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -108,6 +109,7 @@ function obstacleOf({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, lev
   if (spec.diskMib > 0 && disk !== true) return phrase("disk-without-live-move");
   if (spec.network !== undefined && level < networkLevel)
     return phrase("bridge-without-live-move", spec.network.bridge);
+  if (wantsSecondCopy(spec)) return phrase("copies-without-live-move");
   if (usesWorker(spec)) return phrase("resources-without-live-move");
   if (next?.settings !== undefined) return phrase("settings-without-live-move");
   if (next !== undefined) return phrase("size-without-live-move");

@@ -8,6 +8,7 @@ import { isBound } from "../model/bond.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { kindOf } from "../../workload-name.ts";
+import { copyInSync } from "../state/query.ts";
 
 /**
  * Returns whether the owner may have data of the VM. This is the case if the VM has a volume and the owner was ever
@@ -25,6 +26,15 @@ export function staysAtWorker(vm: VmRecord): boolean {
   return mayHaveData(vm) || isBound(vm);
 }
 
+/**
+ * Returns whether the worker of the second copy should take over a VM whose owner has no lease. A stopped VM waits for
+ * its owner, because then its copies stay in sync.
+ */
+export function failsOverToCopy(state: MachineState, vm: VmRecord): boolean {
+  const isNeeded = vm.desired !== "stopped" || vm.migration !== undefined;
+  return (isNeeded || state.workers.get(vm.owner)?.admin !== "active") && copyInSync(state, vm) !== undefined;
+}
+
 /** Returns whether the VM ran before, so that its volume was created. If the volume is missing, it is lost. */
 export function hasRun({ observed, exit }: VmRecord): boolean {
   return exit !== null || observed === "starting" || observed === "running" || observed === "paused";
@@ -37,6 +47,9 @@ export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   if (isGivingWay(vm)) return `room on ${worker}, which holds its disk`;
   const isToRun = vm.desired === "running" || (vm.migration?.disk?.state === "copying" && vm.migration.restart);
   if (!isToRun || !isExpired(state, vm.owner)) return null;
+  const copy = copyInSync(state, vm);
+  if (copy !== undefined)
+    return `worker ${state.workers.get(copy.node)?.name ?? copy.node} to take over with its copy of the disk`;
   const why = state.former.has(vm.owner) ? "was removed from the cluster" : "does not answer";
   return `${worker}, which holds its disk and ${why}`;
 }
@@ -56,5 +69,6 @@ export function waitingForVolumesOf(state: MachineState, node: string): readonly
     .filter(
       (vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isBound(vm) && volumeWait(state, vm) !== null,
     )
+    .filter((vm) => copyInSync(state, vm) === undefined)
     .map(({ spec }) => spec.name);
 }

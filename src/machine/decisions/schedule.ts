@@ -18,6 +18,7 @@ import { neededSize, withNextSettings } from "../model/vm-size.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { usedMib } from "../../volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
+import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 
 /** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
 const explainedLimit = 64;
@@ -131,13 +132,39 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
  * none.
  */
 export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
-  const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
-  for (const { node, diskMib } of [...copies].sort((one, other) => other.sinceIndex - one.sinceIndex)) {
-    const need = needOf(vm);
-    const placed = placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
+  const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
+  // The second copy is the latest, whenever it was excluded.
+  const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
+  for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
+    const placed = placeBeside(state, vm, copy);
     if (!("accepted" in placed)) return placed;
   }
   return null;
+}
+
+/** Places a VM on the worker that has this copy of its volume. */
+export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
+  const need = needOf(vm);
+  return placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
+}
+
+/**
+ * Chooses a worker for a new second copy: one on which the VM could start now, or else one with room for the copy; in
+ * another zone if possible. It overwrites no copy that may have data of its own.
+ */
+export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
+  const objection: Objection = ({ node }) => {
+    if (node === vm.owner) return phrase("has-volume");
+    const { isOnly, isForgotten, state: second } = state.copies.get(copyKey(vm.uuid, node)) ?? {};
+    return state.former.has(node) || (isOnly ?? isForgotten ?? second) !== undefined ? phrase("has-other-copy") : null;
+  };
+  const zoneOf = (node: NodeId): unknown => state.workers.get(node)?.labels?.find((label) => label.startsWith("zone="));
+  const need = { ...needOf(vm), ...neededSize(vm) };
+  const ready = evaluateWorkers(state, need, undefined, objection);
+  const { able, unfit } =
+    ready.able.length > 0 ? ready : evaluateWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
+  const best = able.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? able[0];
+  return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
 }
 
 /** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
@@ -225,8 +252,12 @@ function scoreOf(worker: WorkerRecord, usage: Usage, spec: VmSpec): number {
 
 function noCapacity(state: MachineState, spec: VmSpec, rejected: readonly Rejection[]): Refused {
   if (rejected.length === 0) return refuse("NO_CAPACITY", "no-worker", spec.name);
-  const reasons = rejected
+  const reasons = reasonsOf(state, rejected);
+  return refuse("NO_CAPACITY", "no-room", spec.name, rejected.length - reasons.length, ...reasons);
+}
+
+function reasonsOf(state: MachineState, rejected: readonly Rejection[]): readonly Phrase[] {
+  return rejected
     .slice(0, explainedLimit)
     .map(({ node, reason }) => phrase("worker-unfit", state.workers.get(node)?.name ?? node, node, reason));
-  return refuse("NO_CAPACITY", "no-room", spec.name, rejected.length - reasons.length, ...reasons);
 }

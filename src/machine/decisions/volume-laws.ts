@@ -13,6 +13,7 @@ import type { NodeId, VmRecord } from "../model/records.ts";
 import { listCopies } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
+import { copyWritesFor } from "./second-copy.ts";
 
 type VmWrite = Extract<Write, { table: "vm" }>;
 
@@ -27,6 +28,11 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
     const allowed = write.table === "vm" ? writesFor(state, command, write, index) : [write];
     if ("accepted" in allowed) return allowed;
     writes.push(...allowed);
+    if (write.table !== "vm" || write.record === null) continue;
+    const copies = copyWritesFor(state, state.vms.get(write.formerKey ?? write.key), write.record, index);
+    if (!("accepted" in copies)) writes.push(...copies);
+    // A backup must be restored also where no second worker is left. The owner asks for a copy when there is one.
+    else if (copies.code !== "NO_CAPACITY" || !isRestoring(command)) return copies;
   }
   return { ...decision, writes };
 }
@@ -43,36 +49,44 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
   if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
   return record.owner === before.owner
     ? [write, ...endMigration(state, before, record, index)]
-    : changeOwner(state, before, record, index);
+    : changeOwner(state, before, record, command.kind === "vm-reassign", index);
 }
 
 /** A VM that is restored from an archive begins with its volume; any other VM gets one before its first start. */
 function withFirstVolume(record: VmRecord, command: Command): VmRecord {
-  const isRestored = command.kind === "vm-create" && command.hasDisk === true;
-  return { ...record, disk: isRestored ? "made" : "absent" };
+  return { ...record, disk: isRestoring(command) ? "made" : "absent" };
+}
+
+function isRestoring(command: Command): boolean {
+  return command.kind === "vm-create" && command.hasDisk === true;
 }
 
 function changeOwner(
   state: MachineState,
   before: VmRecord,
   record: VmRecord,
+  isFailover: boolean,
   index: number,
 ): readonly Write[] | Refused {
   const { uuid, disk, migration } = before;
   const there = state.copies.get(copyKey(uuid, record.owner));
   const arrived = migration?.disk?.state === "complete" && migration.disk.to === record.owner;
-  if (mayHaveData(before) && !arrived) return refuse("WRONG_STATE", "disk-elsewhere", before.spec.name, before.owner);
+  const takesOver = isFailover && there?.state === "in-sync";
+  if (mayHaveData(before) && !arrived && !takesOver)
+    return refuse("WRONG_STATE", "disk-elsewhere", before.spec.name, before.owner);
   if (there?.isForgotten === true) return refuse("WRONG_STATE", "copy-in-deletion", before.spec.name, record.owner);
   const writes: Write[] = [
     {
       table: "vm",
       key: record.spec.name,
       // After the volume was given up, an older copy at the new owner is better than none.
-      record: { ...record, disk: arrived || there !== undefined ? "made" : "absent" },
+      record: { ...record, disk: arrived || (there !== undefined && there.state !== "empty") ? "made" : "absent" },
     },
   ];
   if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });
-  if (disk === "made") writes.push(copyOf(before, before.owner, index, {}));
+  // The volume and its second copy change places.
+  const second = there?.state === undefined ? {} : ({ state: "behind" } as const);
+  if (disk === "made") writes.push(copyOf(before, before.owner, index, second));
   if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));
   return writes;
 }
@@ -102,7 +116,7 @@ function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[
 /** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
 function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
   const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
-  const writes = copies.map((copy): Write => ({
+  const writes = copies.map(({ state: _, ...copy }): Write => ({
     table: "copy",
     key: copyKey(copy.uuid, copy.node),
     record: { ...copy, isForgotten: true },
@@ -114,7 +128,7 @@ function copyOf(
   { spec, uuid }: VmRecord,
   node: NodeId,
   sinceIndex: number,
-  more: Pick<CopyRecord, "isOnly" | "isForgotten">,
+  more: Pick<CopyRecord, "isOnly" | "isForgotten" | "state">,
 ): Write {
   const record = { vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex, ...more };
   return { table: "copy", key: copyKey(uuid, node), record };

@@ -18,6 +18,8 @@ import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../../volume-layout.ts";
+import { copyInSync } from "../state/query.ts";
+import { decideSecondCopy } from "./second-copy.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
@@ -43,6 +45,10 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
       return decideForget(state, command);
     case "volume-dropped":
       return decideDropped(state, command);
+    case "volume-place":
+    case "volume-in-sync":
+    case "volume-exclude":
+      return decideSecondCopy(state, command, index);
     default:
       return unreachable(command);
   }
@@ -101,7 +107,8 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
 function decideGiveUp(state: MachineState, { name }: Of<"volume-give-up">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
-  if (!mayHaveData(vm) || !hasVolume(vm.spec)) return accept(answerFor(vm, false));
+  if (!mayHaveData(vm) || !hasVolume(vm.spec) || copyInSync(state, vm) !== undefined)
+    return accept(answerFor(vm, false));
   if (!isExpired(state, vm.owner)) return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
   const bond = bondProblem(state, vm);
   if (bond !== null) return bond;
@@ -144,6 +151,7 @@ function decideForget(state: MachineState, { uuid, node }: Of<"volume-forget">):
   const copy = state.copies.get(key);
   if (copy === undefined) return refuse("NOT_FOUND", "copy-missing", node);
   if (copy.isForgotten === true) return changed(false);
+  if (copy.state !== undefined) return refuse("CONFLICT", "copy-is-second", copy.vm, node);
   const vm = state.vms.get(copy.vm);
   if (vm?.uuid === uuid && vm.migration?.disk?.to === node) return refuse("CONFLICT", "copy-in-use", copy.vm, node);
   if (vm?.uuid === uuid && vm.disk !== "made") return refuse("WRONG_STATE", "copy-is-last", copy.vm);

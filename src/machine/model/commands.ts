@@ -180,7 +180,15 @@ export interface AddressReport {
  * Commands about volumes of VMs and their disks; see `volume-record.ts`. They change nothing that the specification of
  * VMs tracks.
  */
+/** What the owner `node` says about the second copy. `since` is its `sinceIndex`, or 0 if there is none. */
+export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
+  | { readonly kind: "volume-place"; readonly since: number }
+  | { readonly kind: "volume-in-sync"; readonly since: number }
+  | { readonly kind: "volume-exclude"; readonly reason: string }
+);
+
 export type VolumeCommand =
+  | SecondCopyCommand
   /** Reports that the owner has created the volume, or whether a volume from before level 4 exists. */
   | {
       readonly kind: "volume-made";

@@ -97,12 +97,13 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
-    commands: ["worker-report", "lease-off", "survivor-report"],
+      "disks can have a second copy, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+    commands: ["worker-report", "lease-off", "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"],
     fields: [
       "vm-report.interrupted",
       "vm-create.spec.cpu",
       "vm-create.spec.failover",
+      "vm-create.spec.replicas",
       "vm-set.settings",
       "vm-set.volumes",
       "vm-carry.guest",

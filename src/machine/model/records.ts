@@ -57,6 +57,8 @@ export interface VmSpec {
   readonly startWithinMs?: number;
   /** `never` binds the VM to its worker (`bond.ts`). Default: `lease`. */
   readonly failover?: "never" | "lease";
+  /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
+  readonly replicas?: number;
   /** What the guest sets up at its first boot, if its image has cloud-init. */
   readonly cloudInit?: CloudInit;
   /** The VM has no image: it boots from its own disk. `image` is `default`, and means nothing. */

@@ -19,6 +19,15 @@ export interface CopyRecord {
   readonly isOnly?: true;
   /** Set when an entry has allowed the worker to delete the copy. */
   readonly isForgotten?: true;
+  /** Set for the second copy, which the VM writes, too. Each exclusion gives it another `sinceIndex`. */
+  readonly state?: CopyState;
+}
+
+/** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */
+export type CopyState = "empty" | "behind" | "in-sync";
+
+export function wantsSecondCopy({ replicas = 1 }: Pick<VmSpec, "replicas">): boolean {
+  return replicas > 1;
 }
 
 /**

@@ -8,6 +8,9 @@ import type { Happening, NodeId } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { MachineState, Store } from "./state.ts";
 import { phrase } from "../texts/wording.ts";
+import { copyKey } from "../model/volume-record.ts";
+import { listCopies } from "./query.ts";
+import { carryOut } from "./write.ts";
 
 /** A member of the group, with the fields that events show. */
 export interface PlacedMember {
@@ -89,7 +92,20 @@ export function applyRecovery(
     text: phrase("recovered-with", after.name),
   };
   const changes = changeState(state, entry, [recovered, ...memberEvents(before, [after])], leaving(before, [after]));
-  return [...changes, ...dropAssertions(state as Store)];
+  return [...changes, ...dropAssertions(state as Store), ...setCopiesAside(state as Store)];
+}
+
+/**
+ * The recovered state may lack exclusions and failovers. So a second copy may be behind although its row denies it, or
+ * newer than the volume: it must neither take over nor be replaced.
+ */
+function setCopiesAside(store: Store): readonly RowChange[] {
+  const changes: RowChange[] = [];
+  for (const { state, ...copy } of listCopies(store)) {
+    if (state === undefined) continue;
+    carryOut(store, { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...copy, isOnly: true } }, changes);
+  }
+  return changes;
 }
 
 /** A machine that was off in the recovered state may have come back since, and run its bound VMs. */

@@ -16,7 +16,7 @@ import type {
   WorkerRecord,
 } from "../model/records.ts";
 import type { ReservationRecord } from "../model/reservation.ts";
-import type { CopyRecord } from "../model/volume-record.ts";
+import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 import { clusterKey, type MachineState } from "./state.ts";
 import { noUsage, type Usage } from "./views.ts";
 import type { ReadableTable } from "../tables/table.ts";
@@ -144,6 +144,18 @@ export function listCopies(state: MachineState, uuid?: string): readonly CopyRec
   if (state.copies.size === 0) return [];
   const copies = recordsOf(state.copies);
   return uuid === undefined ? copies : copies.filter((copy) => copy.uuid === uuid);
+}
+
+/** Returns the copy that a VM writes besides its volume, in whatever state. */
+export function secondCopyOf(state: MachineState, uuid: string): CopyRecord | undefined {
+  const node = state.secondCopies.get(uuid);
+  return node === undefined ? undefined : state.copies.get(copyKey(uuid, node));
+}
+
+/** Returns the copy from which another worker can start the VM without a loss. */
+export function copyInSync(state: MachineState, { uuid }: Pick<VmRecord, "uuid">): CopyRecord | undefined {
+  const copy = secondCopyOf(state, uuid);
+  return copy?.state === "in-sync" ? copy : undefined;
 }
 
 /** Returns all workers by node id. */

@@ -94,6 +94,8 @@ export interface MachineState {
   readonly publishing: ReadonlyMap<string, ReadonlySet<string>>;
   /** Names of the VMs that have an address on a bridge; see `connectionsFor`. */
   readonly connected: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The worker that has the second copy of a volume, by uuid of the VM. */
+  readonly secondCopies: ReadonlyMap<string, NodeId>;
   /** View: names of the VMs with a move in progress. */
   readonly migrating: ReadonlySet<string>;
   /** View: names of the tasks that wait for a place, and of those that have ended. */
@@ -137,6 +139,7 @@ export interface Store extends MachineState {
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
+  readonly secondCopies: Map<string, NodeId>;
   readonly migrating: Set<string>;
   readonly waiting: Set<string>;
   readonly finished: Set<string>;
@@ -294,6 +297,7 @@ function emptyStore(): Store {
     vmsByMark: new Map(),
     publishing: new Map(),
     connected: new Map(),
+    secondCopies: new Map(),
     migrating: new Set(),
     waiting: new Set(),
     finished: new Set(),

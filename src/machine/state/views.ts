@@ -63,12 +63,14 @@ export function viewReservation(
 
 /** Updates the usage after a change of a copy. A copy takes room until its worker has deleted it. */
 export function viewCopy(
-  { usage }: Pick<VmViews, "usage">,
+  { usage, secondCopies }: Pick<VmViews, "usage"> & { readonly secondCopies: Map<string, NodeId> },
   before: CopyRecord | undefined,
   after: CopyRecord | undefined,
 ): void {
   if (before !== undefined) addUsage(usage, before.node, { ...noUsage, diskMib: -before.diskMib });
   if (after !== undefined) addUsage(usage, after.node, { ...noUsage, diskMib: after.diskMib });
+  if (before !== undefined && secondCopies.get(before.uuid) === before.node) secondCopies.delete(before.uuid);
+  if (after?.state !== undefined) secondCopies.set(after.uuid, after.node);
 }
 
 /** Updates the usage for a volume that moves: it needs room on both workers. `countVm` counts live migrations. */

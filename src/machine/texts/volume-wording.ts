@@ -30,4 +30,19 @@ export const volumeWordings = {
   "disk-grown": (diskMib: number) => `its disk has ${diskMib} MiB`,
   "worker-lost": (worker: string) => `worker ${worker} does not answer`,
   "disk-given-up": (worker: string) => `it may start without its disk, which is kept on worker ${worker}`,
+  "copy-placed": (worker: string) => `worker ${worker} gets the second copy of its disk`,
+  "copy-in-sync": (worker: string) => `the copy of its disk on worker ${worker} is in sync`,
+  "copy-excluded": (worker: string, why: string) => `the copy of its disk on worker ${worker} falls behind: ${why}`,
+  "copy-changed": (vm: string, since: number) => `the second copy of ${titleOf(vm)} has changed since entry ${since}`,
+  "copy-is-second": (vm: string, node: string) =>
+    `node ${node} has the second copy of the disk of ${titleOf(vm)}; set --replicas 1 first`,
+  "has-volume": () => "has the disk itself",
+  "has-other-copy": () => "has another copy of this disk, or is no member",
+  "no-room-for-copy": (vm: string, ...reasons: string[]) =>
+    `no worker can keep a second copy of the disk of ${titleOf(vm)}: ${reasons.join("; ")}`,
+  "copies-of-driver": (vm: string, driver: string) =>
+    `${titleOf(vm)} has the driver ${driver}, and only the driver qemu can write two copies of a disk`,
+  "copies-without-disk": (vm: string) =>
+    `${titleOf(vm)} has no disk that could have a second copy; give it one with --disk`,
+  "copies-without-live-move": () => "has a second copy of its disk; move it without --live, or set --replicas 1 first",
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -79,6 +79,7 @@ import type { Log } from "./log.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { TraceNotices } from "./trace-notices.ts";
 import type { Security } from "../../transport/security.ts";
+import { CopyServer } from "../../vm/qemu/copy-server.ts";
 
 /** Version and commit of this program. */
 export const build = readBuildInfo();
@@ -231,6 +232,8 @@ export interface RunDirectories {
     readonly place: (dir: RunDir) => Promise<void>;
     readonly remove: (dir: RunDir) => Promise<void>;
   };
+  /** Receives the second copy of the volume of a VM that runs elsewhere. */
+  readonly copyServer: (dir: RunDir) => CopyServer;
   /** Returns true if the guest of the latest process has reported that it is up. */
   readonly isUp: (dir: RunDir) => boolean;
   /** Returns true if the latest process has no deadline. */
@@ -257,6 +260,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
       return volumePath(dir);
     },
     arriving: { sync: syncArrivingVolume, place: placeArrivedVolume, remove: removeArrivingVolume },
+    copyServer: (dir) => new CopyServer(dir),
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,

@@ -13,7 +13,7 @@ import type { Name } from "../../machine/model/records.ts";
 import { defaultRaftOptions } from "../../raft/state.ts";
 import type { RaftOptions } from "../../raft/state.ts";
 import { leaseTimes } from "./lease-times.ts";
-import { metricsAddress, parseAddress } from "../../transport/address.ts";
+import { metricsAddress, parseAddress, parsePortRange, type PortRange } from "../../transport/address.ts";
 import type { LogFormat, LogLevel } from "./log.ts";
 
 export interface DaemonOptions {
@@ -27,6 +27,8 @@ export interface DaemonOptions {
   readonly programUser?: string;
   /** Guests on QEMU's user network reach no other machine. */
   readonly isolateGuests?: boolean;
+  /** Ports at which second copies of disks are received, such as `7200-7299`. */
+  readonly diskPorts?: string;
   /** Accept connections on loopback without looking for their owner. */
   readonly open?: boolean;
   /** Loopback address at which metrics are served without TLS. Default: only at the port of the daemon. */
@@ -89,6 +91,7 @@ export interface DaemonConfig {
   readonly dataDir: string;
   readonly programUser: string | null;
   readonly isolateGuests: boolean;
+  readonly diskPorts: PortRange;
   readonly open: boolean;
   readonly metrics: string | null;
   readonly logLevel: LogLevel;
@@ -132,6 +135,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     dataDir: resolve(options.dataDir),
     programUser: options.programUser ?? null,
     isolateGuests: options.isolateGuests ?? false,
+    diskPorts: parsePortRange(options.diskPorts ?? "7200-7299"),
     open: options.open ?? false,
     metrics: options.metrics === undefined ? null : metricsAddress(options.metrics),
     logLevel: options.logLevel ?? "info",

@@ -31,6 +31,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   advertise: ({ advertise }) => advertise ?? "",
   "program-user": ({ programUser }) => programUser ?? "",
   "isolate-guests": ({ isolateGuests }) => yesOrNo(isolateGuests),
+  "disk-ports": ({ diskPorts: { first, last } }) => `${first}-${last}`,
   open: ({ open }) => yesOrNo(open),
   metrics: ({ metrics }) => metrics ?? "",
   "log-level": ({ logLevel }) => logLevel,

@@ -15,15 +15,16 @@ import { parseAddress } from "../../transport/address.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { knock } from "../host/concrete.ts";
 import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
 const knockMs = 1_500;
 
-/** Binds a new VM that has a volume, unless its `failover` is given: no other worker could start it anyway. */
+/** Binds a new VM whose volume has one copy, unless its `failover` is given: no other worker could start it. */
 export function withBoundVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
-  if (spec.failover !== undefined || levelOf(state) < bondLevel) return command;
+  if (spec.failover !== undefined || wantsSecondCopy(spec) || levelOf(state) < bondLevel) return command;
   const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
   const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;
   return hasDisk ? { ...command, spec: { ...spec, failover: "never" } } : command;

@@ -32,6 +32,7 @@ import type { VmHere } from "../peers.ts";
 import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
+import type { CopyLinks } from "../worker/copy-links.ts";
 
 export interface DaemonParts extends BackupParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -60,6 +61,7 @@ export interface DaemonParts extends BackupParts {
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly links: Pick<CopyLinks, "serve">;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
   readonly builtIn: () => Promise<BuiltInImage | null>;

@@ -3,7 +3,7 @@
 import { statfsSync } from "node:fs";
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { type WorkerView, listCopies, listVms, listWorkers } from "../../machine/state/query.ts";
+import { type WorkerView, listCopies, listVms, listWorkers, copyInSync } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { reportCheck } from "../../metrics/check-report.ts";
 import { peers } from "../../metrics/table.ts";
@@ -20,6 +20,7 @@ import type { DaemonConfig } from "../host/config.ts";
 import type { TraceCheck } from "../host/trace-check.ts";
 import { stateInWords } from "./views.ts";
 import type { WaitingVms } from "./waiting-vms.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
@@ -102,13 +103,17 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   for (const [kind, seconds] of waiting.longest(states)) report("blixard_cluster_vm_wait_seconds", { kind }, seconds);
   for (const [state, count] of Object.entries(copyStates(machine, vms)))
     report("blixard_cluster_volume_copies", { state }, count);
+  const unprotected = vms.filter(
+    (vm) => wantsSecondCopy(vm.spec) && vm.desired === "running" && !copyInSync(machine, vm),
+  );
+  report("blixard_cluster_vms_without_copy", {}, unprotected.length);
   reportRoom(listWorkers(machine), report);
 }
 
 /** Counts the copies of volumes other than the primary ones. */
 function copyStates(machine: MachineState, vms: readonly VmRecord[]): Readonly<Record<string, number>> {
-  const states = { copying: 0, complete: 0, failed: 0, kept: 0, only: 0 };
-  for (const { isOnly } of listCopies(machine)) states[isOnly === true ? "only" : "kept"] += 1;
+  const states = { copying: 0, complete: 0, failed: 0, kept: 0, only: 0, empty: 0, behind: 0, "in-sync": 0 };
+  for (const { isOnly, state = "kept" } of listCopies(machine)) states[isOnly === true ? "only" : state] += 1;
   for (const { migration } of vms) if (migration?.disk !== undefined) states[migration.disk.state] += 1;
   return states;
 }

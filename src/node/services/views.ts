@@ -36,6 +36,8 @@ import type {
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { secondCopyOf } from "../../machine/state/query.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -137,9 +139,17 @@ export function vmView(
       // Clients show no other state of a task.
       ...(doubt !== undefined && kindOf(name) === "task" ? { state: "unknown" } : {}),
       isolated,
+      secondCopy: secondCopyView(machine, vm),
       guest: here.guest,
     }),
   };
+}
+
+/** The state is `none` while no worker has room for the copy. */
+function secondCopyView(machine: MachineState, { spec, uuid }: Pick<VmRecord, "spec" | "uuid">) {
+  if (!wantsSecondCopy(spec)) return undefined;
+  const { node = "", state = "none" } = secondCopyOf(machine, uuid) ?? {};
+  return { worker: machine.workers.get(node)?.name ?? node, state };
 }
 
 /** Returns the state of a VM as users see it, without what only its worker knows. */

@@ -14,6 +14,7 @@ import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import type { HealthParts } from "./worker-health.ts";
+import type { CopyLinks } from "../worker/copy-links.ts";
 
 export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly self: NodeId;
@@ -32,6 +33,7 @@ export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly links: Pick<CopyLinks, "serve">;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
 }

@@ -36,6 +36,7 @@ import {
 } from "../../vm-settings.ts";
 import { requireHostAccess, requireResources } from "./host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 
 /** The level of `vm set` and `vm rename`. */
 export const settingsLevel = 4;
@@ -181,6 +182,8 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
     const move = `blixard ${kindOf(spec.name)} migrate ${shortName(spec.name)}`;
     notes.push(`${title} stays on ${worker}, which ${textOf(misplaced, levelOf(state))}; \`${move}\` moves it`);
   }
+  if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")
+    notes.push(`${title} is bound to its worker; its second copy takes over by itself only with --failover lease`);
   return notes;
 }
 

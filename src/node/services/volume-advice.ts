@@ -3,18 +3,24 @@
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
-import { placeAtCopy } from "../../machine/decisions/schedule.ts";
+import { placeAtCopy, placeBeside } from "../../machine/decisions/schedule.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
-import { listCopies } from "../../machine/state/query.ts";
+import { listCopies, copyInSync } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { textOf } from "../../machine/texts/wording.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
   const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
+  const copy = copyInSync(machine, vm);
+  if (isLost && copy !== undefined) {
+    const placed = placeBeside(machine, vm, copy);
+    return "accepted" in placed ? textOf(placed.message, levelOf(machine)) : "";
+  }
   return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
 }
 

@@ -30,7 +30,8 @@ import { slicesOf } from "./slices.ts";
 import { workerNames } from "./views.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 
-type VolumeCalls = "listVolumes" | "createVolume" | "attachVolume" | "detachVolume" | "deleteVolume" | "forgetVolume";
+type VolumeCalls =
+  "listVolumes" | "createVolume" | "attachVolume" | "detachVolume" | "deleteVolume" | "forgetVolume" | "linkCopy";
 
 export function volumeHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], VolumeCalls> {
   return {
@@ -40,6 +41,9 @@ export function volumeHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"
     detachVolume: (request, context) => attachVolume(parts, request, false, context),
     deleteVolume: (request, context) => deleteVolume(parts, request, context),
     forgetVolume: (request, context) => forgetVolume(parts, request, context),
+    // With TLS, the connection says which node asks.
+    linkCopy: (request, { caller }) =>
+      parts.links.serve(caller.kind === "node" ? { ...request, owner: caller.id } : request),
   };
 }
 
@@ -66,8 +70,8 @@ async function listVolumes(
   return { freshness, volumes: [...volumes, ...copies].sort((one, other) => compare(one.vm, other.vm)) };
 }
 
-function stateOf({ isForgotten, isOnly }: CopyRecord): string {
-  return isForgotten === true ? "deleting" : isOnly === true ? "only" : "kept";
+function stateOf({ isForgotten, isOnly, state }: CopyRecord): string {
+  return isForgotten === true ? "deleting" : isOnly === true ? "only" : (state ?? "kept");
 }
 
 function compare(one = "", other = ""): number {

@@ -9,6 +9,7 @@ import type { LocalImages } from "./local-images.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { PortRange } from "../../transport/address.ts";
 
 export interface ExecutorOptions {
   readonly self: NodeId;
@@ -22,6 +23,8 @@ export interface ExecutorOptions {
   readonly log: Log;
   readonly vmCount: VmCount;
   readonly dialNode: DialNode;
+  /** Where this worker receives second copies. */
+  readonly copyPlace: { readonly host: string; readonly ports: PortRange };
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;
   /** Whether this worker holds its lease, so that it may start VMs. */

@@ -17,6 +17,7 @@ import { LocalVms } from "./local-vms.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
 import { Snapshots } from "./snapshots.ts";
 import { VmImages } from "./vm-images.ts";
+import { CopyLinks } from "./copy-links.ts";
 
 /**
  * Time limits of live migrations. The source aborts a move if the memory is not sent within the first limit, or the VM
@@ -36,6 +37,7 @@ export class LocalExecutor {
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly links: CopyLinks;
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
@@ -43,6 +45,7 @@ export class LocalExecutor {
     this.#images = new VmImages(options.images);
     this.disks = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
+    this.links = new CopyLinks(options, this.#vms);
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.disks, (event) => this.#executor.handle(event));
@@ -115,7 +118,7 @@ export class LocalExecutor {
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
-    const doing = this.#images.doingFor(uuid) || this.disks.doingFor(uuid);
+    const doing = this.#images.doingFor(uuid) || this.disks.doingFor(uuid) || this.links.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
     return {
@@ -134,6 +137,10 @@ export class LocalExecutor {
         return this.memory.fetch(request, signal);
       case "copy-disk":
         return this.disks.fetch(request, signal);
+      case "link-copy":
+      case "watch-link":
+      case "unlink-copy":
+        return this.links.perform(request, signal);
       case "mirror-disk":
         return void (await this.memory.mirror(request.question, signal));
       case "send-memory":

@@ -9,6 +9,7 @@ import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.t
 import { endOfConsole, endReason, probeOf, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { usingVolume } from "../../worker/vms/second-copy.ts";
 
 /** Time within which a VM must answer its driver. */
 const answerMs = 5_000;
@@ -17,7 +18,8 @@ const outputLimit = 4_000;
 
 type LocalRequest = Exclude<
   Request,
-  { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-disk" | "copy-disk" }
+  | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-disk" | "copy-disk" }
+  | { kind: "link-copy" | "watch-link" | "unlink-copy" }
 >;
 
 export class LocalVms {
@@ -76,6 +78,7 @@ export class LocalVms {
 
   async perform(request: LocalRequest): Promise<Result> {
     const { runs } = this.#options;
+    if (usingVolume.has(request.kind) && "uuid" in request) await this.endCopyServer(request.uuid);
     switch (request.kind) {
       case "list-directories":
         return this.directories();
@@ -109,6 +112,12 @@ export class LocalVms {
       default:
         return this.#ask(request, this.#running(request.uuid));
     }
+  }
+
+  /** Ends the link over which the owner of a VM, or a former one, writes its second copy here. */
+  endCopyServer(uuid: string): Promise<void> {
+    const { runs } = this.#options;
+    return this.#afterOthers(uuid, () => runs.copyServer(runs.of(uuid)).end());
   }
 
   /** Sends a request to the process of a VM. */
@@ -212,7 +221,8 @@ export class LocalVms {
       if (found.kind !== "running") continue;
       const { name, generation, pid } = found.handle.identity;
       const isFree = await runs.isFree(dir);
-      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree };
+      const hasLink = found.handle.link?.exists === true;
+      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree, hasLink };
     }
     return reasons.length === 0 ? { kind: "absent" } : { kind: "foreign", reasons: reasons.join("; ") };
   }

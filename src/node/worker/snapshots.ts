@@ -2,25 +2,36 @@
  * Snapshots of the volumes of VMs on this worker. They are files beside the volume, which the replicated state omits.
  */
 
+import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../errors.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
+import type { Name, VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { clientOfNode } from "../../machine/model/requester.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
+
+const excludeMs = 10_000;
 
 export class Snapshots {
   readonly #self: ExecutorOptions["self"];
   readonly #runs: ExecutorOptions["runs"];
+  readonly #requests: ExecutorOptions["requests"];
   readonly #vms: LocalVms;
   readonly #held: HeldVolumes;
   /** VMs whose volume is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
   readonly #copying = new Map<string, { readonly signal: AbortSignal | undefined; readonly done: Promise<unknown> }>();
 
-  constructor({ self, runs }: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms, held: HeldVolumes) {
+  constructor(
+    { self, runs, requests }: Pick<ExecutorOptions, "self" | "runs" | "requests">,
+    vms: LocalVms,
+    held: HeldVolumes,
+  ) {
+    this.#requests = requests;
     this.#self = self;
     this.#runs = runs;
     this.#vms = vms;
@@ -45,9 +56,27 @@ export class Snapshots {
   }
 
   /** The VM must not run. Its present volume becomes the snapshot `former`. */
-  revert({ uuid }: VmRecord, name: string, former: string, onBytes: OnBytes, signal?: AbortSignal): Promise<void> {
+  revert(
+    { uuid, spec }: VmRecord,
+    name: string,
+    former: string,
+    onBytes: OnBytes,
+    signal?: AbortSignal,
+  ): Promise<void> {
     return this.#alone(uuid, signal, () =>
-      this.#vms.whileStopped(uuid, () => snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal)),
+      this.#vms.whileStopped(uuid, async () => {
+        // Otherwise a failover would undo the change.
+        if (wantsSecondCopy(spec)) await this.#exclude(spec.name, uuid);
+        await snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal);
+      }),
+    );
+  }
+
+  async #exclude(name: Name, uuid: string): Promise<void> {
+    const command = { kind: "volume-exclude", name, uuid, node: this.#self, reason: "a snapshot is restored" } as const;
+    await this.#requests.execute(
+      { client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command },
+      excludeMs,
     );
   }
 

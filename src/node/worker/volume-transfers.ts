@@ -68,6 +68,7 @@ export class VolumeTransfers {
       yield* volumePieces(source.vm.readDisk(request), signal);
     };
     try {
+      await this.#vms.endCopyServer(uuid);
       const { sent, total } = await receiveVolume({ path: await runs.newVolume(runs.of(uuid)), ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });

@@ -9,12 +9,14 @@ import type { World } from "../world/world.ts";
 const recordEveryMs = 10;
 const recordsPerFlush = 8;
 
-interface GuestDisk {
+export interface GuestDisk {
   records: number;
   /** The number of records that survive a power cut. */
   durable: number;
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
+  /** The second copy, which gets every record. While the link is broken, the guest waits. */
+  link?: { readonly file: GuestDisk; isBroken: boolean } | undefined;
 }
 
 export class GuestDisks {
@@ -88,12 +90,38 @@ export class GuestDisks {
    */
   end(uuid: string): void {
     const disk = this.#disks.get(uuid);
+    if (disk === undefined) return;
+    this.advance(uuid);
+    disk.sinceMs = null;
+  }
+
+  /** Adds what the guest has written until now. */
+  advance(uuid: string): void {
+    const disk = this.#disks.get(uuid);
     if (disk?.sinceMs == null) return;
-    disk.records += Math.floor((this.#world.scheduler.nowMs - disk.sinceMs) / recordEveryMs);
+    const more = Math.floor((this.#world.scheduler.nowMs - disk.sinceMs) / recordEveryMs);
+    disk.sinceMs += more * recordEveryMs;
+    const { link } = disk;
+    if (link?.isBroken === true) return;
+    const before = disk.records;
+    disk.records += more;
     const flushed = disk.records - (disk.records % recordsPerFlush);
     disk.durable = Math.max(disk.durable, flushed);
-    disk.sinceMs = null;
     this.#world.written.set(uuid, { records: disk.records, flushed });
+    // A copy that has lost records has a gap.
+    if (link === undefined || link.file.records !== before) return;
+    link.file.records = disk.records;
+    if (flushed > before) link.file.durable = flushed;
+  }
+
+  /** Returns the file of a volume or of a copy. */
+  fileOf(uuid: string): GuestDisk | undefined {
+    return this.#disks.get(uuid);
+  }
+
+  /** Puts a filled copy in the place of the former one. */
+  place(uuid: string, file: GuestDisk): void {
+    this.#disks.set(uuid, file);
   }
 
   /** Simulates a power cut. From the latest copy, it may take what the guest has not flushed. */

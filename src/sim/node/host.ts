@@ -16,6 +16,8 @@ import { GuestDisks } from "./guest-disks.ts";
 import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
+import { CopyLinks } from "./copy-links.ts";
+import { usingVolume } from "../../worker/vms/second-copy.ts";
 
 export interface Process {
   readonly uuid: string;
@@ -82,6 +84,7 @@ export class Host {
   /** The last process of each VM, as its directory describes it, until the next one is started. */
   readonly #ended = new Map<string, Process>();
   readonly disks: GuestDisks;
+  readonly links: CopyLinks;
   /** The VMs, by uuid, whose images are on this host. Each VM counts as having an image of its own. */
   readonly #images = new Set<string>();
   readonly trouble: HostTrouble = {};
@@ -92,6 +95,7 @@ export class Host {
     this.#world = world;
     this.#node = node;
     this.disks = new GuestDisks(world, node.member.name);
+    this.links = new CopyLinks(node);
   }
 
   /** Returns the uuids of the VMs that have a directory here. */
@@ -108,7 +112,8 @@ export class Host {
     else if (process?.exit === null) {
       const { name, generation } = process;
       const isFree = process.untilMs === noDeadlineMs;
-      return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process), isFree };
+      const hasLink = this.disks.fileOf(uuid)?.link !== undefined;
+      return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process), isFree, hasLink };
     }
     this.processes.delete(uuid);
     const ended = process ?? this.#ended.get(uuid);
@@ -143,8 +148,14 @@ export class Host {
   }
 
   /** Carries out a request of the worker to the driver. */
-  perform(request: Request, { done, failed, isOpen }: Waiting): void {
+  perform(request: Request, waiting: Waiting): void {
+    const { done, failed, isOpen } = waiting;
+    if (usingVolume.has(request.kind) && "uuid" in request) this.links.endServer(request.uuid);
     switch (request.kind) {
+      case "link-copy":
+      case "watch-link":
+      case "unlink-copy":
+        return this.links.perform(request, waiting);
       case "bring-image":
         this.#images.add(request.vm.uuid);
         return done();
@@ -358,6 +369,7 @@ export class Host {
    */
   losePower(): void {
     this.#world.stats.powerCuts += 1;
+    this.links.endServers();
     this.disks.losePower();
     for (const process of this.alive()) this.#end(process, { how: "unknown", code: null, signal: null });
     for (const process of [...this.processes.values(), ...this.#ended.values()]) {
@@ -385,6 +397,7 @@ export class Host {
   #end(process: Process, exit: VmExit): void {
     process.exit = exit;
     this.disks.end(process.uuid);
+    this.links.unlink(process.uuid);
     this.#ended.set(process.uuid, process);
   }
 

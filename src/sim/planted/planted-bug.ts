@@ -68,6 +68,8 @@ export interface PlantedBug {
    * it is complete, or before it is durable. In a live migration, the source omits what the guest has written last.
    */
   readonly disks?: "deleted-when-sent" | "reported-too-early" | "not-synced" | "last-part-omitted";
+  /** A second copy is reported before it is durable; or QEMU connects again after its link has broken. */
+  readonly links?: "not-synced" | "reconnected";
   /** Replaces the clock of a worker. */
   readonly workerClockMs?: (node: SimulatedNode) => number;
   /** Replaces the start time of a process as the worker knows it. */

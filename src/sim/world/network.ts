@@ -76,6 +76,10 @@ export class Network {
     this.#scheduleDelivery(link, deliver);
   }
 
+  isCut(one: string, other: string): boolean {
+    return this.#link(one, other).cuts + this.#link(other, one).cuts > 0;
+  }
+
   #link(from: string, to: string): Link {
     let links = this.#links.get(from);
     if (links === undefined) this.#links.set(from, (links = new Map()));

@@ -19,6 +19,7 @@ import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
 import { type AskQemu, QmpClient } from "./qmp-client.ts";
+import { QemuLink } from "./qemu-link.ts";
 
 /** The socket appears some tens of milliseconds after the process. */
 const connectRetryMs = 20;
@@ -41,6 +42,7 @@ export class QemuControl implements VmControl {
   readonly #dir: RunDir;
   readonly #hint: () => void;
   readonly memory: QemuMemory;
+  readonly link: QemuLink;
   readonly #disks: QemuDisks;
   readonly #diskErrors: DiskErrors;
   /** Resolves when nothing is left of what a former daemon did with the disks. */
@@ -50,13 +52,18 @@ export class QemuControl implements VmControl {
   #guest: GuestMachine | undefined;
   #isDescribing = false;
 
-  constructor(dir: RunDir, hint: () => void) {
+  constructor(dir: RunDir, hint: () => void, pid: number) {
     this.#dir = dir;
     this.#hint = hint;
     const ask: AskQemu = (command, args, deadlineMs) => this.#try(command, args, deadlineMs);
     this.memory = new QemuMemory(dir, ask);
-    this.#disks = new QemuDisks(dir, ask);
-    this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending);
+    this.link = new QemuLink(dir, {
+      pid,
+      run: async (command, args, ...more) => (await this.#connect(firstConnectMs)).execute(command, args, ...more),
+      isHeld: () => this.#closed || this.memory.isSending || this.#diskErrors.isPaused,
+    });
+    this.#disks = new QemuDisks(dir, ask, this.link);
+    this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending || this.link.holdsGuest);
     this.memory.isVolumeHeld = true; // until the opposite is known
     this.#released = this.#connect(firstConnectMs)
       .then(() => releaseFormerHold(dir, ask))
@@ -79,15 +86,20 @@ export class QemuControl implements VmControl {
   }
 
   async status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">> {
+    const stops = this.link.stops;
     const answer = await this.#try("query-status", {}, deadlineMs);
+    const wasHeld = this.link.holdsGuest || this.link.stops !== stops;
     if (answer === null) return "unresponsive";
     const word = (answer as { readonly status?: unknown }).status;
     if (word === "io-error" && this.#diskErrors.isPaused) return "paused";
+    if (word === "paused" && wasHeld && !this.#diskErrors.isPaused) return "running";
     return typeof word === "string" ? (statusWords[word] ?? "running") : "unresponsive";
   }
 
   get blocked(): string | null {
-    return this.#diskErrors.reason;
+    return this.link.hasFailed
+      ? "the second copy of its disk has failed, and is being excluded"
+      : this.#diskErrors.reason;
   }
 
   get guest(): GuestMachine | undefined {
@@ -112,7 +124,7 @@ export class QemuControl implements VmControl {
   async resume(deadlineMs: number): Promise<void> {
     await this.#diskErrors.setPaused(false);
     this.memory.isSending = false;
-    await this.#try("cont", {}, deadlineMs);
+    if (!this.link.holdsGuest) await this.#try("cont", {}, deadlineMs);
     // If the guest came from another worker, its bridges still send packets there until they see one from here.
     await this.#try("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
   }
@@ -176,8 +188,9 @@ export class QemuControl implements VmControl {
           if (negotiated) this.#lost(); // until then, this loop tries again
         });
         negotiated = true;
-        client.onEvent = (name) => {
-          if (name === "BLOCK_IO_ERROR") this.#diskErrors.check();
+        client.onEvent = (event) => {
+          this.link.noteEvent(event);
+          if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed) this.#diskErrors.check();
         };
         if (this.#closed) client.close();
         else this.#diskErrors.check(); // events may have been missed

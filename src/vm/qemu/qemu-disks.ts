@@ -10,7 +10,7 @@ import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../errors.ts";
-import { attachedDisks, disksOf, relocationsOf, type Volume } from "../../volume-layout.ts";
+import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../volume-layout.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";
@@ -29,6 +29,7 @@ import {
 } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
 import type { VmDisk } from "../../machine/model/records.ts";
+import type { QemuLink } from "./qemu-link.ts";
 
 const mebibyte = 1024 * 1024;
 const answerMs = 5_000;
@@ -43,14 +44,17 @@ const nextNode = "next-top";
 /** Why the guest gets its disks later. The text follows "at the next start". */
 const reasons = {
   noPorts: "microVMs get and lose disks when they start",
+  linked: "a disk with a second copy grows when the VM starts",
   noRoom: "another disk is behind it, so its content is copied to a larger place",
 } as const;
 
 export class QemuDisks {
   readonly #dir: RunDir;
   readonly #ask: AskQemu;
+  readonly #link: Pick<QemuLink, "unlessLinked">;
 
-  constructor(dir: RunDir, ask: AskQemu) {
+  constructor(dir: RunDir, ask: AskQemu, link: Pick<QemuLink, "unlessLinked">) {
+    this.#link = link;
     this.#dir = dir;
     this.#ask = ask;
   }
@@ -61,7 +65,8 @@ export class QemuDisks {
     const devices = await this.#devices();
     const hasPorts = devices.has(`${portPrefix}1`);
     const unwanted = await this.#unplug(volume, devices, hasPorts);
-    const small = await this.#enlarge(volume);
+    const isFree = await this.#link.unlessLinked(() => this.#enlarge(volume));
+    const small = await this.#tooSmall(volume);
     if (unwanted.length + small.length === 0) await this.#removeNodes(volume);
     const missing = attachedDisks(volume).filter((disk) => !devices.has(deviceOf(disk)));
     const ready = hasPorts ? missing.filter(({ name }) => !small.includes(name)) : [];
@@ -72,7 +77,10 @@ export class QemuDisks {
       ...missing.filter((disk) => !ready.includes(disk)).map(({ name }) => name),
     ]);
     if (names.size === 0) return null;
-    return { names: [...names], reason: small.length > 0 ? reasons.noRoom : reasons.noPorts };
+    return {
+      names: [...names],
+      reason: small.length === 0 ? reasons.noPorts : isFree ? reasons.noRoom : reasons.linked,
+    };
   }
 
   /** Finishes what a former daemon has begun, so that all disks are above `front`. */
@@ -87,8 +95,10 @@ export class QemuDisks {
   async #fitSingle(volume: Volume): Promise<WaitingDisks | null> {
     if (volume.disks !== undefined) return { names: volume.disks.map(({ name }) => name), reason: reasons.noPorts };
     const size = volume.diskMib * mebibyte;
-    if ((await this.#size()) < size) await this.#must("block_resize", { "node-name": volumeNode, size });
-    return null;
+    if ((await this.#size()) >= size) return null;
+    const resize = async (): Promise<void> =>
+      void (await this.#must("block_resize", { "node-name": volumeNode, size }));
+    return (await this.#link.unlessLinked(resize)) ? null : { names: [rootDisk], reason: reasons.linked };
   }
 
   async #size(): Promise<number> {
@@ -120,12 +130,12 @@ export class QemuDisks {
     return [];
   }
 
-  /**
-   * Makes the volume as large as its disks need, and the disks as large as they should be. Returns the disks for which
-   * this is impossible, because content must be copied before.
-   */
-  async #enlarge(volume: Volume): Promise<readonly string[]> {
+  /** Gives the volume and its disks their sizes, unless content must be copied before. */
+  async #enlarge(volume: Volume): Promise<void> {
     if (relocationsOf(volume, (await this.#size()) / mebibyte).length === 0) await this.#enlargeAll(volume);
+  }
+
+  async #tooSmall(volume: Volume): Promise<readonly string[]> {
     const nodes = await blockNodes(this.#ask);
     const isSmall = (disk: VmDisk): boolean => (nodes.get(rangeNode(disk)) ?? 0) < disk.diskMib * mebibyte;
     return disksOf(volume)

@@ -68,7 +68,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     },
     control({ pid }, dir, hint) {
       userNetwork.guard(dir.path, pid);
-      return new QemuControl(dir, hint);
+      return new QemuControl(dir, hint, pid);
     },
     exitRecord: (dir) => readExitRecord(dir),
     async release(dir) {

@@ -19,6 +19,15 @@ interface Waiting {
   readonly timer: NodeJS.Timeout;
 }
 
+export type QmpArguments = Readonly<Record<string, unknown>>;
+
+export interface QmpEvent {
+  readonly event: string;
+  readonly data: QmpArguments;
+  /** When it happened, in milliseconds since the epoch. */
+  readonly timeMs: number;
+}
+
 /** Runs a QMP command; null if QEMU refused it or did not answer. */
 export type AskQemu = (
   command: string,
@@ -27,6 +36,8 @@ export type AskQemu = (
 ) => Promise<unknown>;
 
 const messageLimitBytes = 1024 * 1024;
+/** With 8 commands in its queue QEMU reads no more, also none that is out of band. So further ones wait here. */
+const mostUnanswered = 6;
 
 export class QmpClient {
   readonly #socket: Socket;
@@ -36,8 +47,10 @@ export class QmpClient {
   #greetingReceived: () => void = () => undefined;
   readonly #greeted: Promise<void>;
   #over: Error | null = null;
-  /** Called for every event, with its name. */
-  onEvent: (name: string) => void = () => undefined;
+  readonly #unanswered = new Set<number>();
+  readonly #unsent = new Map<number, string>();
+  /** Called for every event. */
+  onEvent: (event: QmpEvent) => void = () => undefined;
 
   private constructor(socket: Socket, onEnd: () => void) {
     this.#socket = socket;
@@ -61,7 +74,7 @@ export class QmpClient {
     const timer = setTimeout(() => client.#socket.destroy(late), deadlineMs);
     try {
       await client.#awaitGreeting();
-      await client.execute("qmp_capabilities", {}, deadlineMs);
+      await client.execute("qmp_capabilities", { enable: ["oob"] }, deadlineMs);
       return client;
     } catch (error) {
       client.close();
@@ -75,18 +88,34 @@ export class QmpClient {
     return this.#over !== null;
   }
 
-  /** Runs a command. Rejects with QmpError if QEMU refuses it, has ended, or does not answer in time. */
-  execute(command: string, args: Readonly<Record<string, unknown>>, deadlineMs: number): Promise<unknown> {
+  /**
+   * Runs a command. Rejects with QmpError if QEMU refuses it, has ended, or does not answer in time. A command that is
+   * out of band overtakes the others, and runs also while QEMU waits for a disk.
+   */
+  execute(command: string, args: QmpArguments, deadlineMs: number, isOutOfBand = false): Promise<unknown> {
     if (this.#over !== null) return Promise.reject(this.#over);
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#waiting.delete(id);
+        this.#unsent.delete(id);
         reject(new QmpError(`QEMU did not answer ${command} within ${deadlineMs} ms`));
       }, deadlineMs);
       this.#waiting.set(id, { resolve, reject, timer });
-      this.#socket.write(`${JSON.stringify({ execute: command, arguments: args, id })}\n`);
+      const line = `${JSON.stringify({ [isOutOfBand ? "exec-oob" : "execute"]: command, arguments: args, id })}\n`;
+      if (isOutOfBand) return void this.#socket.write(line);
+      this.#unsent.set(id, line);
+      this.#sendNext();
     });
+  }
+
+  #sendNext(): void {
+    for (const [id, line] of this.#unsent) {
+      if (this.#unanswered.size >= mostUnanswered) return;
+      this.#unsent.delete(id);
+      this.#unanswered.add(id);
+      this.#socket.write(line);
+    }
   }
 
   close(): void {
@@ -110,11 +139,15 @@ export class QmpClient {
     } else if (typeof message["id"] === "number") {
       const waiting = this.#waiting.get(message["id"]);
       this.#waiting.delete(message["id"]);
+      this.#unanswered.delete(message["id"]);
+      this.#sendNext();
       clearTimeout(waiting?.timer);
       if ("return" in message) waiting?.resolve(message["return"]);
       else waiting?.reject(new QmpError(JSON.stringify(message["error"])));
     } else if (typeof message["event"] === "string") {
-      this.onEvent(message["event"]); // events.out contains the details
+      const { seconds = 0, microseconds = 0 } = { ...(message["timestamp"] as Record<string, number> | undefined) };
+      const data = { ...(message["data"] as object | undefined) };
+      this.onEvent({ event: message["event"], data, timeMs: seconds * 1_000 + microseconds / 1_000 });
     }
   }
 

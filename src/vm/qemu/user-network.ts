@@ -31,6 +31,9 @@ const checkMs = 5_000;
 const nftMs = 10_000;
 const table = "inet blixard_guests";
 
+/** Marks the connection of a QEMU to the second copy of its volume, which may be on this machine. */
+const linkMark = "0x626c7863";
+
 /** Bits of `CapEff` in `/proc/self/status`. Without the last one, the process of another group cannot be examined. */
 const capabilities = { CAP_SETGID: 6, CAP_NET_ADMIN: 12, CAP_SYS_PTRACE: 19 } as const;
 
@@ -116,6 +119,33 @@ export class UserNetwork {
   }
 }
 
+/**
+ * Lets the QEMU with this pid connect to one address and port while `connect` runs. The connection stays allowed. If
+ * the daemon dies meanwhile, the permission ends by itself.
+ */
+export async function whileAllowed<T>(
+  pid: number,
+  address: string,
+  port: number,
+  connect: () => Promise<T>,
+): Promise<T> {
+  if (statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid !== guestGroup) return connect();
+  const own = `inet blixard_link_${pid}`;
+  const target = `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} tcp dport @ports`;
+  const rules = `table ${own} {}
+delete table ${own}
+table ${own} {
+  set ports { type inet_service; flags timeout; elements = { ${port} timeout 60s }; }
+  chain out {
+    type filter hook output priority filter - 1; policy accept;
+    meta skgid ${guestGroup} ${target} ct mark set ${linkMark}
+  }
+}
+`;
+  await nft(["-f", "-"], rules);
+  return connect().finally(() => nft(["delete", "table", ...own.split(" ")]).catch(() => undefined));
+}
+
 /** Returns the groups of the guests that run in this network namespace, whichever daemon has started them. */
 async function runningGroups(): Promise<ReadonlySet<number>> {
   const namespace = await readlink("/proc/self/ns/net");
@@ -141,6 +171,7 @@ export function guestRules(resolvers: readonly string[], hasFormer = false): str
   );
   const rules = [
     "ct direction reply accept",
+    `ct mark ${linkMark} accept`,
     ...dns,
     'oifname "lo" reject',
     "fib daddr type { local, broadcast, multicast } reject",

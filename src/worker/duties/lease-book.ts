@@ -8,7 +8,7 @@ import { present } from "../../assert.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { Pace } from "./pace.ts";
-import { mayHaveData } from "../../machine/decisions/local-volume.ts";
+import { mayHaveData, failsOverToCopy } from "../../machine/decisions/local-volume.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { LeaseRecord, NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -174,7 +174,10 @@ export class LeaseBook {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
     if (lost.size === 0) return [];
     const mustLeave = (vm: VmRecord): boolean =>
-      lost.has(vm.owner) && !isOver(vm) && !mayRunUnseen(state, vm) && (vm.desired === "deleted" || !mayHaveData(vm));
+      lost.has(vm.owner) &&
+      !isOver(vm) &&
+      !mayRunUnseen(state, vm) &&
+      (vm.desired === "deleted" || !mayHaveData(vm) || failsOverToCopy(state, vm));
     return this.#pace.allow(
       listVms(state).filter((vm) => mustLeave(vm) && !isBusy(vm.spec.name)),
       nowMs,

@@ -75,6 +75,7 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       const { generation, launchedMs, pid, isFree = false } = found;
       trace(worker, { event: "AdoptVm", vm: spec.name, uuid, generation });
       const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
+      running.mayBeLinked = found.hasLink === true;
       running.isSuspended = yield* isStill(worker, vm, running);
       yield* renewProcess(worker, running);
       log(worker, "info", "VM adopted", { vm: spec.name, uuid, pid });

@@ -24,6 +24,8 @@ export type FoundVm =
       readonly launchedMs: number;
       /** Whether the process has no deadline. */
       readonly isFree?: boolean;
+      /** Whether an earlier daemon has begun to link the process with a second copy. */
+      readonly hasLink?: boolean;
     };
 
 export interface ProcessEnd {
@@ -83,6 +85,12 @@ export type Request =
     }
   /** Delete the data of a VM whose volume is elsewhere. */
   | { readonly kind: "delete-copy"; readonly uuid: string }
+  /** Fill the second copy on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
+  | { readonly kind: "link-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Wait until this link is broken, and return why. Fails if the process has ended. */
+  | { readonly kind: "watch-link"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Let the guest continue with its own volume only. */
+  | { readonly kind: "unlink-copy"; readonly uuid: string }
   /** Start a process. With `waits`, it runs nothing until it has received its memory. */
   | {
       readonly kind: "launch";
@@ -165,6 +173,7 @@ interface Results {
   readonly "ask-guest": boolean;
   readonly "find-disk": boolean;
   readonly "copy-disk": VolumeReceived;
+  readonly "watch-link": string;
   readonly "list-directories": readonly string[];
   readonly "check-data": boolean;
   readonly "read-end-reason": string | null;

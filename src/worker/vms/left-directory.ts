@@ -24,8 +24,8 @@ export function* removeLeftDirectories(worker: Worker): Steps {
   }
 }
 
-function isLeft({ options, processes }: Worker, vm: VmRecord): boolean {
-  return isElsewhere(vm, options.self) && !processes.has(vm.uuid);
+function isLeft({ machine, options, processes }: Worker, vm: VmRecord): boolean {
+  return isElsewhere(vm, options.self) && !processes.has(vm.uuid) && machine.secondCopies.get(vm.uuid) !== options.self;
 }
 
 function* removeDirectory(worker: Worker, record: VmRecord): Steps {
@@ -38,6 +38,7 @@ function* removeDirectory(worker: Worker, record: VmRecord): Steps {
     worker.keptData.add(uuid);
     return;
   }
+  if (worker.machine.secondCopies.get(uuid) === worker.options.self) return;
   // The driver refuses while a process of the VM is running.
   yield* request(worker, { kind: "remove-directory", uuid, spec });
   log(worker, "info", "the directory of a VM that moved away is removed", { vm, uuid, now });

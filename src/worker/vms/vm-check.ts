@@ -20,6 +20,7 @@ import { reportVm } from "./vm-report.ts";
 import { handleOwnEnd, startVm } from "./vm-start.ts";
 import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
+import { watchSecondCopies } from "./second-copy.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -34,6 +35,7 @@ export function checkVms(worker: Worker): void {
   checkHealth(worker, own);
   watchAddresses(worker, own);
   watchDisks(worker, own);
+  watchSecondCopies(worker, own);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkVolumes(worker, own);

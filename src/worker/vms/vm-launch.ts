@@ -12,6 +12,7 @@ import { prepareVolume } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+import { excludeForStart } from "./second-copy.ts";
 
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
@@ -23,6 +24,7 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
   yield* prepareVolume(worker, vm);
+  yield* excludeForStart(worker, vm);
   // The VM may have been stopped while its image was fetched or its volume was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
@@ -72,7 +74,8 @@ export function addProcess(
   running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "isFree">,
   isSuspended = false,
 ): Process {
-  const added = { ...running, isSuspended, stillSinceMs: null, isFenced: false, isForced: false };
+  const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false };
+  const added = { ...running, isSuspended, stillSinceMs: null, ...flags };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);
   worker.ended.delete(running.uuid);

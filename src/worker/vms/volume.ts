@@ -50,7 +50,7 @@ function* reportFormerVolume(worker: Worker, { uuid, spec }: VmRecord): Steps {
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made });
 }
 
-function* report(worker: Worker, command: VolumeCommand): Steps {
+export function* report(worker: Worker, command: VolumeCommand): Steps {
   const reply = yield* request(worker, { kind: "submit", command });
   if (!reply.ok) throw new RequestFailed(reply.message);
 }

@@ -51,6 +51,9 @@ export interface Process {
   isFenced: boolean;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
+  /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
+  mayBeLinked: boolean;
+  hasCopyWork: boolean;
 }
 
 export interface EndedProcess extends ProcessEnd {

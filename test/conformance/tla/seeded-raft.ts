@@ -28,7 +28,7 @@ export interface Instance {
 }
 
 export interface Planted {
-  readonly file: "Raft" | "MCRaft" | "Cluster" | "MCLease" | "Reads" | "Volumes";
+  readonly file: "Raft" | "MCRaft" | "Cluster" | "MCLease" | "Reads" | "Volumes" | "Replicas";
   readonly from: string;
   readonly to: string;
 }
@@ -95,6 +95,12 @@ export function exploreLease(planted?: Planted, maxTime = 4): ModelResult {
 /** Explores the model of the disk of a VM that moves between two workers. */
 export function exploreVolumes(planted?: Planted): ModelResult {
   return explore("MCVolumes", readFileSync(join(specDirectory, "MCVolumes.cfg"), "utf8"), 100_000, planted);
+}
+
+/** Explores the model of a volume with a second copy. */
+export function exploreReplicas(planted?: Planted, leasesHold = true): ModelResult {
+  const text = readFileSync(join(specDirectory, "MCReplicas.cfg"), "utf8");
+  return explore("MCReplicas", leasesHold ? text : text.replace("= TRUE", "= FALSE"), 100_000, planted);
 }
 
 /** Explores the model of reads, from a state in which an outdated read is possible after a few steps. */

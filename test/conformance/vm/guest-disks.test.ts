@@ -17,6 +17,8 @@ import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
 import { type AskQemu, QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { disksOf } from "../../../src/volume-layout.ts";
 
+const unlinked = { unlessLinked: (work: () => Promise<void>) => work().then(() => true) };
+
 const mebibyte = 1024 * 1024;
 const hasQemu = spawnSync("qemu-system-x86_64", ["--version"]).status === 0;
 const uuid = "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e";
@@ -70,17 +72,17 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
     if (steps % 4 === 0) spec = withNewDisk(spec, { name: `disk${steps}`, diskMib: 1 });
     let left = steps;
     const ending: AskQemu = async (...request) => (left-- > 0 ? ask(...request) : null);
-    isComplete = await new QemuDisks(dir, ending).fit(spec).then(
+    isComplete = await new QemuDisks(dir, ending, unlinked).fit(spec).then(
       () => left >= 0,
       () => false,
     );
-    const next = new QemuDisks(dir, ask);
+    const next = new QemuDisks(dir, ask, unlinked);
     await next.finishFormer();
     expect(await next.fit(spec), `after ${steps} steps`).toBeNull();
     expect(await written(steps + 1), `after ${steps} steps`).toEqual(new Set([steps + 1]));
   }
   expect(steps).toBeGreaterThan(15);
   const larger = { ...spec, ...withLargerRange(spec, disksOf(spec)[0]!, 50) };
-  expect(await new QemuDisks(dir, ask).fit(larger)).toMatchObject({ names: ["root"] });
+  expect(await new QemuDisks(dir, ask, unlinked).fit(larger)).toMatchObject({ names: ["root"] });
   expect(await written(99)).toEqual(new Set([99]));
 });

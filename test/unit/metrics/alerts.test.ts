@@ -72,6 +72,12 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     labels: { kind: "vm" },
     summary: "A vm that should run has not run for 6m 0s.",
   },
+  BlixardCopyNotInSync: {
+    series: { 'blixard_cluster_vms_without_copy{instance="a"}': "2x80" },
+    at: "16m",
+    labels: {},
+    summary: "2 VMs would not survive the loss of their machine: their second copy is not in sync.",
+  },
   BlixardNoSpareCapacity: {
     series: { 'blixard_cluster_spare_memory_bytes{instance="a"}': "-1073741824x60" },
     at: "12m",

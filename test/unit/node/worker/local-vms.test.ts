@@ -5,12 +5,13 @@ import { expect, test } from "vitest";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import type { ExecutorOptions } from "../../../../src/node/worker/executor-options.ts";
 import { LocalVms } from "../../../../src/node/worker/local-vms.ts";
-import { runDirectory } from "../../../../src/vm/run-directory.ts";
+import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 
 test.each(["remove-directory", "delete-copy"] as const)("%s waits until the disk was restored", async (kind) => {
   const done: string[] = [];
   const driver = { remove: async () => void done.push("deleted") };
-  const options = { drivers: new Map([["qemu", driver]]), runs: { of: (uuid: string) => runDirectory("/", uuid) } };
+  const runs = openRunDirectories({ dataDir: "/nonexistent" });
+  const options = { drivers: new Map([["qemu", driver]]), runs };
   const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined);
   const uuid = randomUUID();
   let finish!: () => void;

@@ -17,7 +17,11 @@ test("of two snapshots at the same time, one is refused and the other is complet
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
   const vms = { handleOf: () => undefined, isInUse: () => false } as unknown as LocalVms;
-  const snapshots = new Snapshots({ self: "n1", runs }, vms, new HeldVolumes({ self: "n1", runs }, vms));
+  const snapshots = new Snapshots(
+    { self: "n1", runs, requests: null as never },
+    vms,
+    new HeldVolumes({ self: "n1", runs }, vms),
+  );
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   const { path } = runs.of(vm.uuid);
   const content = randomBytes(3 * 1024 * 1024);

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 import { guestRules, missingCapabilities, resolversIn } from "../../../../src/vm/qemu/user-network.ts";
+import { missingProgram } from "../../../optional-programs.ts";
 
 describe("the firewall for guests on the user network", () => {
   test("admits the resolvers before it rejects this machine and link-local addresses", () => {
@@ -22,9 +23,12 @@ describe("the firewall for guests on the user network", () => {
       "ip6 daddr { fe80::/10, fd00:ec2::254 } reject",
     ])
       expect(place(rejected)).toBeGreaterThan(resolver);
-    // Only what others have begun is exempt, not each established connection: the guest may have begun it while there
-    // was no table.
-    expect(lines.filter((line) => line.startsWith("ct "))).toEqual(["ct direction reply accept"]);
+    // Only what others have begun and the link to a copy are exempt, not each established connection: the guest may have
+    // begun it while there was no table.
+    expect(lines.filter((line) => line.startsWith("ct "))).toEqual([
+      "ct direction reply accept",
+      "ct mark 0x626c7863 accept",
+    ]);
   });
 
   test("rejects metadata services without a link-local address, but not the resolver of Azure", () => {
@@ -73,3 +77,18 @@ test.skipIf(!hasNft)("the table is there as long as a guest of any daemon runs (
     "it has ended while no daemon ran": null,
   });
 });
+
+test.skipIf(!hasNft || missingProgram("ip") !== null)(
+  "QEMU reaches only the server of its copy (needs root, ip and nftables)",
+  () => {
+    const program = fileURLToPath(new URL("./allowed-link.ts", import.meta.url));
+    const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+    expect(JSON.parse(String(printed))).toEqual({
+      before: false,
+      "the server": true,
+      "another port meanwhile": false,
+      "the same connection later": true,
+      "a new connection later": false,
+    });
+  },
+);

@@ -1,0 +1,8 @@
+----------------------------- MODULE MCReplicas -----------------------------
+(* Two workers, each of which may have the volume or its second copy.      *)
+EXTENDS Replicas
+
+CONSTANTS MaxSince
+
+Bounded == disk.since <= MaxSince
+=============================================================================

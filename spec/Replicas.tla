@@ -1,0 +1,178 @@
+------------------------------ MODULE Replicas ------------------------------
+(***************************************************************************)
+(* The volume of one VM with a second copy.  The guest writes through      *)
+(* QEMU, which needs every copy that it is linked with for each write and  *)
+(* flush.  The record says which copies are in sync; only they take over.  *)
+(***************************************************************************)
+EXTENDS Naturals, FiniteSets
+
+CONSTANTS
+    Node, Write,
+    LeasesHold  \* FALSE: a worker that has lost its lease may let its guest run on
+
+VARIABLES
+    disk,     \* the replicated record: home, inSync, and since, which each exclusion changes
+    view,     \* view[n]: the record as n has last read it
+    leased,   \* workers that the log lets run VMs
+    runs,     \* workers on which QEMU runs the VM
+    linked,   \* linked[n]: copies that the QEMU on n needs besides its own
+    open,     \* connections <<n, m>> over which the QEMU on n writes the copy of m
+    asked,    \* reports <<m, since>> that the copy of m is in sync; they may reach the log late
+    claimed,  \* claimed[n]: copies that n has reported, and not excluded since
+    issued,   \* issued[n]: writes of the guest that runs on n
+    file, durable,
+    acked,    \* writes of which the guest knows that they were flushed
+    gone      \* writes that a later start did not find: they must not come back
+
+ReplicasInit ==
+    /\ disk \in {[home |-> h, inSync |-> {h}, since |-> 1] : h \in {CHOOSE n \in Node : TRUE}}
+    /\ view = [n \in Node |-> disk]
+    /\ leased = Node
+    /\ runs = {} /\ open = {} /\ asked = {} /\ acked = {} /\ gone = {}
+    /\ linked = [n \in Node |-> {}] /\ claimed = [n \in Node |-> {}] /\ issued = [n \in Node |-> {}]
+    /\ file = [n \in Node |-> {}] /\ durable = [n \in Node |-> {}]
+
+All == UNION {issued[n] : n \in Node} \cup UNION {file[n] : n \in Node} \cup acked \cup gone
+Works(n) == \A m \in linked[n] : <<n, m>> \in open
+Reached(n) == {n} \cup {m \in linked[n] : <<n, m>> \in open}
+Excluded(n) == [disk EXCEPT !.inSync = {n}, !.since = disk.since + 1]
+
+ProcessEnds(n) ==
+    /\ runs' = runs \ {n}
+    /\ linked' = [linked EXCEPT ![n] = {}]
+    /\ claimed' = [claimed EXCEPT ![n] = {}]
+    /\ issued' = [issued EXCEPT ![n] = {}]
+
+-----------------------------------------------------------------------------
+(* Entries of the log.                                                     *)
+
+(* volume-exclude.  The home waits until it has applied the entry.         *)
+Exclude(n) ==
+    /\ n = disk.home /\ claimed[n] # {}
+    /\ disk' = Excluded(n)
+    /\ view' = [view EXCEPT ![n] = disk']
+    /\ claimed' = [claimed EXCEPT ![n] = {}]
+    /\ UNCHANGED <<leased, runs, linked, open, asked, issued, file, durable, acked, gone>>
+
+(* volume-in-sync                                                          *)
+Include(m) ==
+    /\ \E ask \in asked : ask = <<m, disk.since>>
+    /\ m \notin disk.inSync
+    /\ disk' = [disk EXCEPT !.inSync = disk.inSync \cup {m}]
+    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+
+(* vm-reassign                                                             *)
+TakeOver(m) ==
+    /\ disk.home \notin leased /\ m \in leased \ {disk.home}
+    /\ m \in disk.inSync
+    /\ disk' = [Excluded(m) EXCEPT !.home = m]
+    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+
+Expire(n) ==
+    /\ n \in leased
+    /\ leased' = leased \ {n}
+    /\ IF LeasesHold THEN ProcessEnds(n) /\ open' = {c \in open : c[1] # n}
+                     ELSE UNCHANGED <<runs, open, linked, claimed, issued>>
+    /\ UNCHANGED <<disk, view, asked, file, durable, acked, gone>>
+
+(* A worker asks for a lease only when nothing runs on it.                 *)
+GetLease(n) ==
+    /\ n \notin leased /\ n \notin runs
+    /\ leased' = leased \cup {n}
+    /\ view' = [view EXCEPT ![n] = disk]
+    /\ UNCHANGED <<disk, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+
+-----------------------------------------------------------------------------
+(* Workers.                                                                *)
+
+Read(n) ==
+    /\ view[n] # disk
+    /\ view' = [view EXCEPT ![n] = disk]
+    /\ UNCHANGED <<disk, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+
+(* The worker ends the server of its copy, and excludes the other copy:    *)
+(* the two files may differ in what was not flushed.                       *)
+Start(n) ==
+    /\ n \in leased /\ n \notin runs /\ n = disk.home
+    /\ open' = {c \in open : c[2] # n}
+    /\ disk' = Excluded(n) /\ runs' = runs \cup {n}
+    /\ view' = [view EXCEPT ![n] = disk']
+    /\ gone' = gone \cup (All \ file[n])
+    /\ UNCHANGED <<leased, linked, asked, claimed, issued, file, durable, acked>>
+
+(* QEMU gives the write to all copies.  Each may get it or not.            *)
+Issue(n, w) ==
+    /\ n \in runs /\ w \notin All
+    /\ \E some \in SUBSET Reached(n) : file' = [x \in Node |-> IF x \in some THEN file[x] \cup {w} ELSE file[x]]
+    /\ issued' = [issued EXCEPT ![n] = issued[n] \cup {w}]
+    /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, durable, acked, gone>>
+
+Flush(n) ==
+    /\ n \in runs /\ ~(issued[n] \cup file[n] \subseteq acked)
+    /\ Works(n)
+    /\ file'    = [x \in Node |-> IF x \in Reached(n) THEN file[x] \cup issued[n] ELSE file[x]]
+    /\ durable' = [x \in Node |-> IF x \in Reached(n) THEN file'[x] ELSE durable[x]]
+    /\ acked' = acked \cup issued[n] \cup file[n]
+    /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, issued, gone>>
+
+(* A connection that has broken never comes back.                          *)
+Break(c) ==
+    /\ open' = open \ {c}
+    /\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone>>
+
+(* The copy is filled anew, the last part while the guest is stopped.      *)
+(* Its worker accepts this only from the home that it has read of itself.  *)
+Link(n, m) ==
+    /\ n \in runs /\ m # n /\ linked[n] = {} /\ m \notin runs
+    /\ view[m].home = n /\ view[m].since = view[n].since /\ m \notin view[m].inSync
+    /\ file' = [x \in Node |-> IF x \in {n, m} THEN file[n] \cup issued[n] ELSE file[x]]
+    /\ durable' = [durable EXCEPT ![m] = {}]
+    /\ linked' = [linked EXCEPT ![n] = {m}]
+    /\ open' = {c \in open : c[2] # m} \cup {<<n, m>>}
+    /\ UNCHANGED <<disk, view, leased, runs, asked, claimed, issued, acked, gone>>
+
+Report(n, m) ==
+    /\ <<n, m>> \in open /\ m \in linked[n] \ claimed[n]
+    /\ durable' = [durable EXCEPT ![m] = file[m]]
+    /\ asked' = asked \cup {<<m, view[n].since>>}
+    /\ claimed' = [claimed EXCEPT ![n] = {m}]
+    /\ UNCHANGED <<disk, view, leased, runs, linked, open, issued, file, acked, gone>>
+
+(* The view of n is not enough: a report may be under way.                 *)
+Unlink(n, m) ==
+    /\ m \in linked[n] /\ m \notin claimed[n]
+    /\ linked' = [linked EXCEPT ![n] = {}]
+    /\ claimed' = [claimed EXCEPT ![n] = {}]
+    /\ open' = open \ {<<n, m>>}
+    /\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone>>
+
+PowerCut(n) ==
+    /\ ProcessEnds(n)
+    /\ open' = {c \in open : c[1] # n /\ c[2] # n}
+    /\ file' = [file EXCEPT ![n] = durable[n]]
+    /\ UNCHANGED <<disk, view, leased, asked, durable, acked, gone>>
+
+(* QEMU ends; the page cache stays.                                        *)
+End(n) ==
+    /\ n \in runs /\ ProcessEnds(n)
+    /\ open' = {c \in open : c[1] # n}
+    /\ UNCHANGED <<disk, view, leased, asked, file, durable, acked, gone>>
+
+ReplicasNext ==
+    \/ \E n \in Node :
+          \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
+          \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n)
+          \/ \E w \in Write : Issue(n, w)
+          \/ \E m \in Node : Link(n, m) \/ Report(n, m) \/ Unlink(n, m)
+    \/ \E c \in open : Break(c)
+
+-----------------------------------------------------------------------------
+(* Whoever may take over has every flushed write, also after a power cut.  *)
+InSyncHasFlushed == \A n \in disk.inSync : acked \subseteq durable[n]
+
+(* What a guest did not find at its start does not come back later.        *)
+NothingReturns == \A n \in disk.inSync : file[n] \cap gone = {}
+
+(* Nobody else writes a file on which a guest runs.                        *)
+OneWriter == \A c \in open : c[2] \notin runs
+=============================================================================

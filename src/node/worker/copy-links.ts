@@ -1,0 +1,144 @@
+/** Both ends of the links between running VMs and the second copies of their volumes (`worker/vms/second-copy.ts`). */
+
+import { randomUUID } from "node:crypto";
+import { stat } from "node:fs/promises";
+
+import { UserError, withAdvice } from "../../errors.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import { parseAddress } from "../../transport/address.ts";
+import type { Connection } from "../../transport/client.ts";
+import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import type { VmLink } from "../../vm/driver.ts";
+import type { Request } from "../../worker/vms/event.ts";
+import { knock } from "../host/concrete.ts";
+import type { ExecutorOptions } from "./executor-options.ts";
+import { watchLink } from "./link-watch.ts";
+import type { LocalVms } from "./local-vms.ts";
+import { mayFill } from "../../worker/vms/second-copy.ts";
+
+/** Time for the other worker to start its server, or to make a copy durable. */
+const stepMs = 120_000;
+const checkMs = 3_000;
+
+type LinkRequest = Extract<Request, { kind: "link-copy" | "watch-link" }>;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace">;
+
+export class CopyLinks {
+  readonly #options: Options;
+  readonly #vms: LocalVms;
+  /** The last request for each link. A request that was cancelled must end before the next one begins. */
+  readonly #last = new WeakMap<VmLink, Promise<unknown>>();
+  readonly #doing = new WeakMap<VmLink, string>();
+
+  constructor(options: Options, vms: LocalVms) {
+    this.#options = options;
+    this.#vms = vms;
+  }
+
+  /** Returns for people how far the second copy is filled, or why it is not. Empty if there is nothing to say. */
+  doingFor(uuid: string): string {
+    const link = this.#vms.handleOf(uuid)?.link;
+    return (link && this.#doing.get(link)) ?? "";
+  }
+
+  /** Carries out a request of the owner. */
+  perform(request: LinkRequest | Extract<Request, { kind: "unlink-copy" }>, signal: AbortSignal) {
+    const link = this.#vms.handleOf(request.uuid)?.link;
+    if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
+    const work = async (): Promise<string | undefined> => {
+      if (request.kind === "unlink-copy") return void (await link.detach());
+      const peer = this.#options.dialNode(request.to, stepMs);
+      try {
+        if (request.kind === "watch-link") return await this.#watch(link, peer, request, signal);
+        return void (await this.#link(link, peer, request, signal));
+      } finally {
+        peer?.close();
+      }
+    };
+    const done = Promise.resolve(this.#last.get(link)).then(work, work);
+    this.#last.set(link, done);
+    return done;
+  }
+
+  async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<void> {
+    const worker = this.#nameOf(request.to);
+    const show = (text: string): void => void this.#doing.set(link, `its copy on ${worker} ${text}`);
+    try {
+      if (peer === null) throw new UserError("UNREACHABLE", "this node is no member of the cluster");
+      await this.#fill(link, peer, request, signal, show);
+      this.#doing.delete(link);
+    } catch (error) {
+      show(`cannot be filled: ${withAdvice(error)}`);
+      throw error;
+    }
+  }
+
+  async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
+    const { runs, self: owner } = this.#options;
+    const { uuid, since } = request;
+    const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+    const open = { step: "open", uuid, owner, since, bytes, usedBytes: blocks * 512 };
+    const { link: name, port, key } = await peer.vm.linkCopy(open);
+    const { host } = parseAddress(peer.address);
+    // QEMU would stand still while it tries to connect.
+    if ((await knock(host, port, checkMs)) !== "accepted")
+      throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${port}`, {
+        next: "Open the ports of --disk-ports between the workers.",
+      });
+    const over = new AbortController();
+    const verdict = watchLink(link, this.#checkOf(peer, uuid, name), over.signal, signal);
+    try {
+      await link.attach({ link: name, host, port, key, bytes }, ({ bytes: sent, total }) =>
+        show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
+      );
+      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name });
+    } catch (error) {
+      over.abort();
+      const reason = await verdict;
+      throw reason === null ? error : new UserError("DRIVER_FAILED", reason);
+    }
+    over.abort();
+    const reason = await verdict;
+    if (reason !== null) throw new UserError("DRIVER_FAILED", reason);
+  }
+
+  /** Returns why the link has ended. Rejects if QEMU has, because the copy then stays in sync. */
+  async #watch(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal) {
+    const name = await link.name();
+    if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
+    const reason = await watchLink(link, this.#checkOf(peer, uuid, name), signal);
+    await link.progress();
+    return reason ?? "";
+  }
+
+  #checkOf(peer: Connection, uuid: string, link: string): () => Promise<unknown> {
+    return () => peer.vm.linkCopy({ step: "check", uuid, link }, { timeoutMs: checkMs });
+  }
+
+  /** Answers the owner of a VM whose second copy is here. */
+  async serve(request: LinkCopyRequest): Promise<Init<LinkCopyResponse>> {
+    const { runs, copyPlace } = this.#options;
+    const { step, uuid, since, bytes, usedBytes } = request;
+    if (getVmByUuid(this.#options.machine(), uuid) === undefined) throw this.#refusal();
+    const server = runs.copyServer(runs.of(uuid));
+    if (step === "check") return server.check(request.link).then(() => ({}));
+    return this.#vms.whileStopped(uuid, async () => {
+      if (!mayFill(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
+      if (step === "complete") return server.complete(request.link).then(() => ({}));
+      if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
+      // A late request for an earlier attempt must not be taken for one of this attempt.
+      const link = `${since}-${randomUUID()}`;
+      return { link, ...(await server.start({ link, bytes, usedBytes, ...copyPlace })) };
+    });
+  }
+
+  #refusal(): UserError {
+    return new UserError("CONFLICT", `worker ${this.#nameOf(this.#options.self)} does not expect this copy yet`);
+  }
+
+  #nameOf(node: NodeId): string {
+    return this.#options.machine().workers.get(node)?.name ?? node;
+  }
+}

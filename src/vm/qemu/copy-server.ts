@@ -1,0 +1,173 @@
+/**
+ * Receives the second copy of a volume: a `qemu-nbd` that the QEMU of the VM's owner writes to (`qemu-link.ts`). It has
+ * a new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would
+ * do by itself although the copy may have lost writes in a power cut.
+ *
+ * Each link begins with an empty file. The former copy stays whole until the new one is complete.
+ */
+
+import { spawn } from "node:child_process";
+import { randomBytes, randomInt } from "node:crypto";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { UserError } from "../../errors.ts";
+import { syncDirectory } from "../../own-directory.ts";
+import type { RunDir } from "../driver.ts";
+import { makeRunDirectory } from "../run-directory.ts";
+import { volumePath } from "../volume-file.ts";
+import { freeAt, sparedBytes } from "../volume-transfer.ts";
+import { writeKey } from "./link-key.ts";
+import { option } from "./qemu-arguments.ts";
+
+const program = "qemu-nbd";
+const startMs = 20_000;
+const endMs = 10_000;
+const pollMs = 20;
+
+export interface CopyOrder {
+  /** Identifies the link. It is the name of the export. */
+  readonly link: string;
+  readonly bytes: number;
+  /** The room that the volume takes on its owner. */
+  readonly usedBytes: number;
+  readonly host: string;
+  readonly ports: { readonly first: number; readonly last: number };
+}
+
+export class CopyServer {
+  readonly #dir: RunDir;
+  /** Has the key, the pid, the messages of the server, and the copy until it is complete. */
+  readonly #own: string;
+  readonly #part: string;
+
+  constructor(dir: RunDir) {
+    this.#dir = dir;
+    this.#own = join(dir.path, "copy-server");
+    this.#part = join(this.#own, "filling.raw");
+  }
+
+  /** Ends the former server, and starts one for an empty file. */
+  async start(order: CopyOrder): Promise<{ readonly port: number; readonly key: Buffer }> {
+    await this.end();
+    await makeRunDirectory(this.#dir);
+    if ((await freeAt(this.#dir.path)) < order.usedBytes + sparedBytes)
+      throw new UserError(
+        "DISK_FULL",
+        `${this.#dir.path} has no room for ${Math.ceil(order.usedBytes / 2 ** 20)} MiB`,
+        {
+          next: "Make room on this worker.",
+        },
+      );
+    const key = randomBytes(32);
+    await writeKey(this.#own, key);
+    await writeFile(join(this.#own, "link"), order.link, { mode: 0o600 });
+    const file = await open(this.#part, "w", 0o600);
+    await file.truncate(order.bytes).finally(() => file.close());
+    const { first, last } = order.ports;
+    const count = last - first + 1;
+    // Each link begins elsewhere, so that the first attempt mostly succeeds.
+    for (let tried = 0, offset = randomInt(count); tried < count; tried++) {
+      const port = first + ((offset + tried) % count);
+      if (await this.#listen(order, port)) return { port, key };
+    }
+    throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
+      next: "Start the daemon of this worker with a larger range of --disk-ports.",
+    });
+  }
+
+  /** Throws unless the server of this link runs, and its file system can still make writes durable. */
+  async check(link: string): Promise<void> {
+    const pid = await this.#pid(link);
+    if (pid === null) throw new UserError("NOT_FOUND", `its ${program} has ended`);
+    try {
+      await writeFile(join(this.#own, "probe"), link, { mode: 0o600, flush: true });
+      // Otherwise the first flush of the guest would wait for the whole copy.
+      const file = await open(this.#part, "r");
+      await file.sync().finally(() => file.close());
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return; // the copy is complete
+      // The kernel reports a lost write only once, so no later call may succeed.
+      kill(pid);
+      throw new UserError("DISK_FAILED", `${this.#own} cannot be written: ${(error as Error).message}`);
+    }
+  }
+
+  /** Makes the filled copy durable, and puts it in the place of the former one. The server keeps it open. */
+  async complete(link: string): Promise<void> {
+    // The first call may take long. The second one also notices what another call has found meanwhile.
+    await this.check(link);
+    await this.check(link);
+    await rename(this.#part, volumePath(this.#dir));
+    await syncDirectory(this.#dir.path);
+  }
+
+  /** Resolves when no server writes here any more. Deletes a copy that is not complete. */
+  async end(): Promise<void> {
+    if (!existsSync(this.#own)) return;
+    for (const end = performance.now() + endMs; ; await delay(pollMs)) {
+      const pid = await this.#pid();
+      if (pid === null) break;
+      if (performance.now() > end)
+        throw new UserError("DRIVER_FAILED", `${program} (process ${pid}) does not end, and may still write the disk`, {
+          next: "The kernel holds it, probably in a wait for the disk; look at /proc/PID/stack.",
+        });
+      kill(pid);
+    }
+    await rm(this.#own, { recursive: true, force: true });
+  }
+
+  /** Returns the pid of the server of this link, by default of the latest one, if it runs. */
+  async #pid(wanted?: string): Promise<number | null> {
+    const [pid, link] = [Number(await textOf(join(this.#own, "pid"))), await textOf(join(this.#own, "link"))];
+    if (!Number.isSafeInteger(pid) || pid <= 1 || link === "" || link !== (wanted ?? link)) return null;
+    // Another process may have got the pid. The threads of a killed one may still write when its first has ended.
+    const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
+    const lines = await Promise.all(threads.map((id) => textOf(`/proc/${pid}/task/${id}/cmdline`)));
+    return lines.some((line) => line.includes(`\0--export-name\0${link}\0`)) ? pid : null;
+  }
+
+  /** Starts the server in a session of its own, so that it outlives the daemon. Returns false if the port is taken. */
+  async #listen({ link, host }: CopyOrder, port: number): Promise<boolean> {
+    const [logPath, pidPath] = [join(this.#own, "log"), join(this.#own, "pid")];
+    await rm(pidPath, { force: true });
+    const log = openSync(logPath, "w", 0o600);
+    // prettier-ignore
+    const args = [
+      "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir: this.#own })}`, "--tls-creds", "key",
+      "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", pidPath,
+      "--format", "raw", "--discard", "unmap", this.#part,
+    ];
+    const env = { PATH: process.env["PATH"] ?? "", LC_ALL: "C" };
+    const child = spawn(program, args, { cwd: this.#own, detached: true, stdio: ["ignore", log, log], env });
+    closeSync(log);
+    child.unref();
+    child.on("error", () => undefined); // it has no pid then
+    if (child.pid === undefined)
+      throw new UserError("DRIVER_UNAVAILABLE", `${program} cannot be run`, {
+        next: "Run on this worker: apt-get install -y qemu-utils",
+      });
+    const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
+    // It writes its pid when it listens.
+    for (const end = performance.now() + startMs; !hasEnded() && performance.now() < end; await delay(pollMs))
+      if ((await this.#pid()) !== null) return true;
+    child.kill("SIGKILL");
+    const said = readFileSync(logPath, "utf8").trim();
+    if (said.includes("Address already in use")) return false;
+    throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${startMs} ms`}`);
+  }
+}
+
+function textOf(path: string): Promise<string> {
+  return readFile(path, "utf8").catch(() => "");
+}
+
+function kill(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Keeps the second copy of a volume in sync while the VM runs here (row D5, `spec/Replicas.tla`):
+ *
+ *     place ─► fill and link ─► report `in-sync` ─► watch ─► the link fails ─► exclude ─► unlink ─┐
+ *                  ▲                                                                              │
+ *                  └──────────────────────────────────────────────────────────────────────────────┘
+ *
+ * While the link is broken, QEMU completes no write. It is unlinked only after the log has excluded the copy.
+ */
+
+import { isExpired } from "../../machine/decisions/lease.ts";
+import { placeSecondCopy } from "../../machine/decisions/schedule.ts";
+import type { NodeId, VmRecord } from "../../machine/model/records.ts";
+import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
+import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { report } from "./volume.ts";
+import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
+import type { Process, Steps, Worker } from "./worker.ts";
+import { latestOf } from "../../machine/state/vm-mismatch.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import type { Request } from "./event.ts";
+
+const pause = { firstMs: 500, lastMs: 30_000 };
+/** After so long without a copy in sync, another worker gets the copy. */
+export const replaceAfterMs = 600_000;
+
+/** These requests use or delete the volume here, so they first end a link over which another worker writes it. */
+export const usingVolume: ReadonlySet<Request["kind"]> = new Set([
+  "check-disk",
+  "make-disk",
+  "delete-copy",
+  "remove-directory",
+]);
+
+/** Returns whether `owner` may fill the second copy here. Only a copy that the log has excluded may be replaced. */
+export function mayFill(machine: MachineState, self: NodeId, { uuid, owner, since }: FillRequest): boolean {
+  const copy = secondCopyOf(machine, uuid);
+  const isExcluded = copy?.node === self && copy.sinceIndex === since && copy.state !== "in-sync";
+  return isExcluded && getVmByUuid(machine, uuid)?.owner === owner;
+}
+
+interface FillRequest {
+  readonly uuid: string;
+  readonly owner: NodeId;
+  readonly since: number;
+}
+
+/** Must precede each start: after its last process, the two files may differ in what the guest had not flushed. */
+export function* excludeForStart(worker: Worker, vm: VmRecord): Steps {
+  if (wantsSecondCopy(latestOf(worker.machine, vm).spec)) yield* exclude(worker, vm, "the VM starts");
+}
+
+function exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: string): Steps {
+  return report(worker, {
+    kind: "volume-exclude",
+    name,
+    uuid,
+    node: worker.options.self,
+    reason: reason.slice(0, 500),
+  });
+}
+
+export function watchSecondCopies(worker: Worker, own: readonly VmRecord[]): void {
+  for (const vm of own) {
+    const running = worker.processes.get(vm.uuid);
+    if (running === undefined || running.isSuspended || running.hasCopyWork) continue;
+    // Linking stops the guest for a moment, and filling takes its disk, so a boot is left undisturbed.
+    const isUp = vm.observedGeneration === vm.generation && (vm.observed === "running" || vm.observed === "paused");
+    if ((wantsSecondCopy(vm.spec) && isUp) || running.mayBeLinked) workBeside(worker, keepSecondCopy(worker, running));
+  }
+}
+
+function* keepSecondCopy(worker: Worker, running: Process): Steps {
+  running.hasCopyWork = true;
+  let pauseMs = pause.firstMs;
+  let behindSinceMs = worker.nowMs;
+  for (let vm = ownVm(worker, running); vm !== undefined; vm = ownVm(worker, running)) {
+    const copy = secondCopyOf(worker.machine, vm.uuid);
+    const isLinked = running.mayBeLinked || copy?.state === "in-sync";
+    if (!isLinked && !wantsSecondCopy(vm.spec)) break;
+    try {
+      if (isLinked) yield* watchAndUnlink(worker, vm, running, copy);
+      else if (copy === undefined || mustMove(worker, vm, copy, behindSinceMs)) yield* place(worker, vm, copy);
+      else yield* link(worker, vm, running, copy);
+      [pauseMs, behindSinceMs] = [pause.firstMs, worker.nowMs];
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+      const before = circumstances(worker, running);
+      // The guest may wait for the end of a link.
+      yield* sleep(
+        worker,
+        running.mayBeLinked ? pause.firstMs : pauseMs,
+        () => circumstances(worker, running) !== before,
+      );
+      pauseMs = Math.min(pauseMs * 2, pause.lastMs);
+      if (ownVm(worker, running) !== undefined)
+        log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
+    }
+  }
+  running.hasCopyWork = false;
+}
+
+/** Returns the VM of this process while it lives and belongs here. */
+function ownVm({ machine, processes, options }: Worker, running: Process): VmRecord | undefined {
+  const vm = processes.get(running.uuid) === running ? getVmByUuid(machine, running.uuid) : undefined;
+  return vm?.owner === options.self ? vm : undefined;
+}
+
+/** Returns a text that changes when another attempt is worth it at once, or not at all. */
+function circumstances(worker: Worker, running: Process): string {
+  const copy = ownVm(worker, running) && secondCopyOf(worker.machine, running.uuid);
+  return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
+}
+
+function mustMove({ machine, nowMs }: Worker, vm: VmRecord, { node }: CopyRecord, behindSinceMs = nowMs): boolean {
+  const isLeaving = machine.workers.get(node)?.admin !== "active" || machine.former.has(node);
+  return (isLeaving || nowMs - behindSinceMs >= replaceAfterMs) && typeof placeSecondCopy(machine, vm) === "string";
+}
+
+function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
+  const { spec, uuid, owner: node } = vm;
+  if (typeof placeSecondCopy(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has room");
+  yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
+}
+
+function* link(worker: Worker, { spec, uuid, owner }: VmRecord, running: Process, copy: CopyRecord): Steps {
+  const { node: to, sinceIndex: since } = copy;
+  if (isExpired(worker.machine, to)) throw new RequestFailed("its worker has no lease");
+  const isOver = (): boolean =>
+    ownVm(worker, running) === undefined || secondCopyOf(worker.machine, uuid)?.sinceIndex !== since;
+  running.mayBeLinked = true;
+  try {
+    yield* request(worker, { kind: "link-copy", uuid, to, since }, isOver);
+  } catch (error) {
+    // No report says that the copy is in sync, so none must be withdrawn.
+    if (error instanceof RequestFailed) yield* unlink(worker, running);
+    throw error;
+  }
+  yield* report(worker, { kind: "volume-in-sync", name: spec.name, uuid, node: owner, since });
+}
+
+/** A link whose copy is not in sync is excluded all the same: an earlier daemon may have sent a report. */
+function* watchAndUnlink(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord | undefined): Steps {
+  running.mayBeLinked = true;
+  const reason = copy?.state === "in-sync" ? yield* watch(worker, vm, running, copy) : "its link was interrupted";
+  // The copy stays in sync when the process ends.
+  if (ownVm(worker, running) === undefined) return;
+  yield* exclude(worker, vm, reason);
+  yield* unlink(worker, running);
+}
+
+/** Returns why the link is over. */
+function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord): Steps<string> {
+  const { uuid, node: to, sinceIndex: since } = copy;
+  let reason: string | null = null;
+  const isOver = (): boolean => {
+    if (ownVm(worker, running) === undefined) reason = "the VM has ended";
+    else if (secondCopyOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
+    else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
+    else if (mustMove(worker, vm, copy)) reason = "its worker is drained";
+    return reason !== null;
+  };
+  try {
+    return yield* request(worker, { kind: "watch-link", uuid, to, since }, isOver);
+  } catch (error) {
+    if (reason === null) throw error;
+    return reason;
+  }
+}
+
+function* unlink(worker: Worker, running: Process): Steps {
+  yield* request(worker, { kind: "unlink-copy", uuid: running.uuid });
+  running.mayBeLinked = false;
+}

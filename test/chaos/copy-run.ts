@@ -1,0 +1,143 @@
+/**
+ * One run with a disk that has a second copy: its guest writes and flushes all the time, while processes and machines
+ * die. No guest may lack a flushed block.
+ */
+
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+
+import { Chance } from "../../src/sim/world/chance.ts";
+import type { Cluster } from "../e2e/cluster.ts";
+import { eventually } from "../e2e/eventually.ts";
+import { guestsIn } from "../e2e/evidence.ts";
+import { endProcessesIn, killIfThere, processesIn } from "../e2e/own-processes.ts";
+import type { TestNode } from "../e2e/test-node.ts";
+import { pass } from "./chaos-node.ts";
+import { areasMib } from "./flushed-blocks.ts";
+import { WritingVm } from "./writing-vm.ts";
+
+export interface CopyReport {
+  readonly seed: number;
+  readonly seconds: number;
+  readonly deaths: Readonly<Record<string, number>>;
+  readonly failovers: number;
+  readonly flushed: number;
+  readonly checks: number;
+  readonly traces: string;
+  readonly problems: readonly string[];
+}
+
+interface Scene {
+  readonly cluster: Cluster;
+  readonly owner: TestNode;
+  readonly keeper: TestNode;
+  readonly chance: Chance;
+}
+
+const waitMs = 240_000;
+const name = "writer";
+/** The writer uses the first part of the disk. The rest has data, so that filling the copy takes some time. */
+const diskMib = 32;
+
+const killAll = (processes: readonly { readonly pid: number }[], signal: NodeJS.Signals): void =>
+  processes.forEach(({ pid }) => killIfThere(pid, signal));
+const serversOf = ({ dataDir }: TestNode) => processesIn(dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
+
+async function restart(node: TestNode, chance: Chance, withMachine = false): Promise<void> {
+  await node.kill9();
+  if (withMachine) await endProcessesIn(node.dataDir);
+  await pass(chance.between(50, 1_500));
+  await node.start();
+}
+
+const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> = {
+  /** If the copy is in sync, it must take over, and the files of the former owner are lost. */
+  "owner's machine": async ({ cluster, owner, keeper }) => {
+    await owner.kill9();
+    await endProcessesIn(owner.dataDir);
+    const isSettled = async () => {
+      const { ownerId, observed, secondCopy } = await cluster.vm(name, keeper);
+      return ownerId !== owner.id ? "moved" : observed === "waiting" && secondCopy.state !== "in-sync" && "stays";
+    };
+    if ((await eventually(isSettled, waitMs, "the lease of the owner ends")) === "moved")
+      rmSync(join(owner.dataDir, "vms"), { recursive: true });
+    await owner.start();
+  },
+  "copy's machine": ({ keeper, chance }) => restart(keeper, chance, true),
+  "owner's daemon": ({ owner, chance }) => restart(owner, chance),
+  "copy's daemon": ({ keeper, chance }) => restart(keeper, chance),
+  /** A policy would wait longer after each death. */
+  QEMU: async ({ cluster, owner }) => {
+    const guests = guestsIn(owner.dataDir);
+    killAll(guests, "SIGKILL");
+    if (guests.length > 0) await eventually(() => cluster.any.json(["vm", "restart", name]), waitMs, "it restarts");
+  },
+  "qemu-nbd": ({ keeper }) => killAll(serversOf(keeper), "SIGKILL"),
+  "qemu-nbd hangs": ({ keeper }) => killAll(serversOf(keeper), "SIGSTOP"),
+};
+
+export async function runWithCopy(cluster: Cluster, seed: number, count: number, log: (line: string) => void) {
+  const start = performance.now();
+  const chance = new Chance(seed).stream("copies");
+  const problems: string[] = [];
+  const flags = ["--disk", `${diskMib}`, "--memory", "96", "--restart", "always", "--replicas", "2", "--wait"];
+  const { vm } = await cluster.any.json(["vm", "create", name, ...flags]);
+  const fill = `dd if=/dev/urandom of=/dev/vda bs=1M seek=${areasMib} count=${diskMib - areasMib} conv=fsync`;
+  await cluster.any.cli(["vm", "exec", name, "--timeout", "120s", "--", "sh", "-c", fill]);
+  const context = { address: () => cluster.live[0]?.address, report: (text: string) => void problems.push(text) };
+  const writer = new WritingVm(name, vm.uuid, "qemu", context);
+  const isWhole = async (flushed: number) =>
+    writer.blocks.total > flushed && (await cluster.vm(name)).secondCopy.state === "in-sync";
+  const recovers = (flushed = writer.blocks.total) =>
+    eventually(() => isWhole(flushed), waitMs, "the guest writes, and its copy is in sync");
+  writer.start();
+  const died: Record<string, number> = {};
+  let failovers = 0;
+  try {
+    for (let at = 0, bag: string[] = []; at < count && problems.length === 0; at++) {
+      if (bag.length === 0) bag = chance.shuffle(Object.keys(deaths));
+      const kind = bag.pop() ?? "";
+      // The other deaths come while the last one is being repaired.
+      if (chance.happens(0.6)) await recovers();
+      await pass(chance.between(0, 1_500));
+      const { ownerName, secondCopy } = await eventually(() => cluster.vm(name), waitMs, "the cluster answers");
+      log(`${kind}; the VM is on ${ownerName}, its copy ${secondCopy.state} on ${secondCopy.worker}`);
+      await deaths[kind]?.({
+        cluster,
+        chance,
+        owner: cluster.node(ownerName),
+        keeper: cluster.node(secondCopy.worker),
+      });
+      died[kind] = (died[kind] ?? 0) + 1;
+      if ((await eventually(() => cluster.vm(name), waitMs, "the cluster answers")).ownerName !== ownerName)
+        failovers++;
+    }
+    await recovers();
+  } finally {
+    await writer.stop();
+  }
+  const traces = (await cluster.verifyTraces()).stdout.split("\n")[0] ?? "";
+  const seconds = Math.round((performance.now() - start) / 1_000);
+  const { checks, blocks } = writer;
+  return {
+    seed,
+    seconds,
+    deaths: died,
+    failovers,
+    flushed: blocks.total,
+    checks,
+    traces,
+    problems,
+  } satisfies CopyReport;
+}
+
+export function copyText({ seed, seconds, deaths, failovers, flushed, checks, traces, problems }: CopyReport): string {
+  const kinds = Object.entries(deaths).map(([kind, count]) => `${kind} ${count}`);
+  return [
+    `seed ${seed}, ${seconds} s: ${kinds.join(", ")}`,
+    `disk     ${failovers} failovers, ${flushed} blocks flushed, ${checks} checks in the guests`,
+    `traces   ${traces}`,
+    problems.length === 0 ? "no flushed block was lost" : `BROKEN:\n${problems.join("\n")}`,
+    "",
+  ].join("\n");
+}

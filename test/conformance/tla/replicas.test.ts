@@ -1,0 +1,36 @@
+/** Mistakes about the second copy of a volume. Each must violate an invariant of `spec/Replicas.tla`. */
+
+import { expect, test } from "vitest";
+import { exploreReplicas } from "./seeded-raft.ts";
+
+const mistakes: Record<string, readonly [from: string, to: string, law: string]> = {
+  "a flush is answered without the copy": ["    /\\ Works(n)\n", "", "InSyncHasFlushed"],
+  "the home trusts its view, and does not exclude": [
+    "m \\notin claimed[n]",
+    "m \\notin view[n].inSync",
+    "InSyncHasFlushed",
+  ],
+  "a late report counts": ["ask = <<m, disk.since>>", "ask[1] = m", "InSyncHasFlushed|NothingReturns"],
+  "any copy takes over": ["    /\\ m \\in disk.inSync\n", "", "InSyncHasFlushed"],
+  "a VM starts without an exclusion": [
+    "disk' = Excluded(n) /\\ runs'",
+    "disk' = disk /\\ runs'",
+    "InSyncHasFlushed|NothingReturns",
+  ],
+  "a copy is reported before it is durable": ["[durable EXCEPT ![m] = file[m]]", "durable", "InSyncHasFlushed"],
+  "QEMU connects again": [
+    "\\/ \\E c \\in open : Break(c)",
+    "\\/ \\E c \\in open : Break(c)\n    \\/ \\E n \\in Node : \\E m \\in linked[n] : open' = open \\cup {<<n, m>>} /\\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone>>",
+    "InSyncHasFlushed",
+  ],
+};
+
+test.each(Object.entries(mistakes))("%s", (_what, [from, to, law]) => {
+  expect(exploreReplicas({ file: "Replicas", from, to }).violation).toMatchObject({ name: expect.stringMatching(law) });
+});
+
+test("if leases fail, the former home flushes nothing more, but only because its link is ended", () => {
+  expect(exploreReplicas(undefined, false)).toMatchObject({ complete: true });
+  const planted = { file: "Replicas", from: "open' = {c \\in open : c[2] # n}\n", to: "open' = open\n" } as const;
+  expect(exploreReplicas(planted, false).violation).toMatchObject({ name: "OneWriter" });
+});

@@ -1,0 +1,153 @@
+/** Disks with a second copy (row D5), with real daemons and QEMU, while the guest writes and flushes all the time. */
+
+import { readFileSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { areasMib } from "../chaos/flushed-blocks.ts";
+import { WritingVm } from "../chaos/writing-vm.ts";
+import { type Cluster, shortLeases } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { endProcessesIn, isAlive, killIfThere, processesIn } from "./own-processes.ts";
+import { expectRefusal, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
+
+const run = useRun();
+const waitMs = 180_000;
+const problems: string[] = [];
+let cluster: Cluster;
+let writer: WritingVm;
+
+const owner = async (): Promise<TestNode> => cluster.node((await cluster.vm("db")).ownerName);
+const serversOf = ({ dataDir }: TestNode) => processesIn(dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
+const fileOn = ({ dataDir }: TestNode) => readFileSync(join(dataDir, "vms", writer.uuid, "disk.raw"));
+const events = async (): Promise<string> => succeeded(await cluster.any.cli(["events"])).stdout;
+
+/** Waits until the second copy is in sync, and written by a server other than `former`. Returns its worker. */
+function inSync(former = 0): Promise<{ readonly node: TestNode; readonly server: number }> {
+  return eventually(
+    async () => {
+      const { secondCopy, doing } = await cluster.vm("db");
+      const node = cluster.node(secondCopy.worker);
+      const [{ pid: server = former } = {}] = serversOf(node);
+      if (server === former || (await cluster.vm("db")).secondCopy.state !== "in-sync") throw new Error(doing);
+      return { node, server };
+    },
+    waitMs,
+    "the second copy is in sync",
+  );
+}
+
+async function writesMore(): Promise<void> {
+  const before = writer.blocks.total;
+  await eventually(() => writer.blocks.total > before + 3, waitMs, "the guest flushes more blocks");
+}
+
+/** The copy has every block that was flushed while the log said that it is in sync. */
+async function expectAllInCopy(former = 0): Promise<{ readonly node: TestNode; readonly server: number }> {
+  for (;;) {
+    const copy = await inSync(former);
+    await writesMore();
+    const flushed = writer.blocks.copy();
+    const content = fileOn(copy.node).toString("latin1", 0, areasMib * 2 ** 20);
+    // On a busy machine, a link may be cut at any time.
+    if (!isAlive(copy.server)) continue;
+    expect(flushed.missingIn(content)).toBeNull();
+    return copy;
+  }
+}
+
+describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of its disk", () => {
+  beforeAll(async () => {
+    cluster = await run.cluster(3, shortLeases());
+    await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+    await cluster.any.json(["vm", "create", "db", "--disk", "64", "--replicas", "2", "--wait", "--timeout", "300s"]);
+    const { uuid, secondCopy, failover } = await cluster.vm("db");
+    expect([secondCopy.state, failover]).toEqual(["in-sync", undefined]);
+    const context = { address: () => cluster.live[0]?.address, report: (text: string) => void problems.push(text) };
+    writer = new WritingVm("db", uuid, "qemu", context);
+    writer.start();
+    return () => writer.stop();
+  });
+
+  test("shows its copy, which cannot be deleted, and says why it does not move live", async () => {
+    const { node } = await expectAllInCopy();
+    // The holes of the disk are holes of the copy.
+    expect(statSync(join(node.dataDir, "vms", writer.uuid, "disk.raw")).blocks * 512).toBeLessThan(8 * 2 ** 20);
+    expect(succeeded(await node.cli(["vm", "status", "db"])).stdout).toContain(` on ${node.name}`);
+    expect(succeeded(await node.cli(["volume", "list"])).stdout).toMatch(`db  ${node.name}`);
+    expectRefusal(await node.cli(["volume", "forget", "db", node.name, "--yes"]), 6, "CONFLICT", /--replicas 1/);
+    expectRefusal(await node.cli(["vm", "migrate", "db", "--live"]), 6, "WRONG_STATE", /without --live/);
+  });
+
+  test.for(["SIGKILL", "SIGSTOP"] as const)(
+    "goes on after %s to the server of its copy, which comes back",
+    async (signal) => {
+      const { server } = await inSync();
+      killIfThere(server, signal);
+      await expectAllInCopy(server);
+      expect(await events()).toMatch(
+        signal === "SIGKILL" ? /falls behind: (a write|its qemu-nbd)/ : /not answered for 5 s/,
+      );
+    },
+  );
+
+  test("writes its copy during and after a snapshot, and gets a larger disk at its next start", async () => {
+    await cluster.any.json(["snapshot", "create", "db", "first"]);
+    await expectAllInCopy();
+    const { stderr } = succeeded(await cluster.any.cli(["vm", "set", "db", "--disk", "80"]));
+    expect(stderr).toContain("a disk with a second copy grows when the VM starts");
+    await expectAllInCopy();
+  });
+
+  test("writes its copy while both daemons restart", async () => {
+    const { node } = await inSync();
+    for (const one of [node, await owner()]) {
+      await one.kill9();
+      await one.start();
+    }
+    await expectAllInCopy();
+  });
+
+  test("runs on the worker of its copy, with every flushed write, after its machine is lost", async () => {
+    const lost = await owner();
+    const copy = await eventually(
+      async () => {
+        const { node, server } = await expectAllInCopy();
+        lost.pause();
+        if (isAlive(server)) return node;
+        return void lost.resume();
+      },
+      waitMs,
+      "the owner stands still while its copy is in sync",
+    );
+    await lost.kill9();
+    await endProcessesIn(lost.dataDir);
+    rmSync(join(lost.dataDir, "vms"), { recursive: true });
+    const { checks } = writer;
+    await eventually(() => writer.checks > checks, waitMs, "another guest has checked the disk");
+    expect([await owner(), problems]).toEqual([copy, []]);
+    expect(fileOn(copy).length).toBe(80 * 2 ** 20);
+
+    await lost.start();
+    expect((await expectAllInCopy()).node).toBe(lost);
+  });
+
+  test("keeps its copy in sync when it stops, but not when a snapshot is restored", async () => {
+    await writer.stop();
+    const { node } = await inSync();
+    await cluster.any.json(["vm", "stop", "db", "--wait"]);
+    expect((await cluster.vm("db")).secondCopy.state).toBe("in-sync");
+    expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
+    await cluster.any.json(["snapshot", "create", "db", "second"]);
+    await cluster.any.json(["snapshot", "restore", "db", "second", "--yes"]);
+    expect((await cluster.vm("db")).secondCopy.state).toBe("behind");
+  });
+
+  test("leaves no file and no server behind when it is deleted", async () => {
+    await cluster.any.json(["vm", "delete", "db", "--wait", "--yes"]);
+    await eventually(async () => (await cluster.any.json(["volume", "list"])).volumes.length === 0, waitMs, "no copy");
+    expect([cluster.nodes.flatMap(serversOf), problems]).toEqual([[], []]);
+  });
+});

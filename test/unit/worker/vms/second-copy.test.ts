@@ -1,0 +1,77 @@
+/** The order in which a worker links, excludes and unlinks the second copy of a volume (row D5). */
+
+import { beforeEach, expect, test } from "vitest";
+import { secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { mayFill } from "../../../../src/worker/vms/second-copy.ts";
+import { create, name, uuidFor } from "../../machine/machine-log.ts";
+import { exited, Scenario } from "./scenario.ts";
+
+const [db, uuid] = [name("db"), uuidFor("db")];
+const found = { kind: "running", name: "db", generation: 1, pid: 1, launchedMs: 0, hasLink: true } as const;
+const ofCopy = (lines: readonly string[]) => lines.filter((line) => /link|launch|volume-(?!made)/.test(line));
+const copy = () => secondCopyOf(run.log.state, uuid)!;
+let run: Scenario;
+let started: readonly string[];
+
+beforeEach(() => {
+  run = new Scenario("n1", 5);
+  run.held.add("link-copy").add("watch-link");
+  started = run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 }));
+});
+
+test("the copy is excluded before the start, and reported only when it is linked", () => {
+  expect(ofCopy(started)).toEqual(["submit volume-exclude", "launch", "link-copy"]);
+  expect(started.indexOf("link-copy")).toBeGreaterThan(started.indexOf("submit vm-report running"));
+  expect(run.succeed("link-copy")).toEqual(["submit volume-in-sync", "watch-link"]);
+});
+
+test("a broken link stays until the exclusion is committed, and for ever if it is refused", () => {
+  run.succeed("link-copy");
+  run.held.add("submit");
+  expect(run.succeed("watch-link", "it hangs")).toEqual(["submit volume-exclude"]);
+  expect(ofCopy(run.pass(60_000))).toEqual([]);
+  expect(ofCopy(run.succeed("submit", { ok: false, index: 1, code: "CONFLICT", message: "other owner" }))).toEqual([]);
+  run.held.delete("submit");
+  expect(ofCopy(run.pass(500))).toEqual(["watch-link"]);
+  expect(run.succeed("watch-link", "it hangs")).toEqual(["submit volume-exclude", "unlink-copy", "link-copy"]);
+});
+
+test("failed attempts write no entry, and are repeated less and less often", () => {
+  for (const pauseMs of [500, 1_000, 2_000]) {
+    expect(ofCopy(run.fail("link-copy", "no room"))).toEqual(["unlink-copy"]);
+    expect(ofCopy(run.pass(pauseMs - 1))).toEqual([]);
+    expect(ofCopy(run.pass(1))).toEqual(["link-copy"]);
+  }
+});
+
+test("the next daemon keeps a link that is in sync, and excludes one whose report may be under way", () => {
+  expect(ofCopy(run.restart("db", found))).toEqual(["submit volume-exclude", "unlink-copy", "link-copy"]);
+  run.succeed("link-copy");
+  expect(ofCopy(run.restart("db", found))).toEqual(["watch-link"]);
+});
+
+test("the next daemon ends a link that is not wanted any more", () => {
+  run.succeed("link-copy");
+  run.log.accept({ kind: "vm-set", name: db, settings: { replicas: 1 } });
+  expect(ofCopy(run.restart("db", found))).toEqual(["submit volume-exclude", "unlink-copy"]);
+});
+
+test("the copy stays in sync when the process ends", () => {
+  run.succeed("link-copy");
+  run.fail("watch-link", "QEMU has ended");
+  expect(ofCopy([...run.end("db", exited("crash")), ...run.pass(5_000)])).toEqual([]);
+  expect(copy().state).toBe("in-sync");
+});
+
+test("only the owner may fill the copy, and only while it is excluded", () => {
+  const asked = { uuid, owner: "n1", since: copy().sinceIndex };
+  const may = (self: string, change: object = {}): boolean => mayFill(run.log.state, self, { ...asked, ...change });
+  expect([may("n2"), may("n1"), may("n2", { owner: "n3" }), may("n2", { since: 1 })]).toEqual([
+    true,
+    false,
+    false,
+    false,
+  ]);
+  run.succeed("link-copy");
+  expect(may("n2")).toBe(false);
+});
