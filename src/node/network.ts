@@ -178,7 +178,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     handleOf: (uuid) => executor.handleOf(uuid),
     sendMemory: (request, signal) => executor.memory.serve(request, signal),
     mirrorDisk: (move, disk) => executor.memory.connectVolume(move, disk),
-    sendVolume: (request) => executor.disks.serve(request),
+    sendVolume: (request) => executor.transfers.serve(request),
     heldVolumes: executor.heldVolumes,
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,

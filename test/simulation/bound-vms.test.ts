@@ -244,7 +244,7 @@ test.each(["its daemon is dead", "its worker is cut off"])(
       yield 3_000;
       world.written.delete(uuid);
       expect(runners(stage)).toEqual([ops.ownerOf(name)]);
-      expect(owner.host.disks.has(uuid)).toBe(true);
+      expect(owner.host.volumes.has(uuid)).toBe(true);
       expect(listCopies(owner.replica!.machine)).toMatchObject([{ node: owner.id, isOnly: true }]);
       expect(eventsOf(stage).filter((text) => text.startsWith("ended-twice"))).toEqual([
         `ended-twice: ${owner.member.name} still ran db and has ended it; its machine was not off, as said by ada: powered off`,

@@ -50,12 +50,12 @@ export class CopyOperator extends BondOperator {
     const { nodes, written } = this.world;
     for (let newest = { index: 0, node: "" }; ; yield 4) {
       for (const { replica, host } of nodes.values()) {
-        host.disks.advance(uuid);
+        host.volumes.advance(uuid);
         if (replica !== null && replica.appliedIndex > newest.index)
           newest = { index: replica.appliedIndex, node: copyInSync(replica.machine, { uuid })?.node ?? "" };
       }
       const keeper = nodes.get(newest.node);
-      const [durable = -1, flushed = 0] = [keeper?.host.disks.fileOf(uuid)?.durable, written.get(uuid)?.flushed];
+      const [durable = -1, flushed = 0] = [keeper?.host.volumes.fileOf(uuid)?.durable, written.get(uuid)?.flushed];
       if (keeper !== undefined && durable < flushed)
         return recordProblem(this.world, `the copy in sync has lost data: ${durable} of ${flushed} records`);
     }

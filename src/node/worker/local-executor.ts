@@ -33,7 +33,7 @@ export class LocalExecutor {
   readonly #vms: LocalVms;
   readonly #images: VmImages;
   readonly memory: MemoryTransfers;
-  readonly disks: VolumeTransfers;
+  readonly transfers: VolumeTransfers;
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
@@ -43,12 +43,12 @@ export class LocalExecutor {
     this.#options = options;
     this.#vms = new LocalVms(options, (event) => this.#executor.handle(event));
     this.#images = new VmImages(options.images);
-    this.disks = new VolumeTransfers(options, this.#vms);
+    this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms);
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
-    this.memory = new MemoryTransfers(options, this.#vms, this.disks, (event) => this.#executor.handle(event));
+    this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();
   }
 
@@ -118,7 +118,7 @@ export class LocalExecutor {
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
-    const doing = this.#images.doingFor(uuid) || this.disks.doingFor(uuid) || this.links.doingFor(uuid);
+    const doing = this.#images.doingFor(uuid) || this.transfers.doingFor(uuid) || this.links.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
     return {
@@ -135,13 +135,13 @@ export class LocalExecutor {
         return void (await this.#images.fetch(request.vm, signal));
       case "fetch-memory":
         return this.memory.fetch(request, signal);
-      case "copy-disk":
-        return this.disks.fetch(request, signal);
+      case "copy-volume":
+        return this.transfers.fetch(request, signal);
       case "link-copy":
       case "watch-link":
       case "unlink-copy":
         return this.links.perform(request, signal);
-      case "mirror-disk":
+      case "mirror-volume":
         return void (await this.memory.mirror(request.question, signal));
       case "send-memory":
         return void (await this.memory.send(request.question));

@@ -18,7 +18,7 @@ const outputLimit = 4_000;
 
 type LocalRequest = Exclude<
   Request,
-  | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-disk" | "copy-disk" }
+  | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "watch-link" | "unlink-copy" }
 >;
 
@@ -86,13 +86,13 @@ export class LocalVms {
         return this.#adopt(request.uuid);
       case "launch":
         return this.#launch(request);
-      case "check-disk":
+      case "check-volume":
         return void (await this.#afterOthers(request.uuid, () =>
           runs.requireVolume(runs.of(request.uuid), request.spec, request.hasRun),
         ));
-      case "make-disk":
+      case "make-volume":
         return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
-      case "find-disk":
+      case "find-volume":
         return runs.hadVolume(runs.of(request.uuid));
       case "delete-copy":
         // The driver that ran the VM here is unknown, so all of them are asked. Each refuses while its process runs.

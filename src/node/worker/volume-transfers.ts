@@ -47,7 +47,7 @@ export class VolumeTransfers {
   }
 
   /** Copies the volume to this worker. */
-  async fetch(request: Extract<Request, { kind: "copy-disk" }>, signal: AbortSignal): Promise<VolumeReceived> {
+  async fetch(request: Extract<Request, { kind: "copy-volume" }>, signal: AbortSignal): Promise<VolumeReceived> {
     const { from, name, uuid, move } = request;
     const { dialNode, runs, log } = this.#options;
     const source = dialNode(from, dialMs);

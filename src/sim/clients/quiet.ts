@@ -228,7 +228,7 @@ function checkProcesses(world: World, machine: Parameters<typeof listVms>[0]): v
   }
   for (const vm of listVms(machine)) {
     const owner = world.nodes.get(vm.owner);
-    owner?.host.disks.check(vm.uuid, vm.spec.name);
+    owner?.host.volumes.check(vm.uuid, vm.spec.name);
     if (owner?.state !== "up" || requiredAction(vm) !== null) continue;
     const runs = owners.get(vm.uuid) === owner.member.name;
     if (runs !== hasProcess(vm.observed))

@@ -3,7 +3,7 @@
 import type { Request } from "../../worker/vms/event.ts";
 import { mayFill } from "../../worker/vms/second-copy.ts";
 import type { Waiting } from "./virtual-vms.ts";
-import type { GuestDisk } from "./guest-disks.ts";
+import type { GuestVolume } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const fillMs = { least: 20, most: 600 };
@@ -28,10 +28,10 @@ export class CopyLinks {
   }
 
   unlink(uuid: string): void {
-    const { disks } = this.#node.host;
-    const volume = disks.fileOf(uuid);
+    const { volumes } = this.#node.host;
+    const volume = volumes.fileOf(uuid);
     if (volume?.link === undefined) return;
-    disks.advance(uuid);
+    volumes.advance(uuid);
     volume.link = undefined;
   }
 
@@ -50,10 +50,10 @@ export class CopyLinks {
     const node = this.#node;
     const { network, nodes, planted } = node.world;
     const [other, process] = [nodes.get(to), node.host.processes.get(uuid)];
-    const step = (then: (other: SimulatedNode, volume: GuestDisk) => void): void =>
+    const step = (then: (other: SimulatedNode, volume: GuestVolume) => void): void =>
       node.later(node.chance.between(fillMs.least, fillMs.most), () => {
         if (!isOpen()) return;
-        const [machine, volume] = [other?.state === "up" && other.replica?.machine, node.host.disks.fileOf(uuid)];
+        const [machine, volume] = [other?.state === "up" && other.replica?.machine, node.host.volumes.fileOf(uuid)];
         if (!other || !machine || network.isCut(node.id, to)) return failed("no answer");
         if (process?.exit !== null || volume === undefined) return failed("it is gone");
         return mayFill(machine, to, { uuid, owner: node.id, since }) ? then(other, volume) : failed("refused");
@@ -62,22 +62,22 @@ export class CopyLinks {
       const link = this.#connect(uuid, volume, other);
       step(() => {
         if (link.isBroken) return failed("the link is broken");
-        node.host.disks.advance(uuid);
+        node.host.volumes.advance(uuid);
         if (planted?.links !== "not-synced") link.file.durable = link.file.records;
-        other.host.disks.place(uuid, link.file);
+        other.host.volumes.place(uuid, link.file);
         done();
       });
     });
   }
 
-  #connect(uuid: string, volume: GuestDisk, other: SimulatedNode): NonNullable<GuestDisk["link"]> {
+  #connect(uuid: string, volume: GuestVolume, other: SimulatedNode): NonNullable<GuestVolume["link"]> {
     const { host, world, id } = this.#node;
     other.host.links.endServer(uuid);
-    host.disks.advance(uuid);
+    host.volumes.advance(uuid);
     const link = { file: { records: volume.records, durable: 0, sinceMs: null }, isBroken: false };
     volume.link = link;
     const breakLink = (): void => {
-      host.disks.advance(uuid);
+      host.volumes.advance(uuid);
       link.isBroken = world.planted?.links !== "reconnected";
     };
     other.host.links.#servers.set(uuid, breakLink);
@@ -94,7 +94,7 @@ export class CopyLinks {
     if (!waiting.isOpen()) return;
     const { host } = this.#node;
     if (host.processes.get(uuid)?.exit !== null) return waiting.failed("it is gone");
-    if (host.disks.fileOf(uuid)?.link?.isBroken !== false) return waiting.done("the link is broken");
+    if (host.volumes.fileOf(uuid)?.link?.isBroken !== false) return waiting.done("the link is broken");
     this.#node.later(lookEveryMs, () => this.#watch(uuid, waiting));
   }
 }

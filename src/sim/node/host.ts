@@ -12,7 +12,7 @@ import { attachedDisks } from "../../volume-layout.ts";
 import { kindOf } from "../../workload-name.ts";
 import type { FoundVm, Request } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
-import { GuestDisks } from "./guest-disks.ts";
+import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
@@ -83,7 +83,7 @@ export class Host {
   readonly processes = new Map<string, Process>();
   /** The last process of each VM, as its directory describes it, until the next one is started. */
   readonly #ended = new Map<string, Process>();
-  readonly disks: GuestDisks;
+  readonly volumes: GuestVolumes;
   readonly links: CopyLinks;
   /** The VMs, by uuid, whose images are on this host. Each VM counts as having an image of its own. */
   readonly #images = new Set<string>();
@@ -94,14 +94,14 @@ export class Host {
   constructor(world: World, node: SimulatedNode) {
     this.#world = world;
     this.#node = node;
-    this.disks = new GuestDisks(world, node.member.name);
+    this.volumes = new GuestVolumes(world, node.member.name);
     this.links = new CopyLinks(node);
   }
 
   /** Returns the uuids of the VMs that have a directory here. */
   directories(): readonly string[] {
     const known = [...this.processes, ...this.#ended].filter(([, { afterPowerCut }]) => afterPowerCut !== "nothing");
-    return [...new Set([...known.map(([uuid]) => uuid), ...this.disks.uuids()])].sort();
+    return [...new Set([...known.map(([uuid]) => uuid), ...this.volumes.uuids()])].sort();
   }
 
   /** Returns what a restarted daemon finds about a VM. */
@@ -112,7 +112,7 @@ export class Host {
     else if (process?.exit === null) {
       const { name, generation } = process;
       const isFree = process.untilMs === noDeadlineMs;
-      const hasLink = this.disks.fileOf(uuid)?.link !== undefined;
+      const hasLink = this.volumes.fileOf(uuid)?.link !== undefined;
       return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process), isFree, hasLink };
     }
     this.processes.delete(uuid);
@@ -159,19 +159,19 @@ export class Host {
       case "bring-image":
         this.#images.add(request.vm.uuid);
         return done();
-      case "check-disk": {
-        const isMissing = request.spec.diskMib > 0 && request.hasRun && !this.disks.has(request.uuid);
+      case "check-volume": {
+        const isMissing = request.spec.diskMib > 0 && request.hasRun && !this.volumes.has(request.uuid);
         return isMissing ? failed("its disk is missing") : done();
       }
-      case "make-disk":
-        this.disks.make(request.uuid);
+      case "make-volume":
+        this.volumes.make(request.uuid);
         return done();
-      case "find-disk":
-        return done(this.disks.has(request.uuid));
+      case "find-volume":
+        return done(this.volumes.has(request.uuid));
       case "delete-copy":
         this.#ended.delete(request.uuid);
-        if (this.#isVm(request.uuid)) this.disks.drop(request.uuid);
-        else this.disks.remove(request.uuid);
+        if (this.#isVm(request.uuid)) this.volumes.drop(request.uuid);
+        else this.volumes.remove(request.uuid);
         return done();
       case "await-guest":
         this.#node.later(request.deadlineMs, () => failed(`the guest did not come up within ${request.deadlineMs} ms`));
@@ -193,10 +193,10 @@ export class Host {
         return done();
       case "remove-directory":
         this.#ended.delete(request.uuid);
-        this.disks.remove(request.uuid);
+        this.volumes.remove(request.uuid);
         return done();
       case "check-data":
-        return done(this.disks.has(request.uuid));
+        return done(this.volumes.has(request.uuid));
       case "fit-disks": {
         const process = this.processes.get(request.uuid);
         if (process?.exit !== null) return failed("it is gone");
@@ -232,7 +232,7 @@ export class Host {
     const memory = `booted at ${this.#node.member.name} at ${this.#world.scheduler.nowMs}`;
     const process = this.#add(uuid, name, generation, memory);
     this.#checkRunsOnce(uuid, name);
-    if (hasDisk) this.disks.begin(uuid, name);
+    if (hasDisk) this.volumes.begin(uuid, name);
     this.#world.stats.vmLaunches += 1;
     const { chance } = this.#node;
     // If leaders roll back starts, some guests never come up.
@@ -300,14 +300,14 @@ export class Host {
     const process = this.processes.get(uuid);
     if (process?.exit !== null) return false;
     process.isPaused = true;
-    this.disks.end(uuid);
+    this.volumes.end(uuid);
     return true;
   }
 
   /** Suspends the guest, because all of its memory was sent. */
   suspend(process: Process): void {
     process.isSuspended = true;
-    this.disks.end(process.uuid);
+    this.volumes.end(process.uuid);
   }
 
   /** Resumes the guest after a pause or a move. */
@@ -319,7 +319,7 @@ export class Host {
     process.isSuspended = false;
     process.isSending = false;
     process.isPaused = false;
-    if (this.disks.has(uuid)) this.disks.begin(uuid, process.name);
+    if (this.volumes.has(uuid)) this.volumes.begin(uuid, process.name);
     if (hadMoved) this.reportReady(process);
     return true;
   }
@@ -370,10 +370,10 @@ export class Host {
   losePower(): void {
     this.#world.stats.powerCuts += 1;
     this.links.endServers();
-    this.disks.losePower();
+    this.volumes.losePower();
     for (const process of this.alive()) this.#end(process, { how: "unknown", code: null, signal: null });
     for (const process of [...this.processes.values(), ...this.#ended.values()]) {
-      const isSynced = kindOf(process.name) === "task" || this.disks.has(process.uuid);
+      const isSynced = kindOf(process.name) === "task" || this.volumes.has(process.uuid);
       const isNew = this.#node.clock.localMs() - process.startedMs < writeBackMs;
       process.afterPowerCut = isNew && !isSynced ? "nothing" : "directory";
       // No daemon will look for it.
@@ -396,7 +396,7 @@ export class Host {
 
   #end(process: Process, exit: VmExit): void {
     process.exit = exit;
-    this.disks.end(process.uuid);
+    this.volumes.end(process.uuid);
     this.links.unlink(process.uuid);
     this.#ended.set(process.uuid, process);
   }

@@ -77,7 +77,7 @@ export class MemoryTransfers {
     if ("refused" in answer) return waiting.failed(answer.refused);
     if (host.trouble.receive === "fails") return waiting.failed("the driver cannot take the memory");
     process.memory = answer.memory;
-    if (diskMib > 0) host.disks.receive(uuid, answer.records);
+    if (diskMib > 0) host.volumes.receive(uuid, answer.records);
     waiting.done({ stillMs: 0, bytes: answer.memory.length });
   }
 
@@ -120,7 +120,7 @@ export class MemoryTransfers {
     const { host, world } = this.#node;
     const memory = host.processes.get(question.uuid)?.memory ?? "";
     const omitted = world.planted?.disks === "last-part-omitted" ? lastRecords : 0;
-    const records = Math.max(0, host.disks.sync(question.uuid) - omitted);
+    const records = Math.max(0, host.volumes.sync(question.uuid) - omitted);
     transfer.answer = effect.kind === "refuse-memory" ? { refused: effect.reason } : { memory, records };
     transfer.reply(transfer.answer, this.#node.traceClock);
   }

@@ -7,7 +7,7 @@ import type { Pending } from "../../shell/ports.ts";
 import type { Result } from "../../worker/vms/event.ts";
 import { step } from "../../worker/vms/step.ts";
 import { Died } from "./crash-point.ts";
-import { fetchDisk } from "./disk-transfers.ts";
+import { fetchVolume } from "./volume-transfers.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
 import { mayCrashInLaunch } from "./node-faults.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -99,11 +99,11 @@ export class VirtualVms implements MachineVms {
         return done(host.findVm(request.uuid));
       case "list-directories":
         return done(host.directories());
-      case "copy-disk":
-        return fetchDisk(this.#node, request, waiting);
+      case "copy-volume":
+        return fetchVolume(this.#node, request, waiting);
       case "fetch-memory":
         return this.memory.fetch(request, waiting);
-      case "mirror-disk":
+      case "mirror-volume":
         return this.memory.mirror(request.question, waiting);
       case "send-memory":
         return this.memory.send(request.question, waiting);

@@ -70,14 +70,14 @@ export type Request =
   | { readonly kind: "adopt"; readonly uuid: string }
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
   /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */
-  | { readonly kind: "check-disk"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
+  | { readonly kind: "check-volume"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
   /** Create and sync the volume of a VM. An existing volume is not changed. */
-  | { readonly kind: "make-disk"; readonly uuid: string; readonly spec: VmSpec }
+  | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec }
   /** Returns whether a VM has a volume here, or ran here and therefore had one. */
-  | { readonly kind: "find-disk"; readonly uuid: string }
+  | { readonly kind: "find-volume"; readonly uuid: string }
   /** Copy the volume of a VM from its owner, for the move that began at entry `move`. */
   | {
-      readonly kind: "copy-disk";
+      readonly kind: "copy-volume";
       readonly from: NodeId;
       readonly name: string;
       readonly uuid: string;
@@ -154,7 +154,7 @@ export type Request =
    * Send the volume to the target that asked for the memory. Done when all of it was sent. From then on, what the guest
    * writes is sent as well, until the guest is suspended for the last part of its memory.
    */
-  | { readonly kind: "mirror-disk"; readonly question: MemoryQuestion }
+  | { readonly kind: "mirror-volume"; readonly question: MemoryQuestion }
   /** Send the memory to the target that asked for it. Done when all of it is sent and the guest is suspended. */
   | { readonly kind: "send-memory"; readonly question: MemoryQuestion };
 
@@ -171,8 +171,8 @@ interface Results {
   readonly adopt: FoundVm;
   readonly launch: { readonly launchedMs: number };
   readonly "ask-guest": boolean;
-  readonly "find-disk": boolean;
-  readonly "copy-disk": VolumeReceived;
+  readonly "find-volume": boolean;
+  readonly "copy-volume": VolumeReceived;
   readonly "watch-link": string;
   readonly "list-directories": readonly string[];
   readonly "check-data": boolean;

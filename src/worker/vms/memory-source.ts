@@ -52,7 +52,7 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
 function* mirrorDisk(worker: Worker, question: MemoryQuestion, leaving: LeavingVm, isOver: () => boolean): Steps {
   leaving.isMirroring = true;
   try {
-    yield* request(worker, { kind: "mirror-disk", question }, isOver);
+    yield* request(worker, { kind: "mirror-volume", question }, isOver);
   } finally {
     leaving.isMirroring = false;
     leaving.sinceMs = worker.nowMs;

@@ -26,8 +26,8 @@ export const replaceAfterMs = 600_000;
 
 /** These requests use or delete the volume here, so they first end a link over which another worker writes it. */
 export const usingVolume: ReadonlySet<Request["kind"]> = new Set([
-  "check-disk",
-  "make-disk",
+  "check-volume",
+  "make-volume",
   "delete-copy",
   "remove-directory",
 ]);

@@ -38,15 +38,15 @@ export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   const vm = latestOf(worker.machine, read);
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade)
-    return yield* request(worker, { kind: "check-disk", uuid, spec, hasRun: isMade || hasRun(vm) });
-  yield* request(worker, { kind: "make-disk", uuid, spec });
+    return yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
+  yield* request(worker, { kind: "make-volume", uuid, spec });
   // Without this report, the cluster would not know of the volume and could leave it behind.
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made: true });
 }
 
 /** The volume may have been made before the cluster was raised to level 4. */
 function* reportFormerVolume(worker: Worker, { uuid, spec }: VmRecord): Steps {
-  const made = yield* request(worker, { kind: "find-disk", uuid });
+  const made = yield* request(worker, { kind: "find-volume", uuid });
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made });
 }
 
@@ -92,7 +92,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     report(worker, { kind: "volume-copied", name, uuid, node: worker.options.self, move, failure });
   let silentSinceMs = worker.nowMs;
   while (!isOver()) {
-    const received = yield* request(worker, { kind: "copy-disk", from, name, uuid, move }, isOver);
+    const received = yield* request(worker, { kind: "copy-volume", from, name, uuid, move }, isOver);
     if (received.kind === "complete") return yield* reportResult(null);
     const reason = received.reason.slice(0, 500);
     if (received.kind === "impossible") return yield* reportResult(reason);

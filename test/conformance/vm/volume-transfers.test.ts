@@ -39,7 +39,7 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-disk-moves-"));
   change = (piece) => piece;
   run = new Scenario("n2", volumeLevel);
-  run.held.add("copy-disk");
+  run.held.add("copy-volume");
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -74,18 +74,18 @@ function beginMove(disk: Buffer): void {
   run.log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
   run.log.accept(vmReport("running"));
   run.ask({ kind: "vm-migrate", name: db, to: "n2" });
-  expect(run.ask(vmReport("stopped"))).toEqual(["copy-disk"]);
+  expect(run.ask(vmReport("stopped"))).toEqual(["copy-volume"]);
 }
 
 /** Copies the disk until the target reports a result. `onFailure` is called after each attempt that was interrupted. */
 async function finishMove(onFailure = (): void => undefined): Promise<void> {
   const disks = target();
   const { sinceIndex: move } = vm().migration!;
-  const request = { kind: "copy-disk", from: "n1", name: db, uuid, move } as const;
+  const request = { kind: "copy-volume", from: "n1", name: db, uuid, move } as const;
   for (let attempt = 0; vm().migration?.disk?.state === "copying"; attempt += 1) {
     expect(attempt).toBeLessThan(5);
     const received = await disks.fetch(request, new AbortController().signal);
-    run.succeed("copy-disk", received);
+    run.succeed("copy-volume", received);
     if (received.kind === "interrupted") onFailure();
     run.pass(31_000);
   }

@@ -63,7 +63,7 @@ test("a target that cannot receive the memory cancels the move and ends its proc
 /** The same for a VM with a disk. */
 function movingWithDisk(self: string): Scenario {
   const run = new Scenario(self, volumeLevel);
-  for (const kind of ["mirror-disk", "send-memory", "fetch-memory"] as const) run.held.add(kind);
+  for (const kind of ["mirror-volume", "send-memory", "fetch-memory"] as const) run.held.add(kind);
   run.log.accept(create("web", { node: "n1", driver: "qemu", diskMib: 100 }));
   run.log.accept({ kind: "volume-made", name: name("web"), uuid: uuidFor("web"), node: "n1", made: true });
   if (self === "n1") run.handle({ kind: "changed" });
@@ -74,9 +74,9 @@ function movingWithDisk(self: string): Scenario {
 test("the source sends the disk first, for as long as it takes, and then the memory", () => {
   const run = movingWithDisk("n1");
   run.ask({ ...begin, disk: true });
-  expect(run.handle({ kind: "memory-asked", question: question(run) })).toEqual([...["fit-disks", "mirror-disk"]]);
+  expect(run.handle({ kind: "memory-asked", question: question(run) })).toEqual([...["fit-disks", "mirror-volume"]]);
   expect(run.pass(24 * 3_600_000)).toEqual([]);
-  expect(run.succeed("mirror-disk")).toEqual(["send-memory"]);
+  expect(run.succeed("mirror-volume")).toEqual(["send-memory"]);
   expect(run.pass(120_000)).toEqual(["submit vm-keep"]);
   expect(getVm(run.log.state, "web")?.owner).toBe("n1");
 });
@@ -85,7 +85,7 @@ test("a source that cannot send the disk keeps the VM, which has run on", () => 
   const run = movingWithDisk("n1");
   run.ask({ ...begin, disk: true });
   run.handle({ kind: "memory-asked", question: question(run) });
-  expect(run.fail("mirror-disk", "the target is full")).toEqual(["refuse-memory: the target is full"]);
+  expect(run.fail("mirror-volume", "the target is full")).toEqual(["refuse-memory: the target is full"]);
   expect(run.pass(2_000)).toEqual(["submit vm-keep"]);
 });
 

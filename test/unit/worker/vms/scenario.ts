@@ -18,7 +18,7 @@ export const exited = (how: VmExit["how"], code: number | null = null): VmExit =
 /** Requests that succeed without a line, because few scenarios are about them. */
 const quiet: readonly Kind[] = [
   "bring-image",
-  "check-disk",
+  "check-volume",
   "ask-guest",
   "catch-up",
   "list-directories",

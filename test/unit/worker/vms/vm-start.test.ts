@@ -41,10 +41,10 @@ test("a VM is not started without a lease, and starts as soon as there is one", 
 });
 
 test("a VM that is stopped during the check of its disk is not started, and has no trace line of a start", () => {
-  run.held.add("check-disk");
+  run.held.add("check-volume");
   expect(run.ask(create("web", { node: "n1" }))).toEqual([]);
   expect(run.ask(stop("web"))).toEqual([]);
-  expect(run.succeed("check-disk")).toEqual(["trace ReportVm 2 stopped", "submit vm-report stopped"]);
+  expect(run.succeed("check-volume")).toEqual(["trace ReportVm 2 stopped", "submit vm-report stopped"]);
 });
 
 test("a forced stop does not wait for a graceful one in progress", () => {
@@ -163,8 +163,8 @@ test("the end of the lease stops each VM once, except those that are bound to th
 });
 
 test("no process is launched if the lease has ended during the check of its disk", () => {
-  run.held.add("check-disk");
+  run.held.add("check-volume");
   run.ask(create("web", { node: "n1", diskMib: 8 }));
   run.mayRun = false;
-  expect(run.succeed("check-disk")).not.toContain("launch");
+  expect(run.succeed("check-volume")).not.toContain("launch");
 });

@@ -33,11 +33,11 @@ beforeEach(() => void (run = new Scenario("n1", volumeLevel)));
 
 test("a disk is created and reported before the first start of its VM, and must exist at later starts", () => {
   const first = run.ask(create("db", { node: "n1", diskMib: 8 }));
-  expect(first.slice(0, 4)).toEqual(["make-disk", "submit volume-made", "trace LaunchVm 1", "launch"]);
+  expect(first.slice(0, 4)).toEqual(["make-volume", "submit volume-made", "trace LaunchVm 1", "launch"]);
   run.ask({ kind: "vm-stop", name: db, force: false });
-  run.held.add("check-disk");
+  run.held.add("check-volume");
   expect(run.ask({ kind: "vm-start", name: db })).toEqual([]);
-  expect(run.fail("check-disk", "its disk is missing")).toContain("submit vm-report failed its disk is missing");
+  expect(run.fail("check-volume", "its disk is missing")).toContain("submit vm-report failed its disk is missing");
 });
 
 test("a running guest gets the disks that the state decides, also after a failure", () => {
@@ -53,15 +53,15 @@ test("a running guest gets the disks that the state decides, also after a failur
 
 test("a VM does not start before the report about its disk is committed", () => {
   run.held.add("submit");
-  expect(run.ask(create("db", { node: "n1", diskMib: 8 }))).toEqual(["make-disk", "submit volume-made"]);
+  expect(run.ask(create("db", { node: "n1", diskMib: 8 }))).toEqual(["make-volume", "submit volume-made"]);
 });
 
 test("the target of a move copies the disk after the VM has ended, and again after an interruption", () => {
-  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
-  expect(moveHere()).toEqual(["copy-disk"]);
-  expect(run.pass(1_000)).toEqual(["copy-disk"]);
-  run.results.set("copy-disk", { kind: "complete" });
-  expect(run.pass(1_000)).toEqual(["copy-disk", "submit volume-copied"]);
+  run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
+  expect(moveHere()).toEqual(["copy-volume"]);
+  expect(run.pass(1_000)).toEqual(["copy-volume"]);
+  run.results.set("copy-volume", { kind: "complete" });
+  expect(run.pass(1_000)).toEqual(["copy-volume", "submit volume-copied"]);
   const { generation } = getVm(run.log.state, "db")!;
   const lines = run.ask({ kind: "vm-switch", name: db, uuid, generation });
   expect(lines.map((line) => line.replace(/ \d+(?= |$)/, "")).slice(0, running.length)).toEqual([
@@ -74,17 +74,17 @@ test("the target of a move copies the disk after the VM has ended, and again aft
 });
 
 test("a target that cannot copy the disk reports this at once, or after the source was silent for a minute", () => {
-  run.results.set("copy-disk", { kind: "impossible", reason: "the disk is full" });
-  expect(moveHere()).toEqual(["copy-disk", "submit volume-copied the disk is full"]);
+  run.results.set("copy-volume", { kind: "impossible", reason: "the disk is full" });
+  expect(moveHere()).toEqual(["copy-volume", "submit volume-copied the disk is full"]);
   run = new Scenario("n1", volumeLevel);
-  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
+  run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
   moveHere();
   run.pass(59_000);
-  expect(run.pass(2_000)).toEqual(["copy-disk", "submit volume-copied no connection"]);
+  expect(run.pass(2_000)).toEqual(["copy-volume", "submit volume-copied no connection"]);
 });
 
 test("a copy is deleted only when an entry allows it, and an unknown copy is reported", () => {
-  run.results.set("copy-disk", { kind: "complete" });
+  run.results.set("copy-volume", { kind: "complete" });
   run.log.accept(create("db", { node: "n2", diskMib: 8 }));
   run.log.accept(made("n2"));
   run.log.accept(vmReport("n2", "running"));
@@ -100,29 +100,29 @@ test("after the raise of the level workers report their disks", () => {
   run = new Scenario("n1", volumeLevel - 1);
   run.ask(create("db", { node: "n1", diskMib: 8 }));
   run.log.accept(create("new", { node: "n1", diskMib: 8, start: false }));
-  run.results.set("find-disk", false);
+  run.results.set("find-volume", false);
   const lines = run.ask({ kind: "cluster-level", level: volumeLevel });
-  expect(lines).toEqual(["find-disk", "find-disk", "submit volume-made", "submit volume-made"]);
+  expect(lines).toEqual(["find-volume", "find-volume", "submit volume-made", "submit volume-made"]);
   expect(["db", "new"].map((vm) => getVm(run.log.state, vm)?.disk)).toEqual(["made", "absent"]);
 });
 
 test("a copy that advances, or whose source has no lease, may take longer than a minute", () => {
   run.log.accept({ kind: "lease-acquire", node: "n2", epoch: 0, leaseMs: 10_000, killBudgetMs: 5_000 });
   const epoch = run.log.index;
-  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
+  run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
   moveHere();
-  expect(run.pass(61_000)).toEqual(["copy-disk"]);
-  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
-  expect(run.pass(60_000)).toEqual(["copy-disk"]);
+  expect(run.pass(61_000)).toEqual(["copy-volume"]);
+  run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
+  expect(run.pass(60_000)).toEqual(["copy-volume"]);
   run.log.accept({ kind: "lease-expire", node: "n2", epoch });
-  expect(run.pass(61_000)).toEqual(["copy-disk"]);
+  expect(run.pass(61_000)).toEqual(["copy-volume"]);
 });
 
 test("the target stops copying when the VM is deleted", () => {
-  run.results.set("copy-disk", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
+  run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: true });
   moveHere();
   run.log.accept({ kind: "vm-delete", name: db });
-  expect(run.pass(1_000)).not.toContain("copy-disk");
+  expect(run.pass(1_000)).not.toContain("copy-volume");
 });
 
 test("a worker neither copies a disk nor deletes its copy for another worker", () => {

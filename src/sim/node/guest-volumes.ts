@@ -9,21 +9,21 @@ import type { World } from "../world/world.ts";
 const recordEveryMs = 10;
 const recordsPerFlush = 8;
 
-export interface GuestDisk {
+export interface GuestVolume {
   records: number;
   /** The number of records that survive a power cut. */
   durable: number;
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
   /** The second copy, which gets every record. While the link is broken, the guest waits. */
-  link?: { readonly file: GuestDisk; isBroken: boolean } | undefined;
+  link?: { readonly file: GuestVolume; isBroken: boolean } | undefined;
 }
 
-export class GuestDisks {
+export class GuestVolumes {
   readonly #world: World;
   readonly #host: string;
   /** By uuid of the VM. */
-  readonly #disks = new Map<string, GuestDisk>();
+  readonly #volumes = new Map<string, GuestVolume>();
 
   constructor(world: World, host: string) {
     this.#world = world;
@@ -31,21 +31,21 @@ export class GuestDisks {
   }
 
   uuids(): Iterable<string> {
-    return this.#disks.keys();
+    return this.#volumes.keys();
   }
 
   has(uuid: string): boolean {
-    return this.#disks.has(uuid);
+    return this.#volumes.has(uuid);
   }
 
   /** Creates a disk unless there is one. */
   make(uuid: string): void {
-    if (!this.#disks.has(uuid)) this.#disks.set(uuid, { records: 0, durable: 0, sinceMs: null });
+    if (!this.#volumes.has(uuid)) this.#volumes.set(uuid, { records: 0, durable: 0, sinceMs: null });
   }
 
   /** Makes all written records durable, and returns their number. */
   sync(uuid: string): number {
-    const disk = this.#disks.get(uuid);
+    const disk = this.#volumes.get(uuid);
     if (disk === undefined) return 0;
     disk.durable = disk.records;
     return disk.records;
@@ -55,30 +55,30 @@ export class GuestDisks {
   receive(uuid: string, records: number): void {
     const { planted } = this.#world;
     const come = planted?.disks === "reported-too-early" ? Math.floor(records / 2) : records;
-    this.#disks.set(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null });
+    this.#volumes.set(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null });
   }
 
   /** Deletes a copy. Unless the VM was deleted, another host must have all that its guest has flushed. */
   drop(uuid: string): void {
     const { nodes, written } = this.#world;
     const flushed = written.get(uuid)?.flushed;
-    if (!this.#disks.delete(uuid) || flushed === undefined) return;
-    const isElsewhere = [...nodes.values()].some(({ host }) => host.disks.#hasDurable(uuid, flushed));
+    if (!this.#volumes.delete(uuid) || flushed === undefined) return;
+    const isElsewhere = [...nodes.values()].some(({ host }) => host.volumes.#hasDurable(uuid, flushed));
     if (!isElsewhere) recordProblem(this.#world, `VM ${uuid} has lost data: ${this.#host} has deleted its last copy`);
   }
 
   #hasDurable(uuid: string, records: number): boolean {
-    return (this.#disks.get(uuid)?.durable ?? -1) >= records;
+    return (this.#volumes.get(uuid)?.durable ?? -1) >= records;
   }
 
   remove(uuid: string): void {
-    if (this.#disks.delete(uuid)) this.#world.written.delete(uuid);
+    if (this.#volumes.delete(uuid)) this.#world.written.delete(uuid);
   }
 
   /** Called when the guest begins to run. A VM without a disk gets an empty one. */
   begin(uuid: string, name: string): void {
-    const disk = this.#disks.get(uuid) ?? { records: 0, durable: 0, sinceMs: null };
-    this.#disks.set(uuid, disk);
+    const disk = this.#volumes.get(uuid) ?? { records: 0, durable: 0, sinceMs: null };
+    this.#volumes.set(uuid, disk);
     disk.sinceMs = this.#world.scheduler.nowMs;
     const expected = this.#world.written.get(uuid)?.records ?? 0;
     if (disk.records < expected)
@@ -89,7 +89,7 @@ export class GuestDisks {
    * Called when the guest is suspended or has ended. Its records stay in the memory of the host until they are flushed.
    */
   end(uuid: string): void {
-    const disk = this.#disks.get(uuid);
+    const disk = this.#volumes.get(uuid);
     if (disk === undefined) return;
     this.advance(uuid);
     disk.sinceMs = null;
@@ -97,7 +97,7 @@ export class GuestDisks {
 
   /** Adds what the guest has written until now. */
   advance(uuid: string): void {
-    const disk = this.#disks.get(uuid);
+    const disk = this.#volumes.get(uuid);
     if (disk?.sinceMs == null) return;
     const more = Math.floor((this.#world.scheduler.nowMs - disk.sinceMs) / recordEveryMs);
     disk.sinceMs += more * recordEveryMs;
@@ -115,19 +115,19 @@ export class GuestDisks {
   }
 
   /** Returns the file of a volume or of a copy. */
-  fileOf(uuid: string): GuestDisk | undefined {
-    return this.#disks.get(uuid);
+  fileOf(uuid: string): GuestVolume | undefined {
+    return this.#volumes.get(uuid);
   }
 
   /** Puts a filled copy in the place of the former one. */
-  place(uuid: string, file: GuestDisk): void {
-    this.#disks.set(uuid, file);
+  place(uuid: string, file: GuestVolume): void {
+    this.#volumes.set(uuid, file);
   }
 
   /** Simulates a power cut. From the latest copy, it may take what the guest has not flushed. */
   losePower(): void {
     const { written } = this.#world;
-    for (const [uuid, disk] of this.#disks) {
+    for (const [uuid, disk] of this.#volumes) {
       this.end(uuid);
       const latest = written.get(uuid);
       if (latest?.records === disk.records) written.set(uuid, { ...latest, records: latest.flushed });
@@ -138,7 +138,7 @@ export class GuestDisks {
   /** Records a problem if the disk of this VM, which belongs here, lacks records. */
   check(uuid: string, name: string): void {
     const expected = this.#world.written.get(uuid)?.records ?? 0;
-    const records = this.#disks.get(uuid)?.records ?? 0;
+    const records = this.#volumes.get(uuid)?.records ?? 0;
     if (records < expected)
       recordProblem(this.#world, `VM ${name} has lost data: ${records} of ${expected} records are on ${this.#host}`);
   }

@@ -10,10 +10,10 @@ const answerWithinMs = 1_500;
 const copyMs = { least: 20, most: 800 };
 const fullChance = 0.03;
 
-type CopyRequest = Extract<Request, { kind: "copy-disk" }>;
+type CopyRequest = Extract<Request, { kind: "copy-volume" }>;
 
 /** Copies the disk to this host, or reports why that failed. */
-export function fetchDisk(node: SimulatedNode, request: CopyRequest, waiting: Waiting): void {
+export function fetchVolume(node: SimulatedNode, request: CopyRequest, waiting: Waiting): void {
   const { network, nodes } = node.world;
   const { incarnation, chance } = node;
   const done = (received: VolumeReceived): void => {
@@ -32,7 +32,7 @@ export function fetchDisk(node: SimulatedNode, request: CopyRequest, waiting: Wa
             node.observe(clock);
             if (!waiting.isOpen()) return;
             if (records === null) return done({ kind: "interrupted", reason: "refused", hasAdvanced: false });
-            node.host.disks.receive(request.uuid, records);
+            node.host.volumes.receive(request.uuid, records);
             node.world.stats.diskCopies += 1;
             done({ kind: "complete" });
           }),
@@ -46,8 +46,8 @@ export function fetchDisk(node: SimulatedNode, request: CopyRequest, waiting: Wa
 function send({ id, host, parts, world }: SimulatedNode, { name, uuid, move }: CopyRequest): number | null {
   const vm = parts === null ? undefined : getVm(parts.replica.machine, name);
   const isOpen = vm?.uuid === uuid && vm.owner === id && vm.migration?.sinceIndex === move && isFree(vm);
-  if (!isOpen || host.processes.has(uuid) || !host.disks.has(uuid)) return null;
-  const records = host.disks.sync(uuid);
-  if (world.planted?.disks === "deleted-when-sent") host.disks.drop(uuid);
+  if (!isOpen || host.processes.has(uuid) || !host.volumes.has(uuid)) return null;
+  const records = host.volumes.sync(uuid);
+  if (world.planted?.disks === "deleted-when-sent") host.volumes.drop(uuid);
   return records;
 }
