@@ -16,7 +16,7 @@ VARIABLES
     vms,            \* vms[i]: the records of VMs at i, by name
     running,        \* the processes that run, by uuid and node: the world, not a belief
     ready,          \* those of them whose driver confirmed that the guest is up, with the generation asked for
-    doubtful,       \* processes that i was about to start when it died: they may run or not
+    doubtful,       \* processes that i was starting when it died, or has forgotten: they may run or not
     standing,       \* processes that stand still for a move with memory, at its source and at its target
     reports,        \* what executors have reported so far
     finished,       \* finished[i]: what i may not launch any more: since it started, it has launched it once or reported its end

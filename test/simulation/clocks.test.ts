@@ -17,7 +17,6 @@ const useToken = (tokenId: string): Command =>
 
 test.each([10 * day, -10 * day])(
   "tokens expire in time and events have the right date soon after a clock was wrong by %i ms",
-  { timeout: 120_000 },
   async (wrongMs) => {
     const answers: string[] = [];
     const dates: number[] = [];

@@ -53,7 +53,7 @@ class Reader {
   }
 }
 
-test.each([1, 2, 3, 4, 5, 6])("a cluster is accepted while it runs (seed %i)", { timeout: 120_000 }, async (seed) => {
+test.each([1, 2, 3, 4, 5, 6])("a cluster is accepted while it runs (seed %i)", async (seed) => {
   const reader = new Reader();
   const run = eachPause({ seed, nodes: 3, seconds: 20, faults: "swarm", windowMs });
   let world: World | undefined;

@@ -45,7 +45,7 @@ function playWithSilentSource(userCommands: (stage: Stage) => readonly Command[]
   });
 }
 
-test("a VM that was stopped and started meanwhile boots again", { timeout: 120_000 }, async () => {
+test("a VM that was stopped and started meanwhile boots again", async () => {
   const played = playWithSilentSource(() => [
     { kind: "vm-stop", name: vmName, force: false },
     { kind: "vm-start", name: vmName },
@@ -54,7 +54,7 @@ test("a VM that was stopped and started meanwhile boots again", { timeout: 120_0
   expect(played).toMatchObject({ outcome: "runs at the source", keptMemory: false, left: [] });
 });
 
-test("a VM whose move was given up and that was paused meanwhile keeps its memory", { timeout: 120_000 }, async () => {
+test("a VM whose move was given up and that was paused meanwhile keeps its memory", async () => {
   const played = playWithSilentSource(({ record, parts: { world, operator } }) => {
     const move = record()?.migration?.sinceIndex ?? 0;
     world.scheduler.after(6_000, () => operator.enqueueCommand({ kind: "vm-resume", name: vmName }));
@@ -67,28 +67,24 @@ test("a VM whose move was given up and that was paused meanwhile keeps its memor
   expect(played).toMatchObject({ outcome: "runs at the source", keptMemory: true, left: [] });
 });
 
-test(
-  "a VM that is moved while it boots is reported as running by the worker that continues it",
-  { timeout: 120_000 },
-  async () => {
-    const suspended = livePhases.find(({ name }) => name === "suspended at the source");
-    const played = playMove({
-      live: true,
-      // The VM ended with a lease that the worker has got back. It is being started again, and its record says that it
-      // runs. From `startLevel` on, the record says that it starts, and it does not migrate live.
-      level: startLevel - 1,
-      before({ source: { host } }) {
-        host.trouble.start = "hangs";
-        host.end(vmUuid, "lease-expired");
-      },
-      injectFault(stage) {
-        const [vm, process] = [stage.record(), stage.source.host.processes.get(vmUuid)];
-        if (vm === undefined || process === undefined || suspended?.begins(stage, vm) !== true) return false;
-        stage.source.host.reportReady(process);
-        return true;
-      },
-    });
-    await expectValidResult(played.result);
-    expect(played).toMatchObject({ outcome: "runs at the target", left: [] });
-  },
-);
+test("a VM that is moved while it boots is reported as running by the worker that continues it", async () => {
+  const suspended = livePhases.find(({ name }) => name === "suspended at the source");
+  const played = playMove({
+    live: true,
+    // The VM ended with a lease that the worker has got back. It is being started again, and its record says that it
+    // runs. From `startLevel` on, the record says that it starts, and it does not migrate live.
+    level: startLevel - 1,
+    before({ source: { host } }) {
+      host.trouble.start = "hangs";
+      host.end(vmUuid, "lease-expired");
+    },
+    injectFault(stage) {
+      const [vm, process] = [stage.record(), stage.source.host.processes.get(vmUuid)];
+      if (vm === undefined || process === undefined || suspended?.begins(stage, vm) !== true) return false;
+      stage.source.host.reportReady(process);
+      return true;
+    },
+  });
+  await expectValidResult(played.result);
+  expect(played).toMatchObject({ outcome: "runs at the target", left: [] });
+});

@@ -73,7 +73,7 @@ const outcomes = new Map<Row, string>();
 
 describe("a fault in a phase of a move", () => {
   for (const row of rows) {
-    test(`${row.kind}: ${row.phase}: ${row.fault}`, { timeout: 120_000 }, async () => {
+    test(`${row.kind}: ${row.phase}: ${row.fault}`, async () => {
       const played = row.play();
       const { result, outcome, faultInjected, left, keptMemory } = played;
       await expectValidResult(result);

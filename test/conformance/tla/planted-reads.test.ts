@@ -72,4 +72,4 @@ test("two voters with one round in each term satisfy every invariant of reads", 
   expect(violation).toBeUndefined();
   expect(complete).toBe(true);
   expect(distinct).toBeGreaterThan(1_000);
-}, 120_000);
+});

@@ -36,7 +36,7 @@ afterAll(() => {
   if (reports.length > 0) console.log(damageText(joined(reports)).split("\n").slice(0, 8).join("\n"));
 });
 
-test.each(samples)("%s: the check accepts only harmless damages", { timeout: 120_000 }, async (sample) => {
+test.each(samples)("%s: the check accepts only harmless damages", async (sample) => {
   const report = await damageReport({ run: join(accepted, sample), specDirectory, most: mostDamages });
   reports.push(report);
   expect(report.undecided).toEqual([]);
@@ -49,7 +49,7 @@ test.each(samples)("%s: the check accepts only harmless damages", { timeout: 120
   }
 });
 
-test("files with the same damage get the same verdict", { timeout: 120_000 }, async () => {
+test("files with the same damage get the same verdict", async () => {
   const files = filesOf(join(accepted, samples[0]!));
   const replay = await Replay.of(files, { specDirectory });
   for (const plan of sampleOf([...planned(files)], 40)) {

@@ -16,7 +16,7 @@ function run(options: Omit<SimulationOptions, "nodes" | "faults">): Traces {
   return tracesOf(result);
 }
 
-test("correct runs are accepted from any place on", { timeout: 120_000 }, async () => {
+test("correct runs are accepted from any place on", async () => {
   const traces = run({ seed: 4, seconds: 12 });
   expect(await verifyRest(traces)).toMatchObject({ kind: "accepted" });
   const from = (share: number) => traces.map((lines) => withoutFirst(lines, Math.floor(lines.length * share)));
@@ -27,7 +27,7 @@ test("correct runs are accepted from any place on", { timeout: 120_000 }, async 
   expect(await verifyRest(from(0.5))).toMatchObject(some);
 });
 
-test("a false statement after the removed lines is found at the same line", { timeout: 120_000 }, async () => {
+test("a false statement after the removed lines is found at the same line", async () => {
   const traces = run({ seed: 3, seconds: 14 });
   const begins = traces.map((lines) => lines.findIndex(({ event }, at) => event === "Resume" && at > 50));
   const resumed = Math.max(...traces.map((lines, node) => lines[begins[node]!]!.clock));

@@ -56,7 +56,7 @@ class NodeFiles {
   }
 }
 
-test("a long run stays within its budget while it is checked", { timeout: 120_000 }, async () => {
+test("a long run stays within its budget while it is checked", async () => {
   const nodes = new Map<string, NodeFiles>();
   let clock = 0;
   const trace = new LongTrace((node, line) => {

@@ -77,7 +77,7 @@ const userCommands: readonly Command["kind"][] = [
   "vm-report",
 ];
 
-test("a service changes its state exactly as the table of transitions allows", { timeout: 60_000 }, () => {
+test("a service changes its state exactly as the table of transitions allows", () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(
