@@ -116,11 +116,10 @@ function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[
 /** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
 function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
   const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
-  const writes = copies.map(({ state: _, ...copy }): Write => ({
-    table: "copy",
-    key: copyKey(copy.uuid, copy.node),
-    record: { ...copy, isForgotten: true },
-  }));
+  const writes = copies.map((copy): Write => {
+    const { state: _, ...older } = copy;
+    return { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...older, isForgotten: true } };
+  });
   return isLeft ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;
 }
 

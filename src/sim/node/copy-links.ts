@@ -11,6 +11,10 @@ const lookEveryMs = 20;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "watch-link" | "unlink-copy" }>;
 
+export function isAboutLink(request: Request): request is LinkRequest {
+  return request.kind === "link-copy" || request.kind === "watch-link" || request.kind === "unlink-copy";
+}
+
 export class CopyLinks {
   readonly #node: SimulatedNode;
   /** The servers on this host, by uuid of the VM, each with the function that breaks its link. */

@@ -16,7 +16,7 @@ import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
-import { CopyLinks } from "./copy-links.ts";
+import { CopyLinks, isAboutLink } from "./copy-links.ts";
 import { usingVolume } from "../../worker/vms/second-copy.ts";
 
 export interface Process {
@@ -151,11 +151,8 @@ export class Host {
   perform(request: Request, waiting: Waiting): void {
     const { done, failed, isOpen } = waiting;
     if (usingVolume.has(request.kind) && "uuid" in request) this.links.endServer(request.uuid);
+    if (isAboutLink(request)) return this.links.perform(request, waiting);
     switch (request.kind) {
-      case "link-copy":
-      case "watch-link":
-      case "unlink-copy":
-        return this.links.perform(request, waiting);
       case "bring-image":
         this.#images.add(request.vm.uuid);
         return done();
