@@ -163,6 +163,8 @@ test("after a restore, bound VMs are listed by machine, and each former machine 
   // The backup contains an assertion that is not true any more when it is restored.
   await back.kill9();
   await becomes(cluster, "db", "unreachable");
+  // The assertion comes with a drain, which would begin to move db if another worker had room for its disk.
+  await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1");
   await assertOff(kept, back);
   await kept.json(["worker", "undrain", back.name]);
   const file = join(run.directory, "bound.backup");

@@ -20,7 +20,7 @@ import { type DialNode, openRunDirectories, type RunDirectories } from "../../..
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import { makeLog } from "../../../src/node/host/log.ts";
 import { VolumeTransfers } from "../../../src/node/worker/volume-transfers.ts";
-import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
+import { LocalVms } from "../../../src/node/worker/local-vms.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";
 import { create, name } from "../../unit/machine/machine-log.ts";
@@ -54,7 +54,7 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
   const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
-  return new VolumeTransfers(options, { isInUse: () => false } as unknown as LocalVms);
+  return new VolumeTransfers(options, new LocalVms({ ...options, drivers: new Map() }, () => undefined));
 }
 
 /** Worker n2, whose connection to n1 changes what it carries. */

@@ -64,9 +64,9 @@ test("all names and texts of users are removed", () => {
 });
 
 test("a correct run with preemptions is still accepted after its redaction", async () => {
-  const result = simulate({
-    ...{ seed: 2, nodes: 3, seconds: 12, faults: [], thinkMs: 40, vmShare: 0.8, leases: true, scarce: true },
-  });
+  const options = { nodes: 3, seconds: 12, faults: [], thinkMs: 40, vmShare: 0.8, leases: true, scarce: true };
+  let result = simulate({ ...options, seed: 1 });
+  for (let seed = 2; seed <= 30 && result.stats.preemptions === 0; seed++) result = simulate({ ...options, seed });
   expect(result.stats.preemptions).toBeGreaterThan(0);
   writeTraces(result, join(scratch, "run"));
   const { lines } = openRun(findRuns([join(scratch, "run")])[0]!, { schema: true, allowTorn: false, warn: () => {} });

@@ -198,7 +198,9 @@ test("a cluster is raised as far as its members allow, by a leader that supports
 
 test("a request for the level that the cluster has succeeds without a change", async () => {
   const { raise, proposed } = raiseOf(() => Promise.resolve());
-  expect(await raise.answer({ ...question, level: 1 }, 1_000)).toMatchObject({ reply: { value: { changed: false } } });
+  expect(await promiseOf(raise.answer({ ...question, level: 1 }, 1_000))).toMatchObject({
+    reply: { value: { changed: false } },
+  });
   expect(proposed).toEqual([]);
 });
 
