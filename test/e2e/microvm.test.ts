@@ -77,6 +77,12 @@ async function atTerminal(
   }
 }
 
+/** The guest may end before its agent has sent the exit code. */
+async function endGuestBy(command: string): Promise<void> {
+  const result = await cluster.any.cli(["vm", "exec", "micro", "--", command]);
+  if (result.status !== 0) expectRefusal(result, 5, "OUTCOME_UNKNOWN", /whether the command went on is not known/);
+}
+
 beforeAll(async () => {
   cluster = await run.cluster(1, patientLeases);
   await cluster.work();
@@ -163,7 +169,7 @@ test.skipIf(reason !== null)(
     expect(isAlive(pid)).toBe(true);
 
     // The policy `never` applies to failures. A guest that reboots is started again.
-    succeeded(await n1!.cli(["vm", "exec", "micro", "--", "reboot"]));
+    await endGuestBy("reboot");
     await eventually(
       async () =>
         (await n1!.cli(["vm", "exec", "micro", "--", "true"])).status === 0 && (await cluster.vm("micro")).pid !== pid,
@@ -179,7 +185,7 @@ test.skipIf(reason !== null)(
     expect(await cluster.vm("micro")).toMatchObject({ observed: "stopped", pid: null, exit: { how: "host-stop" } });
     expect([isAlive(pid), isAlive(rebooted.pid)]).toEqual([false, false]);
     await n1!.json(["vm", "start", "micro", "--wait", "--timeout", `${bootMs}ms`]);
-    succeeded(await n1!.cli(["vm", "exec", "micro", "--", "poweroff"]));
+    await endGuestBy("poweroff");
     await eventually(
       async () => (await cluster.vm("micro")).observed === "stopped",
       bootMs,
