@@ -17,7 +17,7 @@ import {
   vmMethods,
   workerMethods,
 } from "./messages.generated.ts";
-import type { CallContext, ServiceHandlers } from "./service.ts";
+import { type CallContext, type ServiceHandlers, isInParts } from "./service.ts";
 import type { AnyMethod, Init } from "./wire.ts";
 
 export function filterSecrets({ cluster, kv, vm, service, task, worker, image }: ServiceHandlers): ServiceHandlers {
@@ -45,16 +45,15 @@ function isViewer(caller: Caller): caller is Extract<Caller, { kind: "user" }> {
   return caller.kind === "user" && caller.role === "viewer";
 }
 
-type Handler = (request: unknown, context: CallContext) => unknown;
+type Answer = Promise<unknown> | AsyncIterable<unknown>;
+type Handler = (request: unknown, context: CallContext) => Answer;
 
 function forViewers<Handlers extends object>(methods: Readonly<Record<string, AnyMethod>>, all: Handlers): Handlers {
   const filtered = Object.entries(all as Record<string, Handler>).map(([name, handle]): [string, Handler] => {
     const method = methods[name];
     if (method?.may.includes("viewer") !== true) return [name, handle];
-    const filter = (answer: unknown): unknown =>
-      method.responseStream
-        ? eachWithoutSecrets(answer as AsyncIterable<unknown>)
-        : (answer as Promise<unknown>).then(withoutSecrets);
+    const filter = (answer: Answer): Answer =>
+      isInParts(answer) ? eachWithoutSecrets(answer) : answer.then(withoutSecrets);
     return [
       name,
       (request, context) => (isViewer(context.caller) ? filter(handle(request, context)) : handle(request, context)),

@@ -42,7 +42,7 @@ import { Permissions } from "./permissions.ts";
 import { Reflection, reflectionMethods } from "./reflection.ts";
 import { serveStream } from "./served-stream.ts";
 import { type SessionLimits, serveSession } from "./served-session.ts";
-import type { CallContext, ServiceHandlers } from "./service.ts";
+import { type CallContext, type InParts, type ServiceHandlers, isInParts } from "./service.ts";
 import { toStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
@@ -118,7 +118,10 @@ function serviceNameOf(methods: Readonly<Record<string, AnyMethod>>): string {
 /** Requests are passed on as bytes, so that the daemon can send a clear error if one is malformed. */
 function definitionOf(methods: Readonly<Record<string, AnyMethod>>): ServiceDefinition {
   return Object.fromEntries(
-    Object.entries(methods).map(([name, method]) => [name, { ...method, requestDeserialize: asIs }]),
+    Object.entries(methods).map(([name, method]) => [
+      name,
+      { ...method, requestDeserialize: asIs, responseSerialize: serializerOf(method) },
+    ]),
   ) as unknown as ServiceDefinition;
 }
 
@@ -162,7 +165,10 @@ function statusOf(error: unknown, method: string, report: Report): ReturnType<ty
   return toStatus(new UserError("FAILED", "the request failed inside the daemon: this is a bug of blixard", { next }));
 }
 
-type Handle<Request, Response> = (request: Request, context: CallContext) => Promise<Init<Response>>;
+type Handle<Request, Response> = (
+  request: Request,
+  context: CallContext,
+) => Promise<Init<Response>> | InParts<Response>;
 
 interface Context {
   readonly report: Report;
@@ -198,11 +204,27 @@ function serveUnary<Request, Response>(
     };
     const forget = calls.add((error) => answer(toStatus(error)));
     try {
-      answer(null, await handle(method.requestDeserialize(call.request), new ServedCall(call)));
+      const result = handle(method.requestDeserialize(call.request), new ServedCall(call));
+      answer(null, await (isInParts(result) ? joined(method, result) : result));
     } catch (error) {
       answer(statusOf(error, method.path, report));
     }
   };
+}
+
+/** Encodes the parts of a response as one message. */
+export async function joined<Response>(
+  { responseSerialize }: Pick<Method<never, Response, false, false>, "responseSerialize">,
+  parts: InParts<Response>,
+): Promise<Buffer> {
+  const encoded: Buffer[] = [];
+  for await (const part of parts) encoded.push(responseSerialize(part));
+  return Buffer.concat(encoded);
+}
+
+/** Responses in parts are bytes already. */
+function serializerOf({ responseSerialize }: AnyMethod): (response: unknown) => Buffer {
+  return (response) => (Buffer.isBuffer(response) ? response : responseSerialize(response as never));
 }
 
 /** Creates the implementations of all unary methods of a service. */
@@ -220,7 +242,7 @@ function unaryImplementations(
       const bound: Handle<unknown, unknown> = (request, context) => handle.call(handlers, request, context);
       const serve = serveUnary(method as unknown as Method<unknown, unknown, false, false>, bound, context);
       implementations[name] = serve;
-      context.methods.set(method.path, { handle: serve, responseSerialize: method.responseSerialize });
+      context.methods.set(method.path, { handle: serve, responseSerialize: serializerOf(method) });
     }
   }
   return implementations;

@@ -5,6 +5,7 @@ import type {
   SessionRequest,
   SessionResponse,
   VmCarryRequest,
+  VmListResponse,
   clusterMethods,
   imageMethods,
   kvMethods,
@@ -27,12 +28,25 @@ export interface CallContext {
   readonly signal: AbortSignal;
 }
 
+/**
+ * A long response. Each part is encoded when it is yielded, and the client gets them as one message: in protobuf, the
+ * lists of messages that follow each other are joined.
+ */
+export type InParts<Response> = AsyncIterable<Init<Response>>;
+
+export function isInParts<Response>(answer: Promise<unknown> | InParts<Response>): answer is InParts<Response> {
+  return Symbol.asyncIterator in answer;
+}
+
 /** Handlers of the unary methods of a service. */
 export type UnaryHandlers<Methods> = {
   readonly [
     Name in keyof Methods as Methods[Name] extends Method<infer _Request, infer _Response, false, false> ? Name : never
   ]: Methods[Name] extends Method<infer Request, infer Response, false, false>
-    ? (request: Request, context: CallContext) => Promise<Init<Response>>
+    ? (
+        request: Request,
+        context: CallContext,
+      ) => Response extends VmListResponse ? InParts<Response> : Promise<Init<Response>>
     : never;
 };
 

@@ -1,5 +1,6 @@
 /** Backup: all applied rows of the group, read in one transaction (row O7). */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { levelOf } from "../../machine/model/level.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { BackupChunk, BackupRequest } from "../../transport/messages.generated.ts";
@@ -20,7 +21,7 @@ export interface BackupParts extends ServiceParts {
   readonly loop: Pick<Loop, "writeRowsNow">;
 }
 
-const pageBytes = 128 * 1024;
+const pageBytes = 64 * 1024;
 
 /**
  * Streams a backup that includes everything applied when the request arrived. Rows reach the disk later, so this waits
@@ -67,6 +68,8 @@ export async function* backUp(
         last: rows.length === 0,
       };
       if (rows.length === 0) return;
+      // The reader holds megabytes of rows, and returns them without a turn of the event loop.
+      await nextTurn();
     }
   } finally {
     await reader.close();

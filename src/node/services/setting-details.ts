@@ -30,13 +30,11 @@ export function settingDetails(vm: VmRecord): SettingDetails {
   const nextStart = next && { ...next.settings, cpus: next.cpus, memoryMib: next.memoryMib };
   const details: Record<string, unknown> = {};
   for (const field of fields) if (spec[field] !== undefined) details[field] = spec[field];
-  return {
-    ...details,
-    ...publicParts(spec),
+  return Object.assign(details, publicParts(spec), {
     hiddenSettings: hidden.length === 0 ? undefined : hidden,
     nextStart: nextStart?.cloudInit == null ? nextStart : { ...nextStart, cloudInit: publicParts(wanted) },
     start: isStarted(vm),
-  };
+  });
 }
 
 function publicParts({ cloudInit = {} }: VmSpec): Pick<NonNullable<VmSpec["cloudInit"]>, "hostname" | "sshKeys"> {

@@ -164,7 +164,7 @@ function countEqual<Item, Labels extends object>(
   const counts = new Map<string, { readonly of: Labels; count: number }>();
   for (const item of items) {
     const of = labelsOf(item);
-    const key = JSON.stringify(of);
+    const key = Object.values(of).join();
     const counted = counts.get(key);
     if (counted === undefined) counts.set(key, { of, count: 1 });
     else counted.count += 1;

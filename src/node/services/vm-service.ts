@@ -7,7 +7,7 @@ import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
-import type { Name, NodeId } from "../../machine/model/records.ts";
+import type { Name, NodeId, VmRecord } from "../../machine/model/records.ts";
 import type {
   Read,
   RequestId,
@@ -20,7 +20,7 @@ import type {
   VmStopRequest,
   VmView,
 } from "../../transport/messages.generated.ts";
-import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
+import type { CallContext, InParts, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName, type WorkloadKind } from "../../workload-name.ts";
 import { ConsoleRecords } from "./access-record.ts";
@@ -72,45 +72,46 @@ function nameAfter(command: VmCommand): Name {
   return command.kind === "vm-rename" ? command.newName : command.name;
 }
 
-export async function listKind(
+export async function* listKind(
   parts: VmServiceParts,
   kind: WorkloadKind,
   { read, after }: VmListRequest,
   context: CallContext,
-): Promise<Init<VmListResponse>> {
-  const fresh = await readAs(parts, read, context);
+): InParts<VmListResponse> {
+  yield { freshness: await readAs(parts, read, context) };
   const silenceOf = await silences(parts, timeoutOf(context));
   const { machine } = parts.replica;
   const names = workerNames(machine);
-  const records = listVms(machine).filter(
-    ({ spec }) => kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after),
-  );
-  const vms: Init<VmView>[] = [];
-  let textBytes = 0;
+  const records = listVms(machine);
+  const isAsked = ({ spec }: VmRecord): boolean =>
+    kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
+  let [count, textBytes] = [0, 0];
   for await (const slice of slicesOf(records)) {
-    for (const vm of slice) {
+    const vms: Init<VmView>[] = [];
+    for (const vm of slice.filter(isAsked)) {
       const view = vmView(machine, vm, names.get(vm.owner) ?? "", {
         pid: parts.localPid(vm.uuid),
         silentMs: silenceOf(vm.owner),
       });
       textBytes += textBytesOf(view);
-      const isFull = vms.length === pageLength || textBytes + (vms.length + 1) * fixedBytes > maxMessageBytes;
-      if (after !== null && isFull && vms.length > 0) return { freshness: fresh, vms, truncated: true };
+      const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
+      if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
       vms.push(view);
+      count += 1;
     }
     if (after === null && textBytes > maxMessageBytes)
       throw new UserError(
         "MESSAGE_TOO_LARGE",
-        `the list has ${records.length} records and exceeds the size of a message`,
+        `the list has ${records.filter(isAsked).length} records and exceeds the size of a message`,
         {
           next: "Ask for it in pages with the field `after`, or upgrade the client.",
         },
       );
+    yield { vms };
   }
-  return { freshness: fresh, vms };
 }
 
-/** Most records in a page. It is encoded, and for viewers searched for secrets, in one turn of the event loop. */
+/** Most records in a page. */
 const pageLength = 500;
 /** Upper limit for the size of the fixed fields of a VM in a response. */
 const fixedBytes = 2_048;

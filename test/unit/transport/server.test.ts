@@ -4,6 +4,7 @@ import { UserError } from "../../../src/errors.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import { errorOf, handlersOf, startRelay, startServer, until } from "./loopback.ts";
+import type { VmListRequest } from "../../../src/transport/messages.generated.ts";
 
 function clientOf(address: string, timeoutMs = 25_000): Connection {
   const client = connectClient(address, { timeoutMs });
@@ -256,8 +257,28 @@ test("listening on a port that is in use fails with PORT_IN_USE and the address"
   ]);
 });
 
+test("the parts of a response arrive as one message, and an error after some of them is the whole answer", async () => {
+  async function* list({ after }: VmListRequest) {
+    yield { freshness: { appliedIndex: 7 } };
+    yield { vms: [{ name: "a" }, { name: "b" }] };
+    if (after === "fail") throw new UserError("MESSAGE_TOO_LARGE", "too many");
+    yield { vms: [{ name: "c" }], truncated: true };
+  }
+  const { vm } = clientOf((await startServer(handlersOf({ vm: { list } }))).address);
+  expect(await vm.list({})).toMatchObject({
+    freshness: { appliedIndex: 7 },
+    vms: [{ name: "a" }, { name: "b" }, { name: "c" }],
+    truncated: true,
+  });
+  await expect(vm.list({ after: "fail" })).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
+});
+
 test("a server can listen on IPv6 and on localhost", async () => {
-  const vm = { list: () => Promise.resolve({}) };
+  const vm = {
+    async *list() {
+      yield {};
+    },
+  };
   const six = await startServer(handlersOf({ vm }), "[::1]:0");
   expect(six.address).toMatch(/^\[::1\]:\d+$/);
   expect((await clientOf(six.address).vm.list({})).vms).toEqual([]);

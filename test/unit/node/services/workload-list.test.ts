@@ -12,8 +12,9 @@ import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import type { Name } from "../../../../src/machine/model/records.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import type { Connection } from "../../../../src/transport/client.ts";
-import { taskMethods, type VmListRequest } from "../../../../src/transport/messages.generated.ts";
-import type { CallContext, ServiceHandlers } from "../../../../src/transport/service.ts";
+import { taskMethods, type VmListRequest, type VmListResponse } from "../../../../src/transport/messages.generated.ts";
+import { joined } from "../../../../src/transport/server.ts";
+import type { CallContext, InParts, ServiceHandlers } from "../../../../src/transport/service.ts";
 import type { Init } from "../../../../src/transport/wire.ts";
 import { create, MachineLog, worker } from "../../machine/machine-log.ts";
 
@@ -30,10 +31,12 @@ function daemonWith(count: number): ServiceHandlers["task"] {
   return taskService({ clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts);
 }
 
-const ask = (task: ServiceHandlers["task"], request: VmListRequest) => task.list(request, {} as CallContext);
+const whole = async (parts: InParts<VmListResponse>) =>
+  taskMethods.list.responseDeserialize(await joined(taskMethods.list, parts));
+const ask = (task: ServiceHandlers["task"], request: VmListRequest) => whole(task.list(request, {} as CallContext));
 
 /** Makes the session of a command with this daemon. Requests and answers are encoded and decoded. */
-function sessionWith(list: (request: VmListRequest) => ReturnType<ServiceHandlers["task"]["list"]>): DaemonSession {
+function sessionWith(list: (request: VmListRequest) => Promise<VmListResponse>): DaemonSession {
   const call = async (request: Init<VmListRequest>): Promise<unknown> => {
     const bytes = taskMethods.list.responseSerialize(
       await list(taskMethods.list.requestDeserialize(taskMethods.list.requestSerialize(request))),
@@ -89,7 +92,7 @@ async function rowsReadFor(count: number): Promise<number> {
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
   const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" } };
   const parts = { clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts;
-  const { vms } = await listKind(parts, "vm", { read: null, after: "" }, {} as CallContext);
+  const { vms } = await whole(listKind(parts, "vm", { read: null, after: "" }, {} as CallContext));
   expect(vms).toHaveLength(count);
   return reads.reduce((total, { mock }) => total + mock.calls.length, 0);
 }
