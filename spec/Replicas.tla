@@ -20,9 +20,12 @@ VARIABLES
     asked,    \* reports <<m, since>> that the copy of m is in sync; they may reach the log late
     claimed,  \* claimed[n]: copies that n has reported, and not excluded since
     issued,   \* issued[n]: writes of the guest that runs on n
+    marked,   \* marked[n]: writes that QEMU on n has marked, as all that the copies `of` may lack
     file, durable,
     acked,    \* writes of which the guest knows that they were flushed
     gone      \* writes that a later start did not find: they must not come back
+
+Unknown == [of |-> {}, writes |-> {}]
 
 ReplicasInit ==
     /\ disk \in {[home |-> h, inSync |-> {h}, since |-> 1] : h \in {CHOOSE n \in Node : TRUE}}
@@ -30,7 +33,7 @@ ReplicasInit ==
     /\ leased = Node
     /\ runs = {} /\ open = {} /\ asked = {} /\ acked = {} /\ gone = {}
     /\ linked = [n \in Node |-> {}] /\ claimed = [n \in Node |-> {}] /\ issued = [n \in Node |-> {}]
-    /\ file = [n \in Node |-> {}] /\ durable = [n \in Node |-> {}]
+    /\ file = [n \in Node |-> {}] /\ durable = [n \in Node |-> {}] /\ marked = [n \in Node |-> Unknown]
 
 All == UNION {issued[n] : n \in Node} \cup UNION {file[n] : n \in Node} \cup acked \cup gone
 Works(n) == \A m \in linked[n] : <<n, m>> \in open
@@ -42,6 +45,7 @@ ProcessEnds(n) ==
     /\ linked' = [linked EXCEPT ![n] = {}]
     /\ claimed' = [claimed EXCEPT ![n] = {}]
     /\ issued' = [issued EXCEPT ![n] = {}]
+    /\ marked' = [marked EXCEPT ![n] = Unknown]
 
 -----------------------------------------------------------------------------
 (* Entries of the log.                                                     *)
@@ -52,27 +56,27 @@ Exclude(n) ==
     /\ disk' = Excluded(n)
     /\ view' = [view EXCEPT ![n] = disk']
     /\ claimed' = [claimed EXCEPT ![n] = {}]
-    /\ UNCHANGED <<leased, runs, linked, open, asked, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<leased, runs, linked, open, asked, issued, file, durable, acked, gone, marked>>
 
 (* volume-in-sync                                                          *)
 Include(m) ==
     /\ \E ask \in asked : ask = <<m, disk.since>>
     /\ m \notin disk.inSync
     /\ disk' = [disk EXCEPT !.inSync = disk.inSync \cup {m}]
-    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
 
 (* vm-reassign                                                             *)
 TakeOver(m) ==
     /\ disk.home \notin leased /\ m \in leased \ {disk.home}
     /\ m \in disk.inSync
     /\ disk' = [Excluded(m) EXCEPT !.home = m]
-    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
 
 Expire(n) ==
     /\ n \in leased
     /\ leased' = leased \ {n}
     /\ IF LeasesHold THEN ProcessEnds(n) /\ open' = {c \in open : c[1] # n}
-                     ELSE UNCHANGED <<runs, open, linked, claimed, issued>>
+                     ELSE UNCHANGED <<runs, open, linked, claimed, issued, marked>>
     /\ UNCHANGED <<disk, view, asked, file, durable, acked, gone>>
 
 (* A worker asks for a lease only when nothing runs on it.                 *)
@@ -80,7 +84,7 @@ GetLease(n) ==
     /\ n \notin leased /\ n \notin runs
     /\ leased' = leased \cup {n}
     /\ view' = [view EXCEPT ![n] = disk]
-    /\ UNCHANGED <<disk, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<disk, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
 
 -----------------------------------------------------------------------------
 (* Workers.                                                                *)
@@ -88,7 +92,7 @@ GetLease(n) ==
 Read(n) ==
     /\ view[n] # disk
     /\ view' = [view EXCEPT ![n] = disk]
-    /\ UNCHANGED <<disk, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<disk, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
 
 (* The worker ends the server of its copy, and excludes the other copy:    *)
 (* the two files may differ in what was not flushed.                       *)
@@ -98,13 +102,14 @@ Start(n) ==
     /\ disk' = Excluded(n) /\ runs' = runs \cup {n}
     /\ view' = [view EXCEPT ![n] = disk']
     /\ gone' = gone \cup (All \ file[n])
-    /\ UNCHANGED <<leased, linked, asked, claimed, issued, file, durable, acked>>
+    /\ UNCHANGED <<leased, linked, asked, claimed, issued, file, durable, acked, marked>>
 
 (* QEMU gives the write to all copies.  Each may get it or not.            *)
 Issue(n, w) ==
     /\ n \in runs /\ w \notin All
     /\ \E some \in SUBSET Reached(n) : file' = [x \in Node |-> IF x \in some THEN file[x] \cup {w} ELSE file[x]]
     /\ issued' = [issued EXCEPT ![n] = issued[n] \cup {w}]
+    /\ marked' = [marked EXCEPT ![n].writes = @ \cup {w}]
     /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, durable, acked, gone>>
 
 Flush(n) ==
@@ -113,29 +118,47 @@ Flush(n) ==
     /\ file'    = [x \in Node |-> IF x \in Reached(n) THEN file[x] \cup issued[n] ELSE file[x]]
     /\ durable' = [x \in Node |-> IF x \in Reached(n) THEN file'[x] ELSE durable[x]]
     /\ acked' = acked \cup issued[n] \cup file[n]
-    /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, issued, gone>>
+    /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, issued, gone, marked>>
 
 (* A connection that has broken never comes back.                          *)
 Break(c) ==
     /\ open' = open \ {c}
-    /\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone, marked>>
 
-(* The copy is filled anew, the last part while the guest is stopped.      *)
+(* The copy is filled, the last part while the guest is stopped.           *)
 (* Its worker accepts this only from the home that it has read of itself.  *)
-Link(n, m) ==
+Connect(n, m, content) ==
     /\ n \in runs /\ m # n /\ linked[n] = {} /\ m \notin runs
     /\ view[m].home = n /\ view[m].since = view[n].since /\ m \notin view[m].inSync
-    /\ file' = [x \in Node |-> IF x \in {n, m} THEN file[n] \cup issued[n] ELSE file[x]]
-    /\ durable' = [durable EXCEPT ![m] = {}]
+    /\ file' = [file EXCEPT ![n] = file[n] \cup issued[n], ![m] = content]
     /\ linked' = [linked EXCEPT ![n] = {m}]
     /\ open' = {c \in open : c[2] # m} \cup {<<n, m>>}
     /\ UNCHANGED <<disk, view, leased, runs, asked, claimed, issued, acked, gone>>
+
+Link(n, m) ==
+    /\ Connect(n, m, file[n] \cup issued[n])
+    /\ durable' = [durable EXCEPT ![m] = {}]
+    /\ marked' = [marked EXCEPT ![n] = Unknown]
+
+(* Only the marked writes are sent.                                        *)
+Repair(n, m) ==
+    /\ m \in marked[n].of
+    /\ Connect(n, m, file[m] \cup marked[n].writes)
+    /\ UNCHANGED <<durable, marked>>
+
+(* The copy's worker syncs its file, and QEMU drops the oldest bitmap.     *)
+Forget(n, m) ==
+    /\ <<n, m>> \in open /\ m \in claimed[n] /\ marked[n].writes \cap file[m] # {}
+    /\ durable' = [durable EXCEPT ![m] = @ \cup file[m]]
+    /\ marked' = [marked EXCEPT ![n].writes = @ \ file[m]]
+    /\ UNCHANGED <<disk, view, leased, runs, linked, open, asked, claimed, issued, file, acked, gone>>
 
 Report(n, m) ==
     /\ <<n, m>> \in open /\ m \in linked[n] \ claimed[n]
     /\ durable' = [durable EXCEPT ![m] = file[m]]
     /\ asked' = asked \cup {<<m, view[n].since>>}
     /\ claimed' = [claimed EXCEPT ![n] = {m}]
+    /\ marked' = [marked EXCEPT ![n].of = {m}]
     /\ UNCHANGED <<disk, view, leased, runs, linked, open, issued, file, acked, gone>>
 
 (* The view of n is not enough: a report may be under way.                 *)
@@ -144,7 +167,7 @@ Unlink(n, m) ==
     /\ linked' = [linked EXCEPT ![n] = {}]
     /\ claimed' = [claimed EXCEPT ![n] = {}]
     /\ open' = open \ {<<n, m>>}
-    /\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone>>
+    /\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone, marked>>
 
 PowerCut(n) ==
     /\ ProcessEnds(n)
@@ -163,7 +186,7 @@ ReplicasNext ==
           \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
           \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n)
           \/ \E w \in Write : Issue(n, w)
-          \/ \E m \in Node : Link(n, m) \/ Report(n, m) \/ Unlink(n, m)
+          \/ \E m \in Node : Link(n, m) \/ Repair(n, m) \/ Report(n, m) \/ Forget(n, m) \/ Unlink(n, m)
     \/ \E c \in open : Break(c)
 
 -----------------------------------------------------------------------------

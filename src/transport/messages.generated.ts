@@ -1327,6 +1327,7 @@ export interface NodeStatusResponse {
   readonly certificates: readonly CertificateStatus[];
   readonly use: MachineUse | null;
   readonly canSign: boolean | null;
+  readonly secondCopies: readonly SecondCopyStatus[];
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -1354,6 +1355,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   for (const item of message.certificates ?? []) writer.nested(178, writeCertificateStatus, item);
   if (message.use !== undefined && message.use !== null) writer.nested(186, writeMachineUse, message.use);
   if (message.canSign !== undefined && message.canSign !== null) writer.bool(192, message.canSign);
+  for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -1381,6 +1383,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let certificates: CertificateStatus[] | undefined;
   let use: MachineUse | null = null;
   let canSign: boolean | null = null;
+  let secondCopies: SecondCopyStatus[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1456,12 +1459,57 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 192:
         canSign = reader.bool();
         break;
+      case 202:
+        (secondCopies ??= []).push(reader.nested(readSecondCopyStatus));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none };
+}
+
+export interface SecondCopyStatus {
+  readonly vm: string;
+  readonly ownerId: string;
+  readonly nodeId: string;
+  readonly inSync: boolean;
+}
+
+export function writeSecondCopyStatus(writer: Writer, message: Init<SecondCopyStatus>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.ownerId) writer.string(18, message.ownerId);
+  if (message.nodeId) writer.string(26, message.nodeId);
+  if (message.inSync) writer.bool(32, message.inSync);
+}
+
+export function readSecondCopyStatus(reader: Reader, end: number): SecondCopyStatus {
+  let vm: string = "";
+  let ownerId: string = "";
+  let nodeId: string = "";
+  let inSync: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        ownerId = reader.string("owner_id");
+        break;
+      case 26:
+        nodeId = reader.string("node_id");
+        break;
+      case 32:
+        inSync = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, ownerId, nodeId, inSync };
 }
 
 export interface MachineUse {
@@ -5651,6 +5699,7 @@ export interface LinkCopyRequest {
   readonly bytes: number;
   readonly usedBytes: number;
   readonly link: string;
+  readonly base: string;
 }
 
 export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyRequest>): void {
@@ -5661,6 +5710,7 @@ export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyReque
   if (message.bytes) writer.uint(40, message.bytes);
   if (message.usedBytes) writer.uint(48, message.usedBytes);
   if (message.link) writer.string(58, message.link);
+  if (message.base) writer.string(66, message.base);
 }
 
 export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyRequest {
@@ -5671,6 +5721,7 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
   let bytes: number = 0;
   let usedBytes: number = 0;
   let link: string = "";
+  let base: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5695,30 +5746,36 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
       case 58:
         link = reader.string("link");
         break;
+      case 66:
+        base = reader.string("base");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { step, uuid, owner, since, bytes, usedBytes, link };
+  return { step, uuid, owner, since, bytes, usedBytes, link, base };
 }
 
 export interface LinkCopyResponse {
   readonly link: string;
   readonly port: number;
   readonly key: Buffer;
+  readonly base: string;
 }
 
 export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResponse>): void {
   if (message.link) writer.string(10, message.link);
   if (message.port) writer.uint(16, message.port);
   if (message.key !== undefined && message.key.length > 0) writer.bytes(26, message.key);
+  if (message.base) writer.string(34, message.base);
 }
 
 export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyResponse {
   let link: string = "";
   let port: number = 0;
   let key: Buffer = noBytes;
+  let base: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5731,12 +5788,15 @@ export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyRespo
       case 26:
         key = reader.bytes();
         break;
+      case 34:
+        base = reader.string("base");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { link, port, key };
+  return { link, port, key, base };
 }
 
 export interface SnapshotListRequest {

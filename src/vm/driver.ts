@@ -90,6 +90,8 @@ export interface CopyTarget {
   readonly port: number;
   readonly key: Uint8Array;
   readonly bytes: number;
+  /** The result of `VmLink.base` if the file begins as that copy; "" if it is empty. */
+  readonly base: string;
 }
 
 /** The link over which a guest writes a second copy of its volume. It outlives the daemon. */
@@ -101,6 +103,10 @@ export interface VmLink {
   onFailure: () => void;
   /** Returns the name of the link if the guest writes the copy; otherwise null. */
   name(): Promise<string | null>;
+  /** Identifies the copy of which the changes are known; "" if there is none. */
+  base(): Promise<string>;
+  /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */
+  forgetDurable(makeDurable: () => Promise<unknown>): Promise<void>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
   attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
   /** Returns a number that changes when the copy has accepted writes. */

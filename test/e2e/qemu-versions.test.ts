@@ -3,7 +3,6 @@
  * BLIXARD_OTHER_ROOT. A move works, or is refused before it begins.
  */
 
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -11,32 +10,15 @@ import { countingDisk, countsOn } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";
+import { missingRoot, otherQemu } from "./other-qemu.ts";
 import { expectRefusal, type Json, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
 const program = "qemu-system-x86_64";
-const root = process.env["BLIXARD_OTHER_ROOT"] ?? "";
 const reason = missingForQemu() ?? missingRoot();
 const waits = ["--wait", "--timeout", "180s"];
-
-/** The program of the other root, with the libraries, modules and firmware of that root. */
-function otherQemu(): readonly string[] {
-  const libraries = `${root}/usr/lib/x86_64-linux-gnu`;
-  const firmware = ["qemu", "seabios"].flatMap((directory) => ["-L", `${root}/usr/share/${directory}`]);
-  const loader = [`${libraries}/ld-linux-x86-64.so.2`, "--library-path", libraries];
-  return ["env", `QEMU_MODULE_DIR=${libraries}/qemu`, ...loader, `${root}/usr/bin/${program}`, ...firmware];
-}
-
-function missingRoot(): string | null {
-  if (root === "") return "BLIXARD_OTHER_ROOT does not name a root file system with another QEMU";
-  const [here, there] = [[program], otherQemu()].map(([file = "", ...argv]) => {
-    const text = execFileSync(file, [...argv, "--version"], { encoding: "utf8" });
-    return /version (\d+\.\d+)/.exec(text)?.[1];
-  });
-  return here === there ? `${root} has the same release of QEMU as this machine` : null;
-}
 
 describe.skipIf(reason !== null)(
   `workers with two releases of QEMU${reason === null ? "" : `: skipped, ${reason}`}`,

@@ -1,6 +1,6 @@
 /** Disks with a second copy (row D5), with real daemons and QEMU, while the guest writes and flushes all the time. */
 
-import { readFileSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
@@ -108,6 +108,21 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
       await one.start();
     }
     await expectAllInCopy();
+  });
+
+  test("keeps its owner from stopping safely until the copy has caught up", async () => {
+    const [{ node, server }, home] = [await inSync(), await owner()];
+    // No new file can be made in the place of this directory.
+    const obstacle = join(node.dataDir, "vms", writer.uuid, "copy-server", "filling.raw");
+    await eventually(() => (mkdirSync(obstacle), true), waitMs, "the copy is complete");
+    for (const { pid } of serversOf(node)) killIfThere(pid, "SIGKILL");
+    const says = (args: string, text: string) =>
+      eventually(async () => (await home.cli(args.split(" "))).stderr.includes(text), waitMs, `${args}: ${text}`);
+    await says("cluster wait --caught-up --timeout 3s", "the second copy of VM db is not in sync");
+    await says("node stop --safely", `${node.name} has no copy in sync yet`);
+    rmSync(obstacle, { recursive: true });
+    succeeded(await home.cli(["cluster", "wait", "--caught-up", "--timeout", "100s"]));
+    await expectAllInCopy(server);
   });
 
   test("runs on the worker of its copy, with every flushed write, after its machine is lost", async () => {

@@ -73,6 +73,7 @@ export function checkGoals(
     nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
   );
   const missing = groups.flatMap((group) => missingOf(group, wantedVoters, peers, goals));
+  if (goals.caughtUp) missing.push(...copiesBehind(nodes));
   if (missing.length > 0) return { done: false, state: missing.join("; ") };
   return { done: true, value: formedAnswer(groups, peers) };
 }
@@ -97,6 +98,15 @@ export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: n
     return { ...known, state: "forming", lastError: `it has applied ${own.appliedIndex} of ${target}` };
   }
   return { ...known, state: "formed", lastError: null };
+}
+
+/** Each owner is asked, because it is the first to know that a copy is behind. */
+function copiesBehind(nodes: readonly ReachedNode[]): readonly string[] {
+  const vms = nodes
+    .flatMap(({ id, status }) => status?.secondCopies.filter(({ ownerId, inSync }) => ownerId === id && !inSync) ?? [])
+    .map(({ vm }) => vm);
+  const more = vms.length > 1 ? `, and ${vms.length - 1} more` : "";
+  return vms.length === 0 ? [] : [`the second copy of VM ${vms[0]} is not in sync${more}`];
 }
 
 const countOf = ({ members }: GroupStatus, wanted: string): number =>

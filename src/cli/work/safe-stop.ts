@@ -77,7 +77,10 @@ async function transferLeadership(daemon: DaemonSession): Promise<void> {
     });
 }
 
-/** Returns null if the other voters have a quorum in every group, and those that answer have applied `targets`. */
+/**
+ * Returns null if the other voters have a quorum in every group, those that answer have applied `targets`, and no VM
+ * with a second copy depends on this node alone.
+ */
 export function stopRefusal(
   nodes: readonly ReachedNode[],
   nodeId: string,
@@ -89,6 +92,25 @@ export function stopRefusal(
     const latest = known.reduce((one, other) => (other.configurationIndex > one.configurationIndex ? other : one));
     const refusal = refusalOfGroup(latest, known, nodes, nodeId, targets.get(group) ?? 0);
     if (refusal !== null) return refusal;
+  }
+  return refusalOfCopies(nodes, nodeId);
+}
+
+function refusalOfCopies(nodes: readonly ReachedNode[], nodeId: string): StopRefusal | null {
+  const nodeOf = (id: string): ReachedNode | undefined => nodes.find((node) => node.id === id);
+  const nameOf = (id: string): string => nodeOf(id)?.name || id;
+  for (const { vm, ownerId, nodeId: keeper, inSync } of nodeOf(nodeId)?.status?.secondCopies ?? []) {
+    const other = ownerId === nodeId ? keeper : ownerId;
+    const status = nodeOf(other)?.status ?? null;
+    const isBehind = ownerId === nodeId && !inSync;
+    // A copy that is behind takes over no VM, so its worker is not needed.
+    if (!isBehind && (!inSync || status?.stopping === false)) continue;
+    const why = status === null ? "does not answer" : isBehind ? "has no copy in sync yet" : "is about to stop, too";
+    return {
+      passing: status !== null && (isBehind || nodeId < other),
+      message: `without ${nameOf(nodeId)} no worker could run VM ${vm} with its data: ${nameOf(other)} ${why}`,
+      next: `When ${nameOf(other)} runs, \`blixard cluster wait --caught-up\` waits for the copy; then try again.`,
+    };
   }
   return null;
 }

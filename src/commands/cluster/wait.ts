@@ -18,7 +18,10 @@ export default class ClusterWait extends DaemonCommand {
       helpValue: "VOTERS",
     }),
     leader: Flags.boolean({ description: "Wait until there is a leader." }),
-    "caught-up": Flags.boolean({ description: "Wait until every member has applied what is committed now." }),
+    "caught-up": Flags.boolean({
+      description:
+        "Wait until every member has applied what is committed now, and the second copies of running VMs are in sync.",
+    }),
   };
 
   override async run(): Promise<void> {

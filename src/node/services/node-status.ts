@@ -1,10 +1,13 @@
 /** Status of this node for `NodeStatus`. */
 
 import type { X509Certificate } from "node:crypto";
-import type { DriverName } from "../../machine/model/records.ts";
+import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
+import type { DriverName, NodeId } from "../../machine/model/records.ts";
+import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Storage } from "../../storage/storage.ts";
-import type { CertificateStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
+import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../transport/transport.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Probe } from "../../vm/driver.ts";
@@ -58,11 +61,22 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     writeP99Ms,
     traceCheck: parts.traceCheck?.status ?? null,
     certificates: certificatesOf(parts.keys),
+    secondCopies: secondCopiesOf(replica.machine, nodeId),
     canSign: parts.certificates.canSign,
     drivers: [...probes].map(([name, { available, reason, version: of, accel }]) => {
       return { name, available, detail: reason ?? `${of ?? ""} ${accel}`.trim() };
     }),
   };
+}
+
+function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
+  return [...machine.secondCopies].flatMap(([uuid, nodeId]) => {
+    const vm = getVmByUuid(machine, uuid);
+    if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
+    // Only a running VM fills its copy.
+    if (vm.desired !== "running" || hasNoProcess(vm)) return [];
+    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync: copyInSync(machine, vm) !== undefined }];
+  });
 }
 
 function certificatesOf({ own, authorities }: StatusParts["keys"]): readonly Init<CertificateStatus>[] {

@@ -42,8 +42,8 @@ export function volumeHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"
     deleteVolume: (request, context) => deleteVolume(parts, request, context),
     forgetVolume: (request, context) => forgetVolume(parts, request, context),
     // With TLS, the connection says which node asks.
-    linkCopy: (request, { caller }) =>
-      parts.links.serve(caller.kind === "node" ? { ...request, owner: caller.id } : request),
+    linkCopy: (request, { caller, signal }) =>
+      parts.links.serve(caller.kind === "node" ? { ...request, owner: caller.id } : request, signal),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError, withAdvice } from "../../errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
@@ -21,6 +22,10 @@ import { mayFill } from "../../worker/vms/second-copy.ts";
 /** Time for the other worker to start its server, or to make a copy durable. */
 const stepMs = 120_000;
 const checkMs = 3_000;
+/** The other worker may need this much more time, to duplicate the former copy. */
+const bytesPerMs = 20_000;
+/** A repair also sends the writes of the last one or two such periods before the failure. */
+const syncEveryMs = 60_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "watch-link" }>;
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace">;
@@ -79,8 +84,10 @@ export class CopyLinks {
     const { runs, self: owner } = this.#options;
     const { uuid, since } = request;
     const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
-    const open = { step: "open", uuid, owner, since, bytes, usedBytes: blocks * 512 };
-    const { link: name, port, key } = await peer.vm.linkCopy(open);
+    const usedBytes = blocks * 512;
+    const open = { step: "open", uuid, owner, since, bytes, usedBytes, base: await link.base() };
+    const timeoutMs = stepMs + Math.round(usedBytes / bytesPerMs);
+    const { link: name, port, key, base } = await peer.vm.linkCopy(open, { timeoutMs });
     const { host } = parseAddress(peer.address);
     // QEMU would stand still while it tries to connect.
     if ((await knock(host, port, checkMs)) !== "accepted")
@@ -90,7 +97,7 @@ export class CopyLinks {
     const over = new AbortController();
     const verdict = watchLink(link, this.#checkOf(peer, uuid, name), over.signal, signal);
     try {
-      await link.attach({ link: name, host, port, key, bytes }, ({ bytes: sent, total }) =>
+      await link.attach({ link: name, host, port, key, bytes, base }, ({ bytes: sent, total }) =>
         show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
       );
       await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name });
@@ -108,7 +115,10 @@ export class CopyLinks {
   async #watch(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal) {
     const name = await link.name();
     if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
+    const over = new AbortController();
+    void forgetRegularly(link, () => peer.vm.linkCopy({ step: "sync", uuid, link: name }), over.signal);
     const reason = await watchLink(link, this.#checkOf(peer, uuid, name), signal);
+    over.abort();
     await link.progress();
     return reason ?? "";
   }
@@ -118,19 +128,20 @@ export class CopyLinks {
   }
 
   /** Answers the owner of a VM whose second copy is here. */
-  async serve(request: LinkCopyRequest): Promise<Init<LinkCopyResponse>> {
+  async serve(request: LinkCopyRequest, signal: AbortSignal): Promise<Init<LinkCopyResponse>> {
     const { runs, copyPlace } = this.#options;
-    const { step, uuid, since, bytes, usedBytes } = request;
+    const { step, uuid, since, bytes, usedBytes, base } = request;
     if (getVmByUuid(this.#options.machine(), uuid) === undefined) throw this.#refusal();
     const server = runs.copyServer(runs.of(uuid));
     if (step === "check") return server.check(request.link).then(() => ({}));
+    if (step === "sync") return server.sync(request.link).then(() => ({}));
     return this.#vms.whileStopped(uuid, async () => {
       if (!mayFill(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
       if (step === "complete") return server.complete(request.link).then(() => ({}));
       if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       // A late request for an earlier attempt must not be taken for one of this attempt.
       const link = `${since}-${randomUUID()}`;
-      return { link, ...(await server.start({ link, bytes, usedBytes, ...copyPlace })) };
+      return { link, ...(await server.start({ link, base, bytes, usedBytes, ...copyPlace }, signal)) };
     });
   }
 
@@ -141,4 +152,10 @@ export class CopyLinks {
   #nameOf(node: NodeId): string {
     return this.#options.machine().workers.get(node)?.name ?? node;
   }
+}
+
+/** After an error, the changes only stay known for longer. */
+async function forgetRegularly(link: VmLink, makeDurable: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
+  while (await delay(syncEveryMs, true, { signal, ref: false }).catch(() => false))
+    await link.forgetDurable(makeDurable).catch(() => undefined);
 }

@@ -3,19 +3,21 @@
  * a new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would
  * do by itself although the copy may have lost writes in a power cut.
  *
- * Each link begins with an empty file. The former copy stays whole until the new one is complete.
+ * Each link writes a new file, so the former copy stays whole until the new one is complete. The file begins as a
+ * duplicate of the former copy if the owner knows what that lacks (`changed-blocks.ts`), and otherwise empty.
  */
 
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
-import { open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 
 import { UserError } from "../../errors.ts";
 import { syncDirectory } from "../../own-directory.ts";
-import type { RunDir } from "../driver.ts";
+import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { volumePath } from "../volume-file.ts";
 import { freeAt, sparedBytes } from "../volume-transfer.ts";
@@ -30,6 +32,8 @@ const pollMs = 20;
 export interface CopyOrder {
   /** Identifies the link. It is the name of the export. */
   readonly link: string;
+  /** Identifies the copy of which the owner knows the changes. */
+  readonly base: string;
   readonly bytes: number;
   /** The room that the volume takes on its owner. */
   readonly usedBytes: number;
@@ -42,16 +46,20 @@ export class CopyServer {
   /** Has the key, the pid, the messages of the server, and the copy until it is complete. */
   readonly #own: string;
   readonly #part: string;
+  /** Has the base of the copy. It is deleted with the directory, before anything else uses the copy. */
+  readonly #base: string;
 
   constructor(dir: RunDir) {
     this.#dir = dir;
     this.#own = join(dir.path, "copy-server");
     this.#part = join(this.#own, "filling.raw");
+    this.#base = join(this.#own, "base");
   }
 
-  /** Ends the former server, and starts one for an empty file. */
-  async start(order: CopyOrder): Promise<{ readonly port: number; readonly key: Buffer }> {
-    await this.end();
+  /** Ends the former server, and starts one for a new file. The result has the base only if the file has its data. */
+  async start(order: CopyOrder, signal?: AbortSignal): Promise<Pick<CopyTarget, "port" | "key" | "base">> {
+    await this.#endProcess();
+    await rm(this.#part, { force: true });
     await makeRunDirectory(this.#dir);
     if ((await freeAt(this.#dir.path)) < order.usedBytes + sparedBytes)
       throw new UserError(
@@ -64,31 +72,54 @@ export class CopyServer {
     const key = randomBytes(32);
     await writeKey(this.#own, key);
     await writeFile(join(this.#own, "link"), order.link, { mode: 0o600 });
-    const file = await open(this.#part, "w", 0o600);
-    await file.truncate(order.bytes).finally(() => file.close());
+    const base = await this.#beginFile(order, signal);
     const { first, last } = order.ports;
     const count = last - first + 1;
     // Each link begins elsewhere, so that the first attempt mostly succeeds.
     for (let tried = 0, offset = randomInt(count); tried < count; tried++) {
       const port = first + ((offset + tried) % count);
-      if (await this.#listen(order, port)) return { port, key };
+      if (await this.#listen(order, port)) return { port, key, base };
     }
     throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
       next: "Start the daemon of this worker with a larger range of --disk-ports.",
     });
   }
 
+  /** Returns the base, or "" for an empty file. A duplicate that fails or takes too long is not tried again. */
+  async #beginFile({ base, bytes }: CopyOrder, signal?: AbortSignal): Promise<string> {
+    const former = volumePath(this.#dir);
+    const fits = base !== "" && base === (await textOf(this.#base)) && bytes === (await sizeOf(former));
+    await rm(this.#base, { force: true });
+    if (fits && (await duplicate(former, this.#part, signal))) {
+      await writeFile(this.#base, base, { mode: 0o600 });
+      return base;
+    }
+    await rm(this.#part, { force: true });
+    const file = await open(this.#part, "w", 0o600);
+    await file.truncate(bytes).finally(() => file.close());
+    return "";
+  }
+
   /** Throws unless the server of this link runs, and its file system can still make writes durable. */
-  async check(link: string): Promise<void> {
+  check(link: string): Promise<void> {
+    // Otherwise the first flush of the guest would wait for the whole copy.
+    return this.#syncFile(link, this.#part);
+  }
+
+  /** Makes all durable that the server of this link has written to the complete copy. */
+  sync(link: string): Promise<void> {
+    return this.#syncFile(link, volumePath(this.#dir));
+  }
+
+  async #syncFile(link: string, path: string): Promise<void> {
     const pid = await this.#pid(link);
     if (pid === null) throw new UserError("NOT_FOUND", `its ${program} has ended`);
     try {
       await writeFile(join(this.#own, "probe"), link, { mode: 0o600, flush: true });
-      // Otherwise the first flush of the guest would wait for the whole copy.
-      const file = await open(this.#part, "r");
+      const file = await open(path, "r");
       await file.sync().finally(() => file.close());
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return; // the copy is complete
+      if ((error as NodeJS.ErrnoException).code === "ENOENT" && path === this.#part) return; // the copy is complete
       // The kernel reports a lost write only once, so no later call may succeed.
       kill(pid);
       throw new UserError("DISK_FAILED", `${this.#own} cannot be written: ${(error as Error).message}`);
@@ -102,11 +133,17 @@ export class CopyServer {
     await this.check(link);
     await rename(this.#part, volumePath(this.#dir));
     await syncDirectory(this.#dir.path);
+    if (!existsSync(this.#base)) await writeFile(this.#base, link, { mode: 0o600 });
   }
 
   /** Resolves when no server writes here any more. Deletes a copy that is not complete. */
   async end(): Promise<void> {
     if (!existsSync(this.#own)) return;
+    await this.#endProcess();
+    await rm(this.#own, { recursive: true, force: true });
+  }
+
+  async #endProcess(): Promise<void> {
     for (const end = performance.now() + endMs; ; await delay(pollMs)) {
       const pid = await this.#pid();
       if (pid === null) break;
@@ -116,7 +153,6 @@ export class CopyServer {
         });
       kill(pid);
     }
-    await rm(this.#own, { recursive: true, force: true });
   }
 
   /** Returns the pid of the server of this link, by default of the latest one, if it runs. */
@@ -158,6 +194,18 @@ export class CopyServer {
     if (said.includes("Address already in use")) return false;
     throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${startMs} ms`}`);
   }
+}
+
+/** `cp` shares the blocks where the file system can, and otherwise skips holes without reading them. */
+function duplicate(from: string, to: string, signal?: AbortSignal): Promise<boolean> {
+  return promisify(execFile)("cp", ["--reflink=auto", "--", from, to], { signal, killSignal: "SIGKILL" }).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function sizeOf(path: string): Promise<number | undefined> {
+  return (await stat(path).catch(() => undefined))?.size;
 }
 
 function textOf(path: string): Promise<string> {

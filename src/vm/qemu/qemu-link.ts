@@ -19,6 +19,7 @@ import { UserError } from "../../errors.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink } from "../driver.ts";
 import { readJson, writeJson } from "../run-directory.ts";
+import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { keyName, writeKey } from "./link-key.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import type { QmpArguments, QmpEvent } from "./qmp-client.ts";
@@ -58,6 +59,7 @@ export class QemuLink implements VmLink {
   readonly #dir: RunDir;
   readonly #qemu: LinkedQemu;
   readonly #own: RunDir;
+  readonly #changes = new ChangedBlocks((command, args) => this.#run(command, args));
   #turn: Promise<unknown> = Promise.resolve();
   #isFilling = false;
   /** Earlier events are not about the present link. */
@@ -99,7 +101,24 @@ export class QemuLink implements VmLink {
 
   /** Runs `work`, which opens the file again or changes its size, and returns true; unless there is a link. */
   unlessLinked(work: () => Promise<void>): Promise<boolean> {
-    return this.#inTurn(async () => !this.exists && (await work().then(() => true)));
+    return this.#inTurn(async () => {
+      if (this.exists) return false;
+      // A new disk may get room that was freed here, but not in the copy.
+      await this.#changes.forget();
+      await work();
+      return true;
+    });
+  }
+
+  base(): Promise<string> {
+    return this.#changes.base();
+  }
+
+  forgetDurable(makeDurable: () => Promise<unknown>): Promise<void> {
+    return this.#changes.age(async () => {
+      await makeDurable();
+      if (this.hasFailed) throw failure("a write to the copy has failed");
+    });
   }
 
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
@@ -110,6 +129,7 @@ export class QemuLink implements VmLink {
       if ((await stat(volumePath(this.#dir))).size !== target.bytes) throw failure("the disk has just grown");
       if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
     });
+    await this.#requireQuorum();
     const { link, host, port } = target;
     await writeJson(this.#own, "link.json", { link });
     const key = { "qom-type": "tls-creds-psk", id: keyObject, endpoint: "client", dir: directory, username: keyName };
@@ -120,21 +140,32 @@ export class QemuLink implements VmLink {
       this.#add(nodes.copy, { driver: "nbd", server, export: link, "tls-creds": keyObject, discard: "unmap" }),
     );
     this.#isFilling = true;
-    await this.#fillAndLink(onProgress).finally(() => (this.#isFilling = false));
+    await this.#fillAndLink(target, onProgress).finally(() => (this.#isFilling = false));
   }
 
-  /** Sends everything, then in rounds what the guest has written meanwhile. */
-  async #fillAndLink(onProgress: OnProgress): Promise<void> {
+  async #requireQuorum(): Promise<void> {
+    const trial = { driver: "quorum", "node-name": nodes.both, children: [{ driver: "null-co" }], "vote-threshold": 1 };
+    await this.#qemu.run("blockdev-add", trial, answerMs).catch((error: Error) => {
+      throw new UserError("DRIVER_UNAVAILABLE", `QEMU cannot use its block driver quorum: ${error.message}`, {
+        next: "Install a QEMU that has it, such as Debian's, on this worker, or set --replicas 1.",
+      });
+    });
+    await this.#run("blockdev-del", { "node-name": nodes.both });
+  }
+
+  /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
+  async #fillAndLink({ link, base }: CopyTarget, onProgress: OnProgress): Promise<void> {
     const file = await this.#belowTop();
-    await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: 65_536 });
-    // Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it.
-    await this.#add(nodes.source, { ...fileOptions, "read-only": true, locking: "off" });
-    await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
-    await this.#remove(nodes.source);
-    const rest = (): Promise<void> => this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap });
-    for (let round = 0; round < lastRound.after && (await this.#unsent(file)) > lastRound.bytes; round++) await rest();
+    await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
+    if (base === "") await this.#sendAll(onProgress);
+    else if (!(await this.#changes.markIn(file, bitmap, base))) throw failure("the disk has just changed");
+    const rest = (shown?: OnProgress): Promise<void> =>
+      this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap }, shown);
+    for (let round = 0; round < lastRound.after && (await this.#unsent(file)) > lastRound.bytes; round++)
+      await rest(round === 0 && base !== "" ? onProgress : undefined);
     await this.#whileStopped(async () => {
       await rest();
+      if (base === "") await this.#changes.begin(link);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
       // `quorum` shares its children with no other node, so the file is opened again.
       await this.#add(nodes.mine, { ...fileOptions, locking: "off" });
@@ -142,6 +173,13 @@ export class QemuLink implements VmLink {
       await this.#add(nodes.both, { driver: "quorum", children, "vote-threshold": 2, "read-pattern": "fifo" });
       await this.#putBelowTop(nodes.both);
     });
+  }
+
+  /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
+  async #sendAll(onProgress: OnProgress): Promise<void> {
+    await this.#add(nodes.source, { ...fileOptions, "read-only": true, locking: "off" });
+    await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
+    await this.#remove(nodes.source);
   }
 
   async #send(command: string, what: QmpArguments, onProgress?: OnProgress): Promise<void> {
@@ -169,10 +207,8 @@ export class QemuLink implements VmLink {
   }
 
   async #unsent(file: string): Promise<number> {
-    type Node = { "node-name": string; "dirty-bitmaps"?: readonly { name?: string; count: number }[] };
-    const all = (await this.#run("query-named-block-nodes", { flat: true })) as readonly Node[];
-    const bitmaps = all.find((node) => node["node-name"] === file)?.["dirty-bitmaps"];
-    return bitmaps?.find(({ name }) => name === bitmap)?.count ?? 0;
+    const bitmaps = await bitmapsOf((command, args) => this.#run(command, args), file);
+    return bitmaps.find(({ name }) => name === bitmap)?.count ?? 0;
   }
 
   async progress(): Promise<number> {

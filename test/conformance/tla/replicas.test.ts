@@ -18,9 +18,19 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
     "InSyncHasFlushed|NothingReturns",
   ],
   "a copy is reported before it is durable": ["[durable EXCEPT ![m] = file[m]]", "durable", "InSyncHasFlushed"],
+  "the marks begin with the exclusion": [
+    "open \\ {<<n, m>>}\n    /\\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone, marked>>",
+    "open \\ {<<n, m>>} /\\ marked' = [marked EXCEPT ![n].writes = issued[n] \\ file[m]]\n    /\\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone>>",
+    "InSyncHasFlushed",
+  ],
+  "writes are forgotten before they are durable": [
+    "[durable EXCEPT ![m] = @ \\cup file[m]]",
+    "durable",
+    "InSyncHasFlushed",
+  ],
   "QEMU connects again": [
     "\\/ \\E c \\in open : Break(c)",
-    "\\/ \\E c \\in open : Break(c)\n    \\/ \\E n \\in Node : \\E m \\in linked[n] : open' = open \\cup {<<n, m>>} /\\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone>>",
+    "\\/ \\E c \\in open : Break(c)\n    \\/ \\E n \\in Node : \\E m \\in linked[n] : open' = open \\cup {<<n, m>>} /\\ UNCHANGED <<disk, view, leased, runs, linked, asked, claimed, issued, file, durable, acked, gone, marked>>",
     "InSyncHasFlushed",
   ],
 };

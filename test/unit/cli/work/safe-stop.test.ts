@@ -1,9 +1,14 @@
 /** The conditions under which `node stop --safely` refuses. */
 
 import { expect, test } from "vitest";
+import { checkGoals } from "../../../../src/cli/work/cluster-wait.ts";
 import type { ReachedNode } from "../../../../src/cli/work/node-survey.ts";
 import { stopRefusal } from "../../../../src/cli/work/safe-stop.ts";
-import { readNodeStatusResponse, writeNodeStatusResponse } from "../../../../src/transport/messages.generated.ts";
+import {
+  readNodeStatusResponse,
+  type SecondCopyStatus,
+  writeNodeStatusResponse,
+} from "../../../../src/transport/messages.generated.ts";
 import { decode, encode } from "../../../../src/transport/wire.ts";
 
 interface MemberStatus {
@@ -14,6 +19,7 @@ interface MemberStatus {
   readonly leaderId?: string;
   readonly term?: number;
   readonly stopping?: true;
+  readonly secondCopies?: readonly SecondCopyStatus[];
 }
 
 /** Returns the members in the form in which a survey reports them. */
@@ -24,7 +30,7 @@ function reachedNodes(given: readonly MemberStatus[], joint = false): readonly R
     address: `127.0.0.1:${at + 1}`,
     role,
   }));
-  return given.map(({ name, off, applied = 100, leaderId = "n1", term = 3, stopping = false }, at) => {
+  return given.map(({ name, off, applied = 100, leaderId = "n1", term = 3, stopping = false, secondCopies }, at) => {
     const group = {
       group: "meta",
       members,
@@ -37,7 +43,7 @@ function reachedNodes(given: readonly MemberStatus[], joint = false): readonly R
     };
     const status = decode(
       readNodeStatusResponse,
-      encode(writeNodeStatusResponse, { nodeId: name, clusterId: "c", groups: [group], stopping }),
+      encode(writeNodeStatusResponse, { nodeId: name, clusterId: "c", groups: [group], stopping, secondCopies }),
     );
     const { id, address, role: memberRole } = members[at]!;
     return { id, name, address, memberRole, status: off ? null : status, failure: off ? "connection refused" : null };
@@ -105,4 +111,44 @@ test("learners and nodes without a cluster may always stop", () => {
     status: { ...node.status!, groups: [{ ...node.status!.groups[0]!, members: [] }] },
   }));
   expect(stopRefusal(alone, "n1", new Map())).toBeNull();
+});
+
+/** Five voters. VM db has its disk on `ownerId`, and its second copy on the other one of n1 and n2. */
+function withCopy(ownerId: "n1" | "n2", inSync: boolean, second: Partial<MemberStatus>): readonly MemberStatus[] {
+  const secondCopies = [{ vm: "db", ownerId, nodeId: ownerId === "n1" ? "n2" : "n1", inSync }];
+  return [
+    { name: "n1", secondCopies },
+    { name: "n2", secondCopies, ...second },
+    { name: "n3" },
+    { name: "n4" },
+    { name: "n5" },
+  ];
+}
+
+test.for([
+  ["n1", true, {}, null],
+  ["n1", false, {}, "n2 has no copy in sync yet"],
+  ["n1", false, { off: true }, "n2 does not answer"],
+  ["n1", true, { off: true }, "n2 does not answer"],
+  ["n1", true, { stopping: true }, "n2 is about to stop, too"],
+  ["n2", true, {}, null],
+  ["n2", false, {}, null],
+  ["n2", false, { off: true }, null],
+  ["n2", true, { off: true }, "n2 does not answer"],
+  ["n2", true, { stopping: true }, "n2 is about to stop, too"],
+] as const)("n1 stops beside a VM on %s whose copy is in sync: %s; n2 is %j", ([owner, inSync, second, why]) => {
+  expect(refusal(withCopy(owner, inSync, second))?.message ?? null).toBe(
+    why && `without n1 no worker could run VM db with its data: ${why}`,
+  );
+});
+
+test("`cluster wait --caught-up` waits for second copies, and other goals do not", () => {
+  const check = (inSync: boolean, caughtUp: boolean) =>
+    checkGoals(
+      { nodes: reachedNodes(withCopy("n2", inSync, {})), wantedVoters: 0 },
+      { formed: 5, leader: true, caughtUp },
+      new Map(),
+    );
+  expect(check(false, true)).toEqual({ done: false, state: "the second copy of VM db is not in sync" });
+  expect([check(true, true).done, check(false, false).done]).toEqual([true, true]);
 });

@@ -1,0 +1,92 @@
+/**
+ * Knows which blocks the second copy of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
+ *
+ * QEMU marks each write in bitmaps on `top`, when both files have answered it. The oldest bitmap names all that was not
+ * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: the base is the link
+ * that has sent the whole volume. They last as long as QEMU.
+ */
+
+import { volumeNode } from "./qemu-arguments.ts";
+import type { QmpArguments } from "./qmp-client.ts";
+
+export const bitmapBytes = 65_536;
+/** One more than needed: if the copy could not make a write durable, QEMU may be the only one to hear of it. */
+const mostBitmaps = 3;
+
+type Run = (command: string, args: QmpArguments) => Promise<unknown>;
+
+interface Bitmap {
+  readonly name?: string;
+  /** Marked bytes. */
+  readonly count: number;
+}
+
+export async function bitmapsOf(run: Run, node: string): Promise<readonly Bitmap[]> {
+  type Node = { readonly "node-name": string; readonly "dirty-bitmaps"?: readonly Bitmap[] };
+  const all = (await run("query-named-block-nodes", { flat: true })) as readonly Node[];
+  return all.find((one) => one["node-name"] === node)?.["dirty-bitmaps"] ?? [];
+}
+
+export class ChangedBlocks {
+  readonly #run: Run;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  /** Returns the base, or "" if nothing is known about any copy. */
+  async base(): Promise<string> {
+    return (await this.#all())[0]?.base ?? "";
+  }
+
+  /** Must be called while the guest is stopped, and the copy is equal to the volume. */
+  async begin(base: string): Promise<void> {
+    await this.forget();
+    await this.#add(base, 0);
+  }
+
+  async forget(): Promise<void> {
+    // The oldest one goes last, because a later one alone would name too little.
+    for (const { name } of (await this.#all()).toReversed()) await this.#remove(name);
+  }
+
+  /** Marks in another bitmap what the copy of this base may lack. Returns false if that is not known. */
+  async markIn(node: string, target: string, base: string): Promise<boolean> {
+    const [oldest] = await this.#all();
+    if (oldest?.base !== base) return false;
+    await this.#run("block-dirty-bitmap-merge", { node, target, bitmaps: [{ node: volumeNode, name: oldest.name }] });
+    return true;
+  }
+
+  /** Forgets the oldest writes, if `makeDurable` resolves. May be called only while the guest writes the copy. */
+  async age(makeDurable: () => Promise<void>): Promise<void> {
+    const all = await this.#all();
+    const [oldest, newest] = [all[0], all.at(-1)];
+    if (oldest === undefined || newest === undefined) return;
+    if (all.length < mostBitmaps) await this.#add(newest.base, newest.number + 1);
+    await makeDurable();
+    if (all.length >= mostBitmaps - 1) await this.#remove(oldest.name);
+  }
+
+  /** Returns the bitmaps, the oldest first. */
+  async #all(): Promise<readonly { readonly name: string; readonly base: string; readonly number: number }[]> {
+    return (await bitmapsOf(this.#run, volumeNode))
+      .flatMap(({ name = "" }) => {
+        const [base = "", number] = name.split("/");
+        return number === undefined ? [] : [{ name, base, number: Number(number) }];
+      })
+      .sort((one, other) => one.number - other.number);
+  }
+
+  #add(base: string, number: number): Promise<unknown> {
+    return this.#run("block-dirty-bitmap-add", {
+      node: volumeNode,
+      name: `${base}/${number}`,
+      granularity: bitmapBytes,
+    });
+  }
+
+  #remove(name: string): Promise<unknown> {
+    return this.#run("block-dirty-bitmap-remove", { node: volumeNode, name });
+  }
+}

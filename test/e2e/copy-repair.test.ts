@@ -1,0 +1,169 @@
+/**
+ * A real QEMU without a guest writes a second copy through a real `qemu-nbd`, also of another release. A repair sends
+ * only what the copy may lack.
+ */
+
+import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
+import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
+import { type LinkedQemu, QemuLink } from "../../src/vm/qemu/qemu-link.ts";
+import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
+import { missingProgram } from "../optional-programs.ts";
+import { eventually } from "./eventually.ts";
+import { missingRoot, otherQemu } from "./other-qemu.ts";
+
+const mib = 2 ** 20;
+const bytes = 32 * mib;
+const waitMs = 60_000;
+const reason = missingProgram("qemu-system-x86_64", "qemu-nbd");
+
+/** Starts QEMU on a volume whose first 16 MiB have data. `other`: the side that has the other release. */
+async function pair(other?: "owner" | "copy") {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-repair-"));
+  const [home, keeper] = [join(directory, "home"), join(directory, "keeper")];
+  const [volume, copy] = [join(home, "disk.raw"), join(keeper, "disk.raw")];
+  mkdirSync(home);
+  writeFileSync(volume, Buffer.alloc(16 * mib, 1));
+  truncateSync(volume, bytes);
+  if (other === "copy") {
+    writeFileSync(join(directory, "qemu-nbd"), `#!/bin/sh\nexec ${otherQemu("qemu-nbd").join(" ")} "$@"\n`, {
+      mode: 0o755,
+    });
+    vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
+  }
+  const [program = "", ...argv] = other === "owner" ? otherQemu() : ["qemu-system-x86_64"];
+  const machine = "-M none -nodefaults -display none -qmp unix:qmp.sock,server=on,wait=off -blockdev".split(" ");
+  const qemu = spawn(program, [...argv, ...machine, JSON.stringify(volumeBlockdev("top", "disk.raw"))], {
+    cwd: home,
+    stdio: "ignore",
+  });
+  const server = new CopyServer({ path: keeper });
+  onTestFinished(async () => {
+    vi.unstubAllEnvs();
+    qemu.kill("SIGKILL");
+    await server.end();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const qmp = await eventually(() => QmpClient.connect({ path: home }, "qmp.sock", waitMs, () => {}), waitMs, "QEMU");
+  const run = vi.fn<LinkedQemu["run"]>((...call) => qmp.execute(...call));
+  const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, run, isHeld: () => false });
+  let [link, name] = [newLink(), ""];
+  return {
+    volume,
+    copy,
+    server,
+    run,
+    link: () => link,
+    restartDaemon: () => void (link = newLink()),
+    /** Fills the MiB at `at` with `value`. */
+    write: (at: number, value: number) =>
+      run("human-monitor-command", { "command-line": `qemu-io top "write -q -P ${value} ${at}M 1M"` }, waitMs),
+    age: () => link.forgetDurable(() => server.sync(name)),
+    /** Links the copy. Returns the MiB that a repair has sent, or "all". */
+    async connect(): Promise<number | "all"> {
+      name = randomUUID();
+      const place = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
+      const ports = { first: 7300, last: 7999 };
+      const target = await server.start({ ...place, base: await link.base(), usedBytes: 0, ports });
+      let sent = 0;
+      await link.attach({ ...place, ...target }, ({ total }) => (sent = total / mib));
+      await server.complete(name);
+      expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
+      return target.base === "" ? "all" : sent;
+    },
+  };
+}
+
+describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ? "" : `: skipped, ${reason}`}`, () => {
+  const releases = reason === null && missingRoot() === null ? (["owner", "copy"] as const) : [];
+
+  test.for([undefined, ...releases])(
+    "sends only the recent writes, also after a power cut of the copy (other release: %s)",
+    async (other) => {
+      const { copy, write, connect, age, link, restartDaemon } = await pair(other);
+      expect(await connect()).toBe("all");
+      await write(0, 2);
+      await age();
+      await write(2, 3);
+      await age();
+      const durable = readFileSync(copy);
+      await write(4, 4);
+      expect(readFileSync(copy)[4 * mib]).toBe(4);
+      await link().detach();
+      writeFileSync(copy, durable.subarray(0, 16 * mib), { flag: "r+" });
+      await write(20, 5);
+      restartDaemon();
+      expect(await connect()).toBe(3);
+      expect(statSync(copy).blocks * 512).toBeLessThan(20 * mib);
+      await write(6, 6);
+      await link().detach();
+      expect(await connect()).toBe(4);
+    },
+  );
+
+  test("forgets no write while the copy cannot make it durable", async () => {
+    const { copy, write, connect, link } = await pair();
+    await connect();
+    const durable = readFileSync(copy);
+    for (const at of [0, 2, 4, 6]) {
+      await write(at, 2);
+      await expect(link().forgetDurable(() => Promise.reject(new Error("no answer")))).rejects.toThrow("no answer");
+    }
+    await link().detach();
+    writeFileSync(copy, durable);
+    expect(await connect()).toBe(4);
+  });
+
+  test("leaves the former copy whole until the new one is complete, and goes on after an interruption", async () => {
+    const { copy, write, connect, link, server } = await pair();
+    await connect();
+    await link().detach();
+    const former = readFileSync(copy);
+    await write(0, 2);
+    await write(2, 2);
+    vi.spyOn(server, "complete").mockRejectedValueOnce(new Error("interrupted"));
+    await expect(connect()).rejects.toThrow("interrupted");
+    await write(4, 2);
+    await link().detach();
+    expect(readFileSync(copy).equals(former)).toBe(true);
+    expect(await connect()).toBe(3);
+  });
+
+  type Pair = Awaited<ReturnType<typeof pair>>;
+  const changes: Record<string, (pair: Pair) => unknown> = {
+    "its worker has used the copy": ({ server, copy }) =>
+      server.end().then(() => writeFileSync(copy, Buffer.alloc(bytes, 9))),
+    "the copy is gone": ({ copy }) => rmSync(copy),
+    "the copy has another size": ({ copy }) => truncateSync(copy, mib),
+    "the volume was changed without QEMU": ({ link, volume }) =>
+      link().unlessLinked(async () => writeFileSync(volume, "new", { flag: "r+" })),
+  };
+
+  test.for(Object.entries(changes))("sends everything if %s", async ([, change]) => {
+    const both = await pair();
+    await both.connect();
+    await both.link().detach();
+    await change(both);
+    expect(await both.connect()).toBe("all");
+  });
+
+  test("is refused before anything is sent if QEMU has no driver `quorum`", async () => {
+    const { run, connect, link } = await pair();
+    const real = run.getMockImplementation()!;
+    run.mockImplementation((command, args, ...more) =>
+      real(command, args["driver"] === "quorum" ? { ...args, driver: "absent" } : args, ...more),
+    );
+    await expect(connect()).rejects.toMatchObject({
+      code: "DRIVER_UNAVAILABLE",
+      message: expect.stringMatching(/quorum/),
+    });
+    expect(run.mock.calls.map(([command]) => command)).not.toContain("blockdev-mirror");
+    await link().detach();
+    expect(link().exists).toBe(false);
+  });
+});
