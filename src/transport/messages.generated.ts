@@ -5073,6 +5073,7 @@ export interface VmDiskRequest {
   readonly move: number;
   readonly first: number;
   readonly hashes: Buffer;
+  readonly forSecondCopy: boolean;
 }
 
 export function writeVmDiskRequest(writer: Writer, message: Init<VmDiskRequest>): void {
@@ -5081,6 +5082,7 @@ export function writeVmDiskRequest(writer: Writer, message: Init<VmDiskRequest>)
   if (message.move) writer.uint(24, message.move);
   if (message.first) writer.uint(32, message.first);
   if (message.hashes !== undefined && message.hashes.length > 0) writer.bytes(42, message.hashes);
+  if (message.forSecondCopy) writer.bool(80, message.forSecondCopy);
 }
 
 export function readVmDiskRequest(reader: Reader, end: number): VmDiskRequest {
@@ -5089,6 +5091,7 @@ export function readVmDiskRequest(reader: Reader, end: number): VmDiskRequest {
   let move: number = 0;
   let first: number = 0;
   let hashes: Buffer = noBytes;
+  let forSecondCopy: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5107,12 +5110,15 @@ export function readVmDiskRequest(reader: Reader, end: number): VmDiskRequest {
       case 42:
         hashes = reader.bytes();
         break;
+      case 80:
+        forSecondCopy = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, uuid, move, first, hashes };
+  return { name, uuid, move, first, hashes, forSecondCopy };
 }
 
 export interface VmDiskPiece {
@@ -5700,6 +5706,7 @@ export interface LinkCopyRequest {
   readonly usedBytes: number;
   readonly link: string;
   readonly base: string;
+  readonly isNew: boolean;
 }
 
 export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyRequest>): void {
@@ -5711,6 +5718,7 @@ export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyReque
   if (message.usedBytes) writer.uint(48, message.usedBytes);
   if (message.link) writer.string(58, message.link);
   if (message.base) writer.string(66, message.base);
+  if (message.isNew) writer.bool(72, message.isNew);
 }
 
 export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyRequest {
@@ -5722,6 +5730,7 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
   let usedBytes: number = 0;
   let link: string = "";
   let base: string = "";
+  let isNew: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5749,12 +5758,15 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
       case 66:
         base = reader.string("base");
         break;
+      case 72:
+        isNew = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { step, uuid, owner, since, bytes, usedBytes, link, base };
+  return { step, uuid, owner, since, bytes, usedBytes, link, base, isNew };
 }
 
 export interface LinkCopyResponse {

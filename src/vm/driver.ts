@@ -90,7 +90,7 @@ export interface CopyTarget {
   readonly port: number;
   readonly key: Uint8Array;
   readonly bytes: number;
-  /** The result of `VmLink.base` if the file begins as that copy; "" if it is empty. */
+  /** That of `VmLink.base` if the file lacks only its changes; "" if it is empty. */
   readonly base: string;
 }
 
@@ -103,8 +103,8 @@ export interface VmLink {
   onFailure: () => void;
   /** Returns the name of the link if the guest writes the copy; otherwise null. */
   name(): Promise<string | null>;
-  /** Identifies the copy of which the changes are known; "" if there is none. */
-  base(): Promise<string>;
+  /** Identifies the copy of which the changes are known. If there is none, they are known from now on. */
+  base(): Promise<{ readonly base: string; readonly isNew: boolean }>;
   /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */
   forgetDurable(makeDurable: () => Promise<unknown>): Promise<void>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */

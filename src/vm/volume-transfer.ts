@@ -51,7 +51,7 @@ export interface VolumeProgress {
   readonly sent: number;
 }
 
-/** Answers a request for a section. No VM may be using the volume. */
+/** Answers a request for a section. If a VM uses the volume, the caller must also get what it writes meanwhile. */
 export async function* readSection(path: string, request: SectionRequest): AsyncGenerator<VolumePiece> {
   // The data must be durable here as well; otherwise a power failure could make the two copies differ.
   await syncVolume(path);
@@ -134,6 +134,8 @@ function copyOf(chunk: Buffer): Buffer {
 export interface ReceiveOptions {
   /** Path of the complete copy. An older copy at this path is replaced when the new one is complete. */
   readonly path: string;
+  /** Path of an older copy that stays. Default: `path`. */
+  readonly older?: string;
   readonly ask: (request: SectionRequest) => AsyncIterable<VolumePiece>;
   readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
   /** How a user can use another worker if this one cannot store the volume. Default: move the VM. */
@@ -194,7 +196,7 @@ class IncompleteCopy {
   }
 
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
-    const older = await ChunkReader.open(options.path).catch((error: NodeJS.ErrnoException) => {
+    const older = await ChunkReader.open(options.older ?? options.path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === "ENOENT") return null;
       throw error;
     });

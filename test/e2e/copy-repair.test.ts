@@ -16,6 +16,7 @@ import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { missingRoot, otherQemu } from "./other-qemu.ts";
+import { readSection, type SectionRequest } from "../../src/vm/volume-transfer.ts";
 
 const mib = 2 ** 20;
 const bytes = 32 * mib;
@@ -53,7 +54,19 @@ async function pair(other?: "owner" | "copy") {
   const run = vi.fn<LinkedQemu["run"]>((...call) => qmp.execute(...call));
   const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, run, isHeld: () => false });
   let [link, name] = [newLink(), ""];
+  /** The places of the chunks that comparisons have fetched. */
+  const fetched: number[] = [];
+  const afterSection = vi.fn<() => unknown>();
+  async function* compare(section: SectionRequest) {
+    for await (const piece of readSection(volume, section)) {
+      if (piece.kind === "chunk") fetched.push(piece.place);
+      if (piece.kind === "end") await afterSection();
+      yield piece;
+    }
+  }
   return {
+    fetched,
+    afterSection,
     volume,
     copy,
     server,
@@ -68,11 +81,12 @@ async function pair(other?: "owner" | "copy") {
     async connect(): Promise<number | "all"> {
       name = randomUUID();
       const place = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
+      const { base, isNew } = await link.base();
       const ports = { first: 7300, last: 7999 };
-      const target = await server.start({ ...place, base: await link.base(), usedBytes: 0, ports });
+      const target = await server.start({ ...place, base, compare: isNew ? compare : undefined, usedBytes: 0, ports });
       let sent = 0;
       await link.attach({ ...place, ...target }, ({ total }) => (sent = total / mib));
-      await server.complete(name);
+      await server.complete(name, target.base);
       expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
       return target.base === "" ? "all" : sent;
     },
@@ -134,14 +148,36 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
     expect(await connect()).toBe(3);
   });
 
+  test("compares hashes if the changes are not known, and also sends what is written meanwhile", async () => {
+    const { volume, copy, write, connect, link, fetched, afterSection } = await pair();
+    await connect();
+    await link().detach();
+    await link().unlessLinked(async () => writeFileSync(volume, "new", { flag: "r+" }));
+    await write(20, 2);
+    writeFileSync(copy, Buffer.alloc(2 * mib, 1).fill(0, mib + 5, mib + 6), { flag: "r+" });
+    afterSection.mockImplementationOnce(() => write(8, 3).then(() => write(24, 3)));
+    expect([await connect(), fetched]).toEqual([2, [0, 1, 20]]);
+    await link().detach();
+    await write(10, 4);
+    expect([await connect(), fetched.length]).toEqual([3, 3]);
+  });
+
+  test("sends everything after a comparison that has failed", async () => {
+    const { write, connect, link, afterSection } = await pair();
+    await connect();
+    await link().detach();
+    await link().unlessLinked(() => write(0, 2).then(() => {}));
+    afterSection.mockRejectedValueOnce(new Error("interrupted"));
+    await expect(connect()).rejects.toThrow("interrupted");
+    expect(await connect()).toBe("all");
+  });
+
   type Pair = Awaited<ReturnType<typeof pair>>;
   const changes: Record<string, (pair: Pair) => unknown> = {
     "its worker has used the copy": ({ server, copy }) =>
       server.end().then(() => writeFileSync(copy, Buffer.alloc(bytes, 9))),
     "the copy is gone": ({ copy }) => rmSync(copy),
     "the copy has another size": ({ copy }) => truncateSync(copy, mib),
-    "the volume was changed without QEMU": ({ link, volume }) =>
-      link().unlessLinked(async () => writeFileSync(volume, "new", { flag: "r+" })),
   };
 
   test.for(Object.entries(changes))("sends everything if %s", async ([, change]) => {

@@ -84,9 +84,11 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
   test.for(["SIGKILL", "SIGSTOP"] as const)(
     "goes on after %s to the server of its copy, which comes back",
     async (signal) => {
-      const { server } = await inSync();
+      const { node, server } = await inSync();
+      const logged = node.log.length;
       killIfThere(server, signal);
       await expectAllInCopy(server);
+      expect(node.log.slice(logged)).toMatch(/"from":"duplicate"/);
       expect(await events()).toMatch(
         signal === "SIGKILL" ? /falls behind: (a write|its qemu-nbd)/ : /not answered for 5 s/,
       );
@@ -158,6 +160,15 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await cluster.any.json(["snapshot", "create", "db", "second"]);
     await cluster.any.json(["snapshot", "restore", "db", "second", "--yes"]);
     expect((await cluster.vm("db")).secondCopy.state).toBe("behind");
+  });
+
+  test("compares its copy at the next start", async () => {
+    const node = cluster.node((await cluster.vm("db")).secondCopy.worker);
+    const logged = node.log.length;
+    await cluster.any.json(["vm", "start", "db"]);
+    await inSync();
+    expect(node.log.slice(logged)).toMatch(/"from":"comparison"/);
+    expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
   });
 
   test("leaves no file and no server behind when it is deleted", async () => {

@@ -17,18 +17,20 @@ import { knock } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
+import type { SectionRequest } from "../../vm/volume-transfer.ts";
+import { volumePieces } from "./volume-pieces.ts";
 import { mayFill } from "../../worker/vms/second-copy.ts";
 
 /** Time for the other worker to start its server, or to make a copy durable. */
 const stepMs = 120_000;
 const checkMs = 3_000;
-/** The other worker may need this much more time, to duplicate the former copy. */
+/** The other worker may need this much more time, to duplicate or compare the former copy. */
 const bytesPerMs = 20_000;
 /** A repair also sends the writes of the last one or two such periods before the failure. */
 const syncEveryMs = 60_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "watch-link" }>;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
 
 export class CopyLinks {
   readonly #options: Options;
@@ -85,7 +87,8 @@ export class CopyLinks {
     const { uuid, since } = request;
     const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
     const usedBytes = blocks * 512;
-    const open = { step: "open", uuid, owner, since, bytes, usedBytes, base: await link.base() };
+    const open = { step: "open", uuid, owner, since, bytes, usedBytes, ...(await link.base()) };
+    show("is being prepared");
     const timeoutMs = stepMs + Math.round(usedBytes / bytesPerMs);
     const { link: name, port, key, base } = await peer.vm.linkCopy(open, { timeoutMs });
     const { host } = parseAddress(peer.address);
@@ -100,7 +103,7 @@ export class CopyLinks {
       await link.attach({ link: name, host, port, key, bytes, base }, ({ bytes: sent, total }) =>
         show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
       );
-      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name });
+      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
     } catch (error) {
       over.abort();
       const reason = await verdict;
@@ -137,12 +140,29 @@ export class CopyLinks {
     if (step === "sync") return server.sync(request.link).then(() => ({}));
     return this.#vms.whileStopped(uuid, async () => {
       if (!mayFill(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
-      if (step === "complete") return server.complete(request.link).then(() => ({}));
+      if (step === "complete") return server.complete(request.link, base).then(() => ({}));
       if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       // A late request for an earlier attempt must not be taken for one of this attempt.
       const link = `${since}-${randomUUID()}`;
-      return { link, ...(await server.start({ link, base, bytes, usedBytes, ...copyPlace }, signal)) };
+      const compare = request.isNew ? (section: SectionRequest) => this.#fetch(request, section, signal) : undefined;
+      const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, signal);
+      const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";
+      this.#options.log.info("a second copy is being filled", { uuid, from });
+      return { link, ...target };
     });
+  }
+
+  /** Asks the owner for the chunks of a section that differ. */
+  async *#fetch({ uuid, owner, since }: LinkCopyRequest, { first, hashes }: SectionRequest, signal: AbortSignal) {
+    const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name;
+    const peer = this.#options.dialNode(owner, stepMs);
+    if (peer === null) throw this.#refusal();
+    try {
+      const asked = { name, uuid, move: since, forSecondCopy: true, first, hashes: Buffer.from(hashes) };
+      yield* volumePieces(peer.vm.readDisk(asked), signal);
+    } finally {
+      peer.close();
+    }
   }
 
   #refusal(): UserError {

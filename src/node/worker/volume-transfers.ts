@@ -2,7 +2,7 @@
 
 import { UserError, withAdvice } from "../../errors.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
-import { getVm } from "../../machine/state/query.ts";
+import { getVm, secondCopyOf } from "../../machine/state/query.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../workload-name.ts";
@@ -84,13 +84,16 @@ export class VolumeTransfers {
   }
 
   /**
-   * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume.
+   * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume;
+   * only a second copy gets such changes afterwards.
    */
-  async *serve({ name, uuid, move, first, hashes }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+  async *serve({ name, uuid, move, first, hashes, forSecondCopy }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const { self, machine, runs } = this.#options;
     const vm = getVm(machine(), name);
+    const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
+    if (forSecondCopy && isCompared) return yield* readSection(runs.volumeOf(runs.of(uuid)), { first, hashes });
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
-    if (!isOpen || this.#vms.isInUse(uuid))
+    if (forSecondCopy || !isOpen || this.#vms.isInUse(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
     for await (const piece of readSection(runs.volumeOf(runs.of(uuid)), { first, hashes })) {
       // `vm status` requests the progress from the owner.

@@ -2,8 +2,8 @@
  * Knows which blocks the second copy of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
  *
  * QEMU marks each write in bitmaps on `top`, when both files have answered it. The oldest bitmap names all that was not
- * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: the base is the link
- * that has sent the whole volume. They last as long as QEMU.
+ * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: a new base begins
+ * whenever the whole volume is sent or compared. They last as long as QEMU.
  */
 
 import { volumeNode } from "./qemu-arguments.ts";
@@ -39,7 +39,7 @@ export class ChangedBlocks {
     return (await this.#all())[0]?.base ?? "";
   }
 
-  /** Must be called while the guest is stopped, and the copy is equal to the volume. */
+  /** Marks all later writes. The copy of this base must get all earlier ones in another way. */
   async begin(base: string): Promise<void> {
     await this.forget();
     await this.#add(base, 0);

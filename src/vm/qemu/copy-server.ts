@@ -4,7 +4,8 @@
  * do by itself although the copy may have lost writes in a power cut.
  *
  * Each link writes a new file, so the former copy stays whole until the new one is complete. The file begins as a
- * duplicate of the former copy if the owner knows what that lacks (`changed-blocks.ts`), and otherwise empty.
+ * duplicate of the former copy if the owner knows what that lacks (`changed-blocks.ts`). After a start of the VM it
+ * does not, and the chunks whose hashes differ are fetched. Without a former copy the file begins empty.
  */
 
 import { execFile, spawn } from "node:child_process";
@@ -20,7 +21,7 @@ import { syncDirectory } from "../../own-directory.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { volumePath } from "../volume-file.ts";
-import { freeAt, sparedBytes } from "../volume-transfer.ts";
+import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes } from "../volume-transfer.ts";
 import { writeKey } from "./link-key.ts";
 import { option } from "./qemu-arguments.ts";
 
@@ -34,6 +35,8 @@ export interface CopyOrder {
   readonly link: string;
   /** Identifies the copy of which the owner knows the changes. */
   readonly base: string;
+  /** Asks the owner for chunks. Present if the base is new: the owner knows only the changes from now on. */
+  readonly compare?: ReceiveOptions["ask"] | undefined;
   readonly bytes: number;
   /** The room that the volume takes on its owner. */
   readonly usedBytes: number;
@@ -59,7 +62,7 @@ export class CopyServer {
   /** Ends the former server, and starts one for a new file. The result has the base only if the file has its data. */
   async start(order: CopyOrder, signal?: AbortSignal): Promise<Pick<CopyTarget, "port" | "key" | "base">> {
     await this.#endProcess();
-    await rm(this.#part, { force: true });
+    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true });
     await makeRunDirectory(this.#dir);
     if ((await freeAt(this.#dir.path)) < order.usedBytes + sparedBytes)
       throw new UserError(
@@ -86,10 +89,16 @@ export class CopyServer {
   }
 
   /** Returns the base, or "" for an empty file. A duplicate that fails or takes too long is not tried again. */
-  async #beginFile({ base, bytes }: CopyOrder, signal?: AbortSignal): Promise<string> {
+  async #beginFile({ base, bytes, compare }: CopyOrder, signal?: AbortSignal): Promise<string> {
     const former = volumePath(this.#dir);
-    const fits = base !== "" && base === (await textOf(this.#base)) && bytes === (await sizeOf(former));
+    const formerBytes = await sizeOf(former);
+    const fits = base !== "" && base === (await textOf(this.#base)) && bytes === formerBytes;
     await rm(this.#base, { force: true });
+    if (compare !== undefined && formerBytes !== undefined) {
+      const other = "drain this worker, so that another one gets the copy";
+      await receiveVolume({ path: this.#part, older: former, ask: compare, other });
+      return base;
+    }
     if (fits && (await duplicate(former, this.#part, signal))) {
       await writeFile(this.#base, base, { mode: 0o600 });
       return base;
@@ -126,14 +135,17 @@ export class CopyServer {
     }
   }
 
-  /** Makes the filled copy durable, and puts it in the place of the former one. The server keeps it open. */
-  async complete(link: string): Promise<void> {
+  /**
+   * Makes the filled copy durable, and puts it in the place of the former one. The server keeps it open.
+   * `base` is the result of `start`.
+   */
+  async complete(link: string, base: string): Promise<void> {
     // The first call may take long. The second one also notices what another call has found meanwhile.
     await this.check(link);
     await this.check(link);
     await rename(this.#part, volumePath(this.#dir));
     await syncDirectory(this.#dir.path);
-    if (!existsSync(this.#base)) await writeFile(this.#base, link, { mode: 0o600 });
+    await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 
   /** Resolves when no server writes here any more. Deletes a copy that is not complete. */

@@ -9,6 +9,7 @@
  * All of this is below `top`, so devices, ranges and holds of the volume do not notice it.
  */
 
+import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
 import { rm, stat } from "node:fs/promises";
@@ -110,8 +111,14 @@ export class QemuLink implements VmLink {
     });
   }
 
-  base(): Promise<string> {
-    return this.#changes.base();
+  base(): Promise<{ readonly base: string; readonly isNew: boolean }> {
+    return this.#inTurn(async () => {
+      const known = await this.#changes.base();
+      if (known !== "") return { base: known, isNew: false };
+      const base = randomUUID();
+      await this.#changes.begin(base);
+      return { base, isNew: true };
+    });
   }
 
   forgetDurable(makeDurable: () => Promise<unknown>): Promise<void> {
