@@ -47,7 +47,7 @@ export function run<Value>(task: Task<Value>, done: (value: Value) => void, fail
   advance(() => task.next());
 }
 
-/** Runs a task for which nobody waits. An error in it is a bug, and is not caught. */
+/** Starts a task in the background. If it throws, that is a bug, so the error is not caught. */
 export function spawn(task: Task<void>): void {
   run(
     task,

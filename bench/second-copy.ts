@@ -1,0 +1,132 @@
+/**
+ * What a second copy costs, with real daemons and microVMs: `npm run bench:copy -- --rounds 5`. Two equal guests, one of
+ * them with a copy, do the same work in turn. Then the copy fails, and at last the machine of the VM.
+ */
+
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
+
+import { Cluster } from "../test/e2e/cluster.ts";
+import { eventually } from "../test/e2e/eventually.ts";
+import { endProcessesIn, guardProcessesIn, killIfThere, processesIn } from "../test/e2e/own-processes.ts";
+import { succeeded } from "../test/e2e/program.ts";
+import { median } from "./medians.ts";
+
+const { values } = parseArgs({ options: { rounds: { type: "string", default: "5" } } });
+const rounds = Number(values.rounds);
+const waitMs = 300_000;
+const log = (line: string): void => void process.stdout.write(`${line}\n`);
+
+/** With `write through`, QEMU flushes each write. */
+const cache = (mode: string): string => `echo 'write ${mode}' > /sys/block/vda/cache_type`;
+const write = "dd if=/dev/zero of=/dev/vda oflag=direct";
+const works: Readonly<Record<string, readonly [prepare: string, work: string]>> = {
+  "1,000 writes of 4 KiB, each flushed": [cache("through"), `${write} bs=4k count=1000`],
+  "2,000 writes of 4 KiB, one flush": [cache("back"), `${write} bs=4k count=2000 conv=fsync`],
+  "128 writes of 1 MiB, one flush": [cache("back"), `${write} bs=1M count=128 conv=fsync`],
+  "2,000 reads of 4 KiB": [":", "dd if=/dev/vda of=/dev/null iflag=direct bs=4k count=2000"],
+};
+
+const directory = mkdtempSync(join(tmpdir(), "blixard-bench-copy-"));
+const lastWill = guardProcessesIn(directory);
+const cluster = new Cluster(directory);
+const inGuest = async (vm: string, script: string): Promise<string> =>
+  succeeded(await cluster.any.cli(["vm", "exec", vm, "--timeout", "120s", "--", "sh", "-ec", script])).stdout;
+const copyIs = (state: string): Promise<unknown> =>
+  eventually(async () => (await cluster.vm("two")).secondCopy.state === state, waitMs, `the copy is ${state}`);
+
+async function secondsOf(vm: string, [prepare, work]: readonly [string, string]): Promise<number> {
+  const script = `${prepare}; read a x </proc/uptime; ${work} 2>/dev/null; read b x </proc/uptime; echo $a $b`;
+  const [from = 0, to = 0] = (await inGuest(vm, script)).split(" ").map(Number);
+  return to - from;
+}
+
+async function compareGuests(): Promise<void> {
+  for (const [title, work] of Object.entries(works)) {
+    const pairs: (readonly [number, number])[] = [];
+    for (let round = 0; round < rounds; round++)
+      pairs.push([await secondsOf("one", work), await secondsOf("two", work)]);
+    const [one, two, ratio] = [pairs.map(([a]) => a), pairs.map(([, b]) => b), pairs.map(([a, b]) => b / a)].map(
+      (all) => median(all).toFixed(2),
+    );
+    log(`${title}: ${one} s with one copy, ${two} s with two, × ${ratio}`);
+  }
+}
+
+/** Returns the longest time for which the file was not written, until `done` resolves. */
+async function longestGapMs(path: string, done: Promise<unknown>): Promise<number> {
+  const over = new AbortController();
+  void done.catch(() => undefined).then(() => over.abort());
+  let [writtenMs, longestMs] = [Date.now(), 0];
+  for (; !over.signal.aborted; await delay(1)) {
+    const { mtimeMs } = statSync(path);
+    [writtenMs, longestMs] = [Math.max(writtenMs, mtimeMs), Math.max(longestMs, mtimeMs - writtenMs)];
+  }
+  await done;
+  return longestMs;
+}
+
+async function failCopy(): Promise<void> {
+  const { uuid, ownerName, secondCopy } = await cluster.vm("two");
+  const volume = join(cluster.node(ownerName).dataDir, "vms", uuid, "disk.raw");
+  await inGuest("two", `while ${write} bs=4k count=4000; do :; done >/dev/null 2>&1 &`);
+  const servers = () =>
+    processesIn(cluster.node(secondCopy.worker).dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
+  for (const [title, signal] of [
+    ["no failure", undefined],
+    ["the copy dies", "SIGKILL"],
+    ["the copy hangs", "SIGSTOP"],
+  ] as const) {
+    const gaps: number[] = [];
+    for (let round = 0; round < rounds; round++) {
+      if (signal !== undefined) for (const { pid } of servers()) killIfThere(pid, signal);
+      const repaired = signal === undefined ? delay(2_000) : copyIs("behind").then(() => copyIs("in-sync"));
+      gaps.push(await longestGapMs(volume, repaired));
+    }
+    log(`${title}: no write for ${Math.round(median(gaps))} ms, at most ${Math.round(Math.max(...gaps))} ms`);
+  }
+}
+
+async function failMachine(): Promise<void> {
+  const { ownerName } = await cluster.vm("two");
+  const owner = cluster.node(ownerName);
+  const start = performance.now();
+  const seconds = (): number => Math.round((performance.now() - start) / 1_000);
+  await owner.kill9();
+  await endProcessesIn(owner.dataDir);
+  await eventually(async () => (await cluster.vm("two")).ownerName !== ownerName, waitMs, "the VM fails over");
+  const movedSeconds = seconds();
+  await eventually(() => inGuest("two", "echo up"), waitMs, "the guest is up");
+  log(`the machine dies: another owner after ${movedSeconds} s, the guest answers after ${seconds()} s`);
+}
+
+try {
+  await cluster.form(3, { flags: [] });
+  await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "4096");
+  for (const [name, replicas] of [
+    ["one", "1"],
+    ["two", "2"],
+  ] as const)
+    await cluster.any.json([
+      "vm",
+      "create",
+      name,
+      "--disk",
+      "256",
+      "--replicas",
+      replicas,
+      "--wait",
+      "--timeout",
+      "300s",
+    ]);
+  await compareGuests();
+  await failCopy();
+  await failMachine();
+} finally {
+  await endProcessesIn(directory);
+  rmSync(directory, { recursive: true, force: true });
+  lastWill();
+}
