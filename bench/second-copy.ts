@@ -82,6 +82,8 @@ async function failCopy(): Promise<void> {
   ] as const) {
     const gaps: number[] = [];
     for (let round = 0; round < rounds; round++) {
+      // QEMU reports at most one failure of a copy in a second.
+      await delay(2_000);
       if (signal !== undefined) for (const { pid } of servers()) killIfThere(pid, signal);
       const repaired = signal === undefined ? delay(2_000) : copyIs("behind").then(() => copyIs("in-sync"));
       gaps.push(await longestGapMs(volume, repaired));
