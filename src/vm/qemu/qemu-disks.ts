@@ -65,7 +65,7 @@ export class QemuDisks {
     const devices = await this.#devices();
     const hasPorts = devices.has(`${portPrefix}1`);
     const unwanted = await this.#unplug(volume, devices, hasPorts);
-    const isFree = await this.#link.unlessLinked(() => this.#enlarge(volume));
+    const isFree = (await this.#isLargeEnough(volume)) || (await this.#link.unlessLinked(() => this.#enlarge(volume)));
     const small = await this.#tooSmall(volume);
     if (unwanted.length + small.length === 0) await this.#removeNodes(volume);
     const missing = attachedDisks(volume).filter((disk) => !devices.has(deviceOf(disk)));
@@ -133,6 +133,11 @@ export class QemuDisks {
   /** Gives the volume and its disks their sizes, unless content must be copied before. */
   async #enlarge(volume: Volume): Promise<void> {
     if (relocationsOf(volume, (await this.#size()) / mebibyte).length === 0) await this.#enlargeAll(volume);
+  }
+
+  async #isLargeEnough(volume: Volume): Promise<boolean> {
+    const bytes = (await blockNodes(this.#ask)).get(frontNode) ?? 0;
+    return bytes >= volume.diskMib * mebibyte && (await this.#tooSmall(volume)).length === 0;
   }
 
   async #tooSmall(volume: Volume): Promise<readonly string[]> {

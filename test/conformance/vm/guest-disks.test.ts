@@ -82,6 +82,9 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
     expect(await written(steps + 1), `after ${steps} steps`).toEqual(new Set([steps + 1]));
   }
   expect(steps).toBeGreaterThan(15);
+  // A second copy would be compared again.
+  const untouched = { unlessLinked: () => Promise.reject(new Error("nothing has to grow")) };
+  expect(await new QemuDisks(dir, ask, untouched).fit(spec)).toBeNull();
   const larger = { ...spec, ...withLargerRange(spec, disksOf(spec)[0]!, 50) };
   expect(await new QemuDisks(dir, ask, unlinked).fit(larger)).toMatchObject({ names: ["root"] });
   expect(await written(99)).toEqual(new Set([99]));
