@@ -16,7 +16,13 @@ interface Order {
 const order = JSON.parse(process.argv[2] ?? "") as Order;
 const { spec, uuid, dir } = order.vm;
 const { leaseMs } = order;
-const untilMs = (): number | undefined => (leaseMs === null ? undefined : sinceBootMs() + leaseMs);
-const handle = await makeDriver(order.driver, order.cache, order.words).start(spec, uuid, 7, dir, untilMs());
+/** A busy machine needs this time for the start. */
+let untilMs = leaseMs === null ? undefined : sinceBootMs() + leaseMs + 2_000;
+const handle = await makeDriver(order.driver, order.cache, order.words).start(spec, uuid, 7, dir, untilMs);
 process.stdout.write(`${JSON.stringify(handle.identity)}\n`);
-setInterval(() => void (leaseMs !== null && handle.renew(sinceBootMs() + leaseMs)), 100);
+setInterval(() => {
+  // A renewal that comes too late would leave a lease in the file that the VM never had.
+  if (leaseMs === null || untilMs === undefined || sinceBootMs() > untilMs - leaseMs / 3) return;
+  untilMs = Math.max(untilMs, sinceBootMs() + leaseMs);
+  void handle.renew(untilMs);
+}, 100);
