@@ -18,7 +18,14 @@ const chunks = Array.from({ length: 20 }, (_, place): VmDiskPiece => {
     data: place === 3 ? Buffer.alloc(0) : randomBytes(mib),
   };
 });
-const request = { name: "db", uuid: "u", move: 2 ** 40, first: 256, hashes: randomBytes(32 * 256) };
+const request = {
+  name: "db",
+  uuid: "u",
+  move: 2 ** 40,
+  first: 256,
+  forSecondCopy: false,
+  hashes: randomBytes(32 * 256),
+};
 
 async function received(address: string): Promise<readonly VmDiskPiece[]> {
   const client = connectClient(address, { timeoutMs: 25_000 });

@@ -91,7 +91,7 @@ const node = (id: string, own: GroupStatus | null, memberRole = "voter"): Reache
   name: id,
   address: `127.0.0.1:710${id.slice(1)}`,
   memberRole,
-  status: own === null ? null : ({ nodeId: id, groups: [own] } as unknown as NodeStatusResponse),
+  status: own === null ? null : ({ nodeId: id, groups: [own], secondCopies: [] } as unknown as NodeStatusResponse),
   failure: own === null ? "the connection was refused" : null,
 });
 const goals = { formed: 3, leader: true, caughtUp: true };
