@@ -39,16 +39,20 @@ function stringText(text: string): string {
 const boxed = (text: string): string => `(* ${text.padEnd(72)}*)`;
 const edge = `(${"*".repeat(75)})`;
 
-export function head(module: string, group: string): string {
-  return `${`-- MODULE ${module}File --`.padStart(44, "-").padEnd(77, "-")}
+const titleLine = (module: string): string => `-- MODULE ${module} --`.padStart(44, "-").padEnd(77, "-");
+const endLine = "=".repeat(77);
+
+/**
+ * The lines have a module of their own, which does not know the specification: TLC warns about each field of a record
+ * that has the name of a variable.
+ */
+export function linesHead(module: string, group: string): string {
+  return `${titleLine(`${module}Lines`)}
 ${edge}
 ${boxed(`A trace of group ${group}, as blixard wrote it: its lines in causal`)}
-${boxed("order, headers left out.  Each must be a step that Step in")}
-${boxed(`${module} allows; README.md says how to check that.`)}
+${boxed("order, headers left out.")}
 ${edge}
-EXTENDS ${module}, Naturals, Sequences, TLC
-
-VARIABLE line  \\* how many lines are behind
+EXTENDS Integers, Sequences
 `;
 }
 
@@ -58,11 +62,21 @@ export function chunkHead(chunk: number, first: number): string {
 
 export const chunkTail = "\n>>\n";
 
-/** `cut` contains the nodes that have removed their first lines. */
-export function footer(chunks: number, cut: readonly string[]): string {
+export function linesFooter(chunks: number): string {
   const all = Array.from({ length: chunks }, (_, at) => `Lines${at + 1}`).join(" \\o ");
-  return `
-Lines == ${all}
+  return `\nLines == ${all}\n${endLine}\n`;
+}
+
+/** Returns the module that TLC checks. `cut` contains the nodes that have removed their first lines. */
+export function rootText(module: string, cut: readonly string[]): string {
+  return `${titleLine(`${module}File`)}
+${edge}
+${boxed(`Each line in ${module}Lines must be a step that Step in`)}
+${boxed(`${module} allows; README.md says how to check that.`)}
+${edge}
+EXTENDS ${module}, ${module}Lines, Naturals, Sequences, TLC
+
+VARIABLE line  \\* how many lines are behind
 ${cut.length === 0 ? "" : `\nCutNodes == ${setText(cut)}  \\* they have removed their first lines\n`}
 -----------------------------------------------------------------------------
 FileInit == Init /\\ line = 0
@@ -81,7 +95,7 @@ AllLinesAreSteps ==
 (* For versions of TLC without POSTCONDITION: as an invariant it is        *)
 (* violated exactly when every line was consumed.                          *)
 LinesRemain == line < Len(Lines)
-=============================================================================
+${endLine}
 `;
 }
 
@@ -111,7 +125,7 @@ ${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${laws}
 export function readmeText(module: string, group: string, lines: number): string {
   return `# A trace of group ${group}: ${lines} lines
 
-\`${module}File.tla\` holds the lines of all nodes in causal order, as records; \`trace.ndjson\` holds the same as JSON. Line
+\`${module}Lines.tla\` holds the lines of all nodes in causal order, as records; \`trace.ndjson\` holds the same as JSON. Line
 n must be a step of the specification beside it (\`Step\` in \`${module}.tla\`) from the state behind line n - 1, and the
 invariants and properties that \`${module}File.cfg\` lists must hold in every state. To check that with TLC (1.8.0 or newer):
 

@@ -28,10 +28,11 @@ import {
   chunkTail,
   chunkSize,
   configurationText,
-  footer,
-  head,
+  linesFooter,
+  linesHead,
   readmeText,
   recordText,
+  rootText,
 } from "./tla-export-text.ts";
 
 export interface TlaExportOptions {
@@ -135,9 +136,9 @@ class GroupWriter {
   constructor(directory: string, group: string) {
     this.#directory = directory;
     this.#group = group;
-    this.#module = join(directory, `${module}File.tla`);
+    this.#module = join(directory, `${module}Lines.tla`);
     mkdirSync(directory);
-    writeFileSync(this.#module, head(module, group));
+    writeFileSync(this.#module, linesHead(module, group));
     writeFileSync(join(directory, "trace.ndjson"), "");
   }
 
@@ -149,7 +150,8 @@ class GroupWriter {
 
   finish(specDirectory: string, servers: readonly string[], cut: readonly string[]): ExportedGroup {
     if (this.#waiting.length > 0) this.#write();
-    appendFileSync(this.#module, footer(this.#chunks, cut));
+    appendFileSync(this.#module, linesFooter(this.#chunks));
+    writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut));
     for (const name of modulesOf(specDirectory, module))
       copyFileSync(join(specDirectory, `${name}.tla`), join(this.#directory, `${name}.tla`));
     const configuration = readFileSync(join(specDirectory, `${module}.cfg`), "utf8");

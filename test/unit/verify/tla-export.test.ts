@@ -52,6 +52,16 @@ async function explore(directory: string): Promise<ModelResult> {
   }
 }
 
+test("no field of an exported line has a name that its module knows, about which TLC would warn", async () => {
+  const [group] = exported([join(traces, "accepted/tasks")]);
+  const text = readFileSync(join(group!.directory, "BlixardTraceLines.tla"), "utf8");
+  const root = "BlixardTraceLines";
+  const lines = loadSpecification({ root, modules: new Map([[root, text]]), parse: await loadGrammar() });
+  const fields = new Set([...text.matchAll(/(\w+) \|->/g)].map(([, name]) => name!));
+  expect(fields).toContain("votedFor");
+  expect([...fields].filter((name) => lines.defines(name))).toEqual([]);
+});
+
 test("an accepted trace gives one path with one state more than lines", async () => {
   const sample = join(traces, "accepted/leader-killed");
   const { steps } = sizeOf(sample);
@@ -61,6 +71,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "BlixardTrace.tla",
     "BlixardTraceFile.cfg",
     "BlixardTraceFile.tla",
+    "BlixardTraceLines.tla",
     "Cluster.tla",
     "README.md",
     "Raft.tla",
@@ -91,7 +102,7 @@ test("each group has a directory, and headers are left out", () => {
     ["meta", 2],
     ["shard-1", 1],
   ]);
-  const text = readFileSync(join(groups[0]!.directory, "BlixardTraceFile.tla"), "utf8");
+  const text = readFileSync(join(groups[0]!.directory, "BlixardTraceLines.tla"), "utf8");
   expect(text).toContain('event |-> "TransferLeadership", to |-> "n2"');
   expect(text).not.toContain("Header");
   expect(exported([path], { group: "shard-1" })).toHaveLength(1);

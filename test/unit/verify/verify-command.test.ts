@@ -137,7 +137,7 @@ test.each([
       rmSync(directory, { recursive: true, force: true });
       expect(await blixard("trace", "export", "--audit", file, path)).toMatchObject({ exit: 0 });
       expect(await blixard("trace", "export", "--tla", directory, path)).toMatchObject({ exit: 0 });
-      return readFileSync(file, "utf8") + readFileSync(join(directory, "meta", "BlixardTraceFile.tla"), "utf8");
+      return readFileSync(file, "utf8") + readFileSync(join(directory, "meta", "BlixardTraceLines.tla"), "utf8");
     };
     expect(await exported(copy, "copy")).toBe(await exported(run, "run"));
   }
