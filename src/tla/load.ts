@@ -1,5 +1,10 @@
 import { arithmeticModules } from "./builtins/arithmetic.ts";
+import { csvModule } from "./builtins/csv.ts";
 import { functionModules } from "./builtins/functions.ts";
+import { graphModules } from "./builtins/graphs.ts";
+import { numberModules } from "./builtins/numbers.ts";
+import { orderModules } from "./builtins/orders.ts";
+import { randomizationModule } from "./builtins/randomization.ts";
 import { sequenceModules } from "./builtins/sequences.ts";
 import { sequenceExtModules } from "./builtins/sequences-ext.ts";
 import { setModules } from "./builtins/sets.ts";
@@ -7,7 +12,8 @@ import { tlcModules } from "./builtins/tlc.ts";
 import { operatorCode } from "./compile/compile-operator.ts";
 import { TlaError, type Place } from "./values/fault.ts";
 import type { Host } from "./values/host.ts";
-import { ModuleLoader, type BuiltinModule, type ModuleOverride } from "./module-loader.ts";
+import { ModuleLoader, type BuiltinModule } from "./module-loader.ts";
+import type { ModuleOverride } from "./parse/configuration.ts";
 import { parseModules } from "./parse/parse.ts";
 import { textOrder } from "./parse/text-order.ts";
 import { useTextOrder } from "./values/equality.ts";
@@ -28,19 +34,19 @@ export interface SpecificationInput {
   readonly constants?: ReadonlyMap<string, Value>;
   /** `name <- definition` statements of the configuration. */
   readonly overrides?: ReadonlyMap<string, string>;
-  /** `name <-[module] definition` statements of the configuration. */
+  /** The statements of the configuration about single modules. */
   readonly moduleOverrides?: readonly ModuleOverride[];
   readonly parse: SyntaxParser;
   /** Returns the modules of the text with this name if the caller has parsed it before. */
   readonly parsed?: (name: string, text: string) => readonly Module[] | undefined;
-  /** Functions of the environment that Json, IOUtils and TLC need. */
+  /** Functions of the environment that CSV, Json, IOUtils and TLC need. */
   readonly host?: Host;
   /**
    * The model values and strings in the configuration, for a model. If given, values are compared and sorted as by TLC,
    * so that `CHOOSE` takes the same element, and integers have the same limit; see `text-order.ts` and `kinds.ts`.
    */
   readonly texts?: readonly string[];
-  /** Seed for `RandomElement`. */
+  /** Seed for `RandomElement` and Randomization. */
   readonly seed?: number;
 }
 
@@ -72,8 +78,14 @@ function builtinModules(
   { host = {}, texts }: SpecificationInput,
   session: Session,
 ): ReadonlyMap<string, BuiltinModule> {
+  const largest = texts === undefined ? Number.MAX_SAFE_INTEGER : tlcInteger;
   const all = {
-    ...arithmeticModules(texts === undefined ? Number.MAX_SAFE_INTEGER : tlcInteger),
+    ...arithmeticModules(largest),
+    ...numberModules(largest),
+    ...graphModules,
+    ...orderModules,
+    CSV: csvModule(host, session),
+    Randomization: randomizationModule((below) => session.random(below)),
     ...sequenceModules,
     ...setModules,
     ...sequenceExtModules,

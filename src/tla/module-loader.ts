@@ -2,20 +2,15 @@ import { TlaError, type Place } from "./values/fault.ts";
 import { FrameLayout } from "./compile/registers.ts";
 import { identity, makeOperator, Scope, type Binding, type Builtin, type Compilation } from "./compile/scope.ts";
 import type { Declaration, Definition, Expression, InstanceDefinition, Module, Statement } from "./parse/syntax.ts";
+import type { ModuleOverride } from "./parse/configuration.ts";
 import { NameRules } from "./parse/name-rules.ts";
 import type { Value } from "./values/value-kinds.ts";
+import { printShort } from "./values/value-print.ts";
 
 /** A module that the evaluator implements. */
 export interface BuiltinModule {
   readonly extends: readonly string[];
   readonly operators: readonly Builtin[];
-}
-
-/** A `name <-[module] replacement` statement of the configuration. */
-export interface ModuleOverride {
-  readonly module: string;
-  readonly name: string;
-  readonly replacement: string;
 }
 
 /** The source of modules, and the constants and replacements of the configuration. */
@@ -46,12 +41,15 @@ class Universe {
   readonly scopes = new Map<string, Scope>();
   /** The constants and variables that have a substitution. */
   readonly declared = new Set<string>();
+  /** The variables of this instance and of those around it that may stand for expressions. */
+  readonly mapped: Set<Binding>;
   readonly substitution: Substitution | null;
   readonly frame: FrameLayout | null;
 
   constructor(substitution: Substitution | null, frame: FrameLayout | null) {
     this.substitution = substitution;
     this.frame = frame;
+    this.mapped = new Set(substitution?.scope.mapped);
   }
 }
 
@@ -101,6 +99,7 @@ export class ModuleLoader {
   readonly #compilation: Compilation;
   readonly #root = new Universe(null, null);
   readonly #building = new Set<string>();
+  #mappedCount = 0;
   readonly #checked = new Set<Module>();
   /** The operators of the standard modules, each with the name of its module. */
   readonly #standard = new Map<Builtin, string>();
@@ -123,8 +122,7 @@ export class ModuleLoader {
       for (const other of known) other.names.set(target, binding);
       if (first !== undefined) this.#compilation.replaced.set(identity(first), { binding, outside: false });
     }
-    for (const { module, name: target, replacement } of this.#library.moduleOverrides)
-      this.#overrideIn(module, target, replacement, scope);
+    for (const override of this.#library.moduleOverrides) this.#overrideIn(override, scope);
     for (const [target, value] of this.#library.constants) {
       const binding: Binding = { kind: "constant", name: target, value };
       for (const other of this.#root.scopes.values()) if (other.names.has(target)) other.names.set(target, binding);
@@ -152,9 +150,14 @@ export class ModuleLoader {
     });
   }
 
-  /** Applies `target <-[module] replacement` to all uses of that definition. */
-  #overrideIn(module: string, target: string, replacement: string, root: Scope): void {
-    const binding = replacementIn(root, target, replacement);
+  /** Applies a statement about one module to all uses of that definition. */
+  #overrideIn(override: ModuleOverride, root: Scope): void {
+    const { module, name: target } = override;
+    const replacement = "value" in override ? printShort(override.value) : override.replacement;
+    const binding: Binding =
+      "value" in override
+        ? { kind: "constant", name: target, value: override.value }
+        : replacementIn(root, target, replacement);
     const scope = this.#root.scopes.get(module);
     const written = this.#library.module(module)?.definitions.find(({ name }) => name === target);
     const builtin = this.#library.builtins.get(module)?.operators.find(({ name }) => name === target);
@@ -187,6 +190,7 @@ export class ModuleLoader {
     const module = inner?.module ?? this.#library.module(name);
     const builtin = this.#library.builtins.get(name);
     const scope = new Scope(this.#compilation, inner?.scope ?? null, universe.frame);
+    scope.mapped = universe.mapped;
     if (module === undefined) {
       if (builtin === undefined) throw new TlaError(`there is no module ${name}`, at);
       for (const other of builtin.extends) this.#extend(scope, this.#load(other, universe, null, at), false);
@@ -256,10 +260,16 @@ export class ModuleLoader {
     if (universe === this.#root) this.statements.push({ statement, scope });
   }
 
-  /** If two extended modules define the same name, the first one counts, as in the reference parser. */
+  /**
+   * If two extended modules define the same name, the first one counts, as in the reference parser. A definition of the
+   * user counts before an operator of a community module, which has other operators in each of its versions.
+   */
   #extend(scope: Scope, other: Scope, local: boolean, hidden?: ReadonlySet<string>): void {
     for (const [name, binding] of other.names) {
-      if (other.local.has(name) || hidden?.has(name) === true || scope.names.has(name)) continue;
+      if (other.local.has(name) || hidden?.has(name) === true) continue;
+      const first = scope.names.get(name);
+      const gives = first?.kind === "builtin" && !this.#standard.has(first.builtin) && binding.kind !== "builtin";
+      if (first !== undefined && !gives) continue;
       scope.names.set(name, binding);
       if (local) scope.local.add(name);
     }
@@ -272,7 +282,9 @@ export class ModuleLoader {
     const { substitution } = universe;
     if (substitution !== null) {
       universe.declared.add(name);
-      scope.names.set(name, this.#substituted(declaration, substitution));
+      const binding = this.#substituted(declaration, substitution);
+      scope.names.set(name, binding);
+      if (binding.kind === "alias" && binding.mapped !== undefined) universe.mapped.add(binding);
     } else if (declaration.kind === "constant") {
       scope.names.set(name, { kind: "constant", name, value: this.#library.constants.get(name) });
       this.#constants.push({ scope, declaration });
@@ -284,11 +296,15 @@ export class ModuleLoader {
   }
 
   #substituted(declaration: Declaration, substitution: Substitution): Binding {
-    const { name } = declaration;
+    const { name, kind, at } = declaration;
+    const { scope } = substitution;
     const expression = substitution.names.get(name);
-    if (expression !== undefined) return { kind: "alias", expression, scope: substitution.scope };
-    const same = substitution.scope.lookup(name);
-    if (same !== undefined) return same;
+    const mapped = kind === "variable" ? { mapped: { name, number: this.#mappedCount++ } } : {};
+    if (expression !== undefined) return { kind: "alias", expression, scope, ...mapped };
+    const same = scope.lookup(name);
+    if (same !== undefined && (kind === "constant" || same.kind === "variable")) return same;
+    if (same !== undefined)
+      return { kind: "alias", expression: { kind: "apply", path: [], name, args: [], at }, scope, ...mapped };
     throw new TlaError(
       `INSTANCE ${substitution.module} gives no value for ${declaration.kind} ${name}`,
       declaration.at,

@@ -49,6 +49,8 @@ export class Session {
   get(key: Value): Value | undefined {
     this.touch();
     if (typeof key === "number") return this.#kept.get(key);
+    // An option of Java that is not set has its own name as value. Composition of actions needs none here.
+    if (typeof key === "string" && key.startsWith("-D")) return key === "-Dtlc2.tool.impl.Tool.cdot" ? "true" : key;
     const statistics = this.statistics();
     switch (key) {
       case "level":
@@ -80,7 +82,6 @@ export class Session {
 
   /** Returns a random number in 0 .. `below` - 1 (mulberry32). */
   random(below: number): number {
-    this.touch();
     this.#chance = (this.#chance + 0x6d2b79f5) | 0;
     let h = Math.imul(this.#chance ^ (this.#chance >>> 15), 1 | this.#chance);
     h = (h + Math.imul(h ^ (h >>> 7), 61 | h)) ^ h;

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { Fault } from "../tla/values/fault.ts";
 import type { Host } from "../tla/values/host.ts";
@@ -8,8 +8,8 @@ import { decodeText } from "../text-file.ts";
 import { inEitherForm } from "../trace/trace-bytes.ts";
 
 /**
- * Returns the access to files and environment for a specification. It can read JSON files, compressed or not, and the
- * environment variables. It cannot write files.
+ * Returns the access to files and environment for a specification. It can read JSON and CSV files, compressed or not,
+ * and the environment variables. It can write only by appending to files whose names end in `.csv`.
  */
 export function diskHost(print?: (text: string) => void): Host {
   return {
@@ -20,9 +20,26 @@ export function diskHost(print?: (text: string) => void): Host {
       return sequenceOf(lines.map((line, index) => parsed(line, `${file}:${index + 1}`)));
     },
     jsonDeserialize: (file) => parsed(readText(file), file),
+    readLines: (file) => (existsSync(file) ? linesOf(readText(file)) : undefined),
+    appendLine,
     environment: record(process.env as Readonly<Record<string, string>>),
     ...(print === undefined ? {} : { print }),
   };
+}
+
+function linesOf(text: string): readonly string[] {
+  const lines = text.split(/\r?\n/);
+  return lines.at(-1) === "" ? lines.slice(0, -1) : lines;
+}
+
+function appendLine(file: string, line: string): void {
+  if (!/\.csv$/i.test(file))
+    throw new Fault(`${file} is not written: a specification may write only files whose names end in .csv`);
+  try {
+    appendFileSync(file, `${line}\n`);
+  } catch (error) {
+    throw new Fault(`${file} cannot be written: ${(error as Error).message}`);
+  }
 }
 
 function readText(file: string): string {

@@ -26,6 +26,13 @@ export function fn(value: Value): FunctionValue {
   throw new Fault(`a function expected, but the value is ${printShort(value)}`);
 }
 
+/** Returns a field of a record. Throws a `Fault` if there is none. */
+export function field(record: Value, name: string): Value {
+  const value = fn(record).get(name);
+  if (value === undefined) throw new Fault(`the record ${printShort(record)} has no field ${name}`);
+  return value;
+}
+
 /** Returns the result of an operator argument as a boolean. Throws a `Fault` if it is not one. */
 export function test(value: Value): boolean {
   if (typeof value === "boolean") return value;

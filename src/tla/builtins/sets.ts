@@ -191,7 +191,7 @@ export const setModules: Readonly<Record<string, BuiltinModule>> = {
     extends: [],
     operators: [plain("Cardinality", 1, (s: Value) => set(s).size), plain("IsFiniteSet", 1, isFinite)],
   },
-  FiniteSetsExt: { extends: [], operators: [...more, ...moreOfSets] },
+  FiniteSetsExt: { extends: ["Functions"], operators: [...more, ...moreOfSets] },
   Folds: { extends: [], operators: more.filter(({ name }) => name === "MapThenFoldSet") },
   Bags: { extends: [], operators: bags },
   BagsExt: { extends: [], operators: [...bagsMore, ...moreOfBags] },

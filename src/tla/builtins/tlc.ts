@@ -91,6 +91,7 @@ function tlc(host: Host, session: Session): readonly Builtin[] {
     plain("RandomElement", 1, (s: Value) => {
       const elements = set(s).elements();
       if (elements.length === 0) throw new Fault("RandomElement({}) has no value");
+      session.touch();
       return elements[session.random(elements.length)]!;
     }),
     plain("JavaTime", 0, () => {
@@ -171,6 +172,7 @@ export function tlcModules(host: Host, session: Session): Readonly<Record<string
     TLAPS: { extends: [], operators: [] },
     NaturalsInduction: { extends: [], operators: [] },
     FiniteSetTheorems: { extends: [], operators: [] },
+    FunctionTheorems: { extends: ["Functions", "Integers"], operators: [] },
     SequenceTheorems: { extends: [], operators: [] },
     WellFoundedInduction: { extends: [], operators: [] },
     Toolbox: { extends: [], operators: [] },

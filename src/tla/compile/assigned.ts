@@ -14,19 +14,35 @@ export interface Located {
   readonly scope: Scope;
 }
 
+/** The variables of instances that an action may assign although they stand for expressions; see `mappedVariable`. */
+export type Free = ReadonlySet<Binding> | undefined;
+
 /** Returns the variable x if `node` is `x'`, also if x or `x'` is used under another name. */
-export function assignedVariable(node: Expression, scope: Scope): Variable | undefined {
-  if (node.kind === "prime") return namedVariable(node.body, scope);
+export function assignedVariable(node: Expression, scope: Scope, free?: Free): Variable | undefined {
+  if (node.kind === "prime") return namedVariable(node.body, scope, free);
   const target = behind(node, scope);
-  return target === undefined ? undefined : assignedVariable(target.node, target.scope);
+  return target === undefined ? undefined : assignedVariable(target.node, target.scope, free);
 }
 
 /** Returns the variable that `node` names, through substitutions, arguments and definitions. */
-export function namedVariable(node: Expression, scope: Scope): Variable | undefined {
+export function namedVariable(node: Expression, scope: Scope, free?: Free): Variable | undefined {
   const binding = bindingOf(node, scope);
   if (binding?.kind === "variable") return binding;
+  const mapped = binding !== undefined && free?.has(binding) === true ? mappedVariable(binding) : undefined;
   const target = expressionOf(binding);
-  return target === undefined ? undefined : namedVariable(target.node, target.scope);
+  return mapped ?? (target === undefined ? undefined : namedVariable(target.node, target.scope, free));
+}
+
+/**
+ * Returns the register for a variable of an instance that stands for an expression, as in a refinement. `ENABLED A` in
+ * the instantiated module asks whether A allows some next value of that variable, whatever the expression is
+ * (Specifying Systems, 17.8). The search keeps this value behind those of the real variables.
+ */
+export function mappedVariable(binding: Binding): Variable | undefined {
+  if (binding.kind !== "alias" || binding.mapped === undefined) return undefined;
+  const { expression, scope, mapped } = binding;
+  if (namedVariable(expression, scope) !== undefined) return undefined;
+  return { name: mapped.name, index: scope.compilation.variables.length + mapped.number };
 }
 
 /** Returns the expression for which a name without arguments stands, or undefined if `node` is no such name. */
@@ -56,8 +72,8 @@ function expressionOf(binding: Binding | undefined): Located | undefined {
 }
 
 /** Splits the operand of `UNCHANGED e` into its parts: tuples are flattened, also behind names. */
-export function unchangedParts(node: Expression, scope: Scope): Located[] {
-  if (node.kind === "tuple") return node.items.flatMap((item) => unchangedParts(item, scope));
-  const target = namedVariable(node, scope) === undefined ? behind(node, scope) : undefined;
-  return target === undefined ? [{ node, scope }] : unchangedParts(target.node, target.scope);
+export function unchangedParts(node: Expression, scope: Scope, free: Free): Located[] {
+  if (node.kind === "tuple") return node.items.flatMap((item) => unchangedParts(item, scope, free));
+  const target = namedVariable(node, scope, free) === undefined ? behind(node, scope) : undefined;
+  return target === undefined ? [{ node, scope }] : unchangedParts(target.node, target.scope, free);
 }

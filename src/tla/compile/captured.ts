@@ -2,7 +2,7 @@ import { resolve } from "./compile-apply.ts";
 import { Thunk, type Frame, type FrameLayout } from "./registers.ts";
 import { outer, type Binding, type Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
-import { visitParts } from "../parse/walk.ts";
+import { visitPartsIn } from "./surroundings.ts";
 
 /** What an expression may read that is evaluated after its value has been made. */
 interface Captured {
@@ -45,9 +45,7 @@ function collect(
     const known = node.path.length > 0 || scope.lookup(node.name) !== undefined;
     if (known) collectBinding(resolve(node, scope), from, captured, seen);
   }
-  visitParts(node, (part, bound) => {
-    collect(part, scope, from, bound.length === 0 ? hidden : new Set([...hidden, ...bound]), captured, seen);
-  });
+  visitPartsIn(node, scope, hidden, (part, inner, names) => collect(part, inner, from, names, captured, seen));
 }
 
 /** Returns the number of frames between `from` and `to`, or undefined if `to` does not enclose `from`. */

@@ -1,3 +1,4 @@
+import { mappedVariable } from "./assigned.ts";
 import { compileExpression } from "./compile.ts";
 import { compileBuiltin } from "./compile-builtin.ts";
 import { compileLanguageOperator } from "./compile-language.ts";
@@ -66,8 +67,11 @@ function compileBinding(binding: Binding, node: Apply, scope: Scope): Code {
       return compileOperatorCall(binding.operator, node, scope);
     case "builtin":
       return compileBuiltin(binding.builtin, node, scope);
-    case "alias":
-      return compileAlias(binding.expression, binding.scope, node, scope);
+    case "alias": {
+      const code = compileAlias(binding.expression, binding.scope, node, scope);
+      const variable = mappedVariable(binding);
+      return variable === undefined ? code : compileMapped(variable.index, code, scope);
+    }
     case "operatorParameter":
       return compileParameterCall(binding, node, scope);
     case "instance":
@@ -158,6 +162,15 @@ function compileVariable(name: string, index: number, node: Apply, scope: Scope)
     if (value === undefined)
       throw new TlaError(`${name}${registers.primed ? "'" : ""} is read before it has a value`, node.at);
     return value;
+  };
+}
+
+/** Compiles a variable of an instance that stands for `code`. Under ENABLED it may have a next value of its own. */
+function compileMapped(index: number, code: Code, scope: Scope): Code {
+  const { registers } = scope.compilation;
+  return (frame) => {
+    registers.reads += 1;
+    return (registers.primed ? registers.now[index] : undefined) ?? code(frame);
   };
 }
 

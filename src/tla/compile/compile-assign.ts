@@ -1,4 +1,4 @@
-import { assignedVariable, namedVariable, unchangedParts, type Variable } from "./assigned.ts";
+import { assignedVariable, namedVariable, unchangedParts, type Free, type Variable } from "./assigned.ts";
 import { compileGuard, type Run } from "./compile-action.ts";
 import { asSet, compileExpression, placed } from "./compile.ts";
 import { sameValue } from "./compile-language.ts";
@@ -17,6 +17,7 @@ import type { Watch } from "./watch.ts";
 export interface ActionPlan {
   /** "next" assigns primed variables. "state" assigns the variables themselves, to find initial states. */
   readonly mode: Level;
+  readonly free?: Free;
   /** Records failed conjuncts, or null. */
   readonly watch: Watch | null;
   /** Records which action each branch belongs to, or null. */
@@ -29,15 +30,15 @@ export interface ActionPlan {
 
 type Apply = Extract<Expression, { kind: "apply" }>;
 
-function target(node: Expression, scope: Scope, mode: Level): Variable | undefined {
-  return mode === "next" ? assignedVariable(node, scope) : namedVariable(node, scope);
+function target(node: Expression, scope: Scope, { mode, free }: ActionPlan): Variable | undefined {
+  return mode === "next" ? assignedVariable(node, scope, free) : namedVariable(node, scope);
 }
 
 /** Compiles `x' = e` and `x' \in S`. Returns undefined if the left side is not a variable. */
 export function compileAssignment(node: Apply, scope: Scope, then: Run, plan: ActionPlan): Run | undefined {
   const [left, right] = node.args;
   if (left === undefined || right === undefined) return undefined;
-  const variable = target(left, scope, plan.mode);
+  const variable = target(left, scope, plan);
   if (variable === undefined) return undefined;
   if (node.name === "=") return compileSetting(node, right, variable.index, scope, then, plan);
   return compileChoosing(node, right, variable.index, scope, then, plan);
@@ -111,7 +112,7 @@ export function compileKept(
   plan: ActionPlan,
 ): Run {
   const { registers } = scope.compilation;
-  const parts = unchangedParts(node.body, scope).map((part) => ({
+  const parts = unchangedParts(node.body, scope, plan.free).map((part) => ({
     ...part,
     variable: namedVariable(part.node, part.scope),
   }));
@@ -131,10 +132,11 @@ export function compileKept(
       continue;
     }
     const unchanged: Expression = { kind: "unchanged", body: part, at: part.at };
-    rest =
-      variable === undefined
-        ? compileGuard(unchanged, home.within(scope.layout), rest, plan)
-        : keepWatched(variable.index, unchanged, home.within(scope.layout), rest, plan);
+    const there = home.within(scope.layout);
+    const mapped = namedVariable(part, home, plan.free);
+    if (variable !== undefined) rest = keepWatched(variable.index, unchanged, there, rest, plan);
+    else if (mapped !== undefined) rest = compileSetting(unchanged, part, mapped.index, there, rest, plan);
+    else rest = compileGuard(unchanged, there, rest, plan);
     end -= 1;
   }
   return rest;

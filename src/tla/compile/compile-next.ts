@@ -72,6 +72,7 @@ export function compileEnabled(node: Kind<"enabled">, scope: Scope): Code {
   const stop: Run = () => true;
   const run = compileAction(node.body, scope, stop, {
     mode: "next",
+    free: scope.mapped,
     watch: null,
     labels: null,
     inlining: [],

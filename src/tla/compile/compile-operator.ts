@@ -54,7 +54,7 @@ export function compileOperatorCall(operator: Operator, node: Apply, scope: Scop
   }
   scope.compilation.dependencies.operators.add(operator);
   const compiled = operatorCode(operator);
-  if (parameters.length === 0 && home.frame === null) return keptValue(operator, compiled);
+  if (parameters.length === 0 && home.frame === null) return (compiled.kept ??= keptValue(operator, compiled));
   const steps = home.frame === null ? -1 : distance(scope.layout, home.frame);
   const args = parameters.map((parameter, index) =>
     compileArgument(operator, parameter, index, node.args[index]!, scope),

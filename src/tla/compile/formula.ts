@@ -2,7 +2,7 @@ import { behind } from "./assigned.ts";
 import { textAt } from "../values/fault.ts";
 import { mentions } from "./mentions.ts";
 import { makeOperator, type Operator, type Scope } from "./scope.ts";
-import { isTemporal } from "./temporal.ts";
+import { isTemporal, withDefinitions } from "./temporal.ts";
 import type { Expression } from "../parse/syntax.ts";
 
 /** The parts of a temporal formula that matter for safety, and the rest. */
@@ -63,7 +63,8 @@ function collect(node: Expression, scope: Scope, parts: Collected): void {
     for (const item of node.items) collect(item, scope, parts);
     return;
   }
-  const target = behind(node, scope);
+  const target =
+    node.kind === "let" ? { node: node.body, scope: withDefinitions(node.definitions, scope) } : behind(node, scope);
   if (target !== undefined) {
     collect(target.node, target.scope, parts);
     return;

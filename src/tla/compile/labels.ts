@@ -73,7 +73,7 @@ function chooses(node: Expression, scope: Scope): boolean {
 }
 
 function calledBy(node: Expression, scope: Scope): Operator | undefined {
-  if (node.kind !== "apply" || (node.path.length === 0 && scope.lookup(node.name) === undefined)) return undefined;
+  if (node.kind !== "apply" || scope.lookup(node.path[0]?.name ?? node.name) === undefined) return undefined;
   const binding = resolve(node, scope);
   return binding.kind === "operator" ? binding.operator : undefined;
 }

@@ -1,5 +1,6 @@
 import { resolve } from "./compile-apply.ts";
 import type { Binding, Operator, Scope } from "./scope.ts";
+import { visitPartsIn } from "./surroundings.ts";
 import type { Expression } from "../parse/syntax.ts";
 import { visitParts } from "../parse/walk.ts";
 
@@ -19,8 +20,8 @@ export function mentions(node: Expression, scope: Scope, level: Level, hidden: R
   if (node.kind === "apply" && !hidden.has(node.path[0]?.name ?? node.name) && bindingMentions(node, scope, level))
     return true;
   let found = false;
-  visitParts(node, (part, bound) => {
-    found ||= mentions(part, scope, level, bound.length === 0 ? hidden : new Set([...hidden, ...bound]));
+  visitPartsIn(node, scope, hidden, (part, inner, names) => {
+    found ||= mentions(part, inner, level, names);
   });
   return found;
 }

@@ -37,6 +37,8 @@ export interface Operator {
 export interface CompiledOperator {
   readonly layout: FrameLayout;
   body: Code;
+  /** For a definition without parameters: the code that all its uses share, with the cache of its value. */
+  kept?: Code;
 }
 
 export type Binding =
@@ -54,7 +56,13 @@ export type Binding =
   | { readonly kind: "operator"; readonly operator: Operator }
   | { readonly kind: "variable"; readonly name: string; readonly index: number }
   | { readonly kind: "constant"; readonly name: string; readonly value: Value | undefined }
-  | { readonly kind: "alias"; readonly expression: Expression; readonly scope: Scope }
+  | {
+      readonly kind: "alias";
+      readonly expression: Expression;
+      readonly scope: Scope;
+      /** For a variable of an instance: its name, and its number among all such variables. */
+      readonly mapped?: { readonly name: string; readonly number: number };
+    }
   | { readonly kind: "builtin"; readonly builtin: Builtin }
   | { readonly kind: "instance"; readonly definition: InstanceDefinition; readonly scope: Scope; resolved?: Scope };
 
@@ -93,11 +101,14 @@ export class Scope {
   /** For the scope of a module: the LOCAL names, which modules that extend it cannot use. */
   readonly local = new Set<string>();
   readonly innerModules = new Map<string, Module>();
+  /** The variables with a substitution, of the instance that contains this scope and of those around it. */
+  mapped: ReadonlySet<Binding> | undefined;
 
   constructor(compilation: Compilation, parent: Scope | null, frame: FrameLayout | null) {
     this.compilation = compilation;
     this.parent = parent;
     this.frame = frame;
+    this.mapped = parent?.mapped;
   }
 
   /**

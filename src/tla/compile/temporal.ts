@@ -1,9 +1,9 @@
 import { resolve } from "./compile-apply.ts";
 import { behind } from "./assigned.ts";
 import { mentions } from "./mentions.ts";
-import { makeOperator, type Operator, type Scope } from "./scope.ts";
+import { makeOperator, type Binding, type Operator, type Scope } from "./scope.ts";
 import type { Definition, Expression } from "../parse/syntax.ts";
-import { visitParts } from "../parse/walk.ts";
+import { visitPartsIn } from "./surroundings.ts";
 import { textAt, TlaError } from "../values/fault.ts";
 import { Sequence } from "../values/sequence.ts";
 import { SetValue, type Value } from "../values/value-kinds.ts";
@@ -32,26 +32,32 @@ export interface TemporalContext {
 type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
 
 /** Whether `node` has a temporal operator, directly or through definitions. */
-export function isTemporal(node: Expression, scope: Scope, seen = new Set<unknown>()): boolean {
+export function isTemporal(
+  node: Expression,
+  scope: Scope,
+  hidden: ReadonlySet<string> = new Set(),
+  seen = new Set<Expression>(),
+): boolean {
   if (node.kind === "temporal" || node.kind === "fairness" || node.kind === "unbounded") return true;
-  if (node.kind === "apply" && (node.path.length > 0 || scope.lookup(node.name) !== undefined)) {
-    const binding = resolve(node, scope);
-    const target =
-      binding.kind === "operator"
-        ? { node: binding.operator.definition.body, scope: binding.operator.home }
-        : binding.kind === "alias"
-          ? { node: binding.expression, scope: binding.scope }
-          : undefined;
-    if (target !== undefined && !seen.has(target.node)) {
-      seen.add(target.node);
-      if (isTemporal(target.node, target.scope, seen)) return true;
-    }
+  if (node.kind === "apply") {
+    const name = node.path[0]?.name ?? node.name;
+    const isKnown = !hidden.has(name) && scope.lookup(name) !== undefined;
+    if (isKnown && standsForTemporal(resolve(node, scope), seen)) return true;
   }
   let found = false;
-  visitParts(node, (part) => {
-    found ||= isTemporal(part, scope, seen);
+  visitPartsIn(node, scope, hidden, (part, inner, names) => {
+    found ||= isTemporal(part, inner, names, seen);
   });
   return found;
+}
+
+function standsForTemporal(binding: Binding, seen: Set<Expression>): boolean {
+  if (binding.kind === "alias") return isTemporal(binding.expression, binding.scope, new Set(), seen);
+  if (binding.kind !== "operator") return false;
+  const { definition, home } = binding.operator;
+  if (seen.has(definition.body)) return false;
+  seen.add(definition.body);
+  return isTemporal(definition.body, home, new Set(definition.parameters.map(({ name }) => name)), seen);
 }
 
 /** Converts `node`, or its negation if `positive` is false. Throws for operators that cannot be checked. */
@@ -171,7 +177,8 @@ function bindings(bound: Kind<"quantifier">["bounds"][number], scope: Scope, con
   });
 }
 
-function withDefinitions(definitions: readonly Definition[], scope: Scope): Scope {
+/** Returns the scope inside a LET around a temporal formula. */
+export function withDefinitions(definitions: readonly Definition[], scope: Scope): Scope {
   const inner = scope.inside();
   for (const definition of definitions)
     inner.names.set(

@@ -2,6 +2,11 @@ import { withoutComments } from "./comments.ts";
 import { FiniteSet } from "../values/finite-set.ts";
 import { ModelValue, type Value } from "../values/value-kinds.ts";
 
+/** A statement `name <-[module] replacement` or `name = [module]value`. */
+export type ModuleOverride = { readonly module: string; readonly name: string } & (
+  { readonly replacement: string } | { readonly value: Value }
+);
+
 /** The content of a TLC configuration file (`.cfg`). */
 export interface Configuration {
   readonly constants: Map<string, Value>;
@@ -9,8 +14,7 @@ export interface Configuration {
   readonly texts: string[];
   /** `Name <- Definition`. */
   readonly overrides: Map<string, string>;
-  /** `Name <-[Module] Definition`. */
-  readonly moduleOverrides: { readonly module: string; readonly name: string; readonly replacement: string }[];
+  readonly moduleOverrides: ModuleOverride[];
   specification: string | undefined;
   init: string | undefined;
   next: string | undefined;
@@ -201,20 +205,16 @@ class ConfigurationReader {
 
   #constant(): void {
     const name = this.#name();
-    if (this.#peek() === "=") {
+    const { constants, overrides, moduleOverrides } = this.#result;
+    const isValue = this.#peek() === "=";
+    this.#expect(isValue ? "=" : "<-");
+    if (this.#peek() === "[") {
       this.#next();
-      this.#result.constants.set(name, this.#value());
-    } else {
-      this.#expect("<-");
-      if (this.#peek() !== "[") {
-        this.#result.overrides.set(name, this.#name());
-      } else {
-        this.#next();
-        const module = this.#name();
-        this.#expect("]");
-        this.#result.moduleOverrides.push({ module, name, replacement: this.#name() });
-      }
-    }
+      const module = this.#name();
+      this.#expect("]");
+      moduleOverrides.push({ module, name, ...(isValue ? { value: this.#value() } : { replacement: this.#name() }) });
+    } else if (isValue) constants.set(name, this.#value());
+    else overrides.set(name, this.#name());
     if (this.#peek() === ",") this.#next();
   }
 

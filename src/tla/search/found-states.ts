@@ -1,8 +1,10 @@
+import { cells } from "../compile/registers.ts";
 import { Fingerprints, type Fingerprint } from "./fingerprint.ts";
 import type { SharedStates } from "./shared-states.ts";
 import { State } from "./state.ts";
 import { renamingsOf, Symmetry } from "./symmetry.ts";
 import { TupleTable } from "../values/tuple-table.ts";
+import type { Value } from "../values/value-kinds.ts";
 import { ValueTable } from "../values/value-table.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import type { Specification } from "../specification.ts";
@@ -69,10 +71,9 @@ export class FoundStates {
 
   /** Returns the state with these value numbers. Equal values are the same object in all such states. */
   stateOf(numbers: Int32Array, like: State): State {
-    return new State(
-      like.table,
-      Array.from(numbers, (number) => this.#values.at(number)),
-    );
+    const values = cells<Value>(numbers.length);
+    for (let i = 0; i < numbers.length; i++) values[i] = this.#values.at(numbers[i]!);
+    return new State(like.table, values);
   }
 
   read(index: number, into: Int32Array): void {
@@ -83,21 +84,21 @@ export class FoundStates {
     return this.#parents[index]!;
   }
 
-  /** Returns the index of the state with these value numbers, or -1. There must be neither VIEW nor SYMMETRY. */
-  indexOf(numbers: Int32Array): number {
-    return this.#table.find(numbers);
+  /** Whether VIEW or SYMMETRY make different states count as one. */
+  get isReduced(): boolean {
+    return this.#keys !== undefined;
   }
 
-  /** Whether the state has been found before. */
-  has(numbers: Int32Array, state: State): boolean {
+  /** Returns -1 if the state is new. Otherwise returns its index, or 0 if the states are shared. */
+  find(numbers: Int32Array, state: State): number {
     const key = this.#keyOf(numbers, state);
-    if (this.#shared === undefined) return (this.#keys ?? this.#table).find(key) >= 0;
+    if (this.#shared === undefined) return (this.#keys ?? this.#table).find(key);
     this.#fingerprints.of(key, this.#print);
-    return this.#shared.has(this.#print);
+    return this.#shared.has(this.#print) ? 0 : -1;
   }
 
   /**
-   * Adds the state of the last call of `has`, which must have returned false. Returns false if another search was
+   * Adds the state of the last call of `find`, which must have returned -1. Returns false if another search was
    * faster.
    */
   add(numbers: Int32Array, parent: number): boolean {

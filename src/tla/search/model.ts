@@ -35,7 +35,7 @@ export function* checkModel(
   options: ModelOptions = {},
 ): Generator<ModelProgress, ModelResult> {
   const { batch = 1000, maxStates = Number.POSITIVE_INFINITY, liveness = false } = options;
-  const search = new Search(specification, configuration);
+  const search = new Search(specification, configuration, liveness);
   const assumption = specification.violatedAssumption();
   let violation: Violation | undefined =
     assumption === undefined ? search.begin() : { kind: "error", error: assumption, trace: [] };
@@ -49,7 +49,7 @@ export function* checkModel(
   }
   const { assumed, liveness: properties } = search.checks;
   const isChecked = liveness && properties.length > 0 && violation === undefined && !stopped;
-  if (isChecked) violation = yield* checkLiveness(specification, search, batch);
+  if (isChecked) violation = yield* checkLiveness(specification, search);
   violation ??= failedPostcondition(specification, configuration);
   const unchecked = isChecked ? [] : [...assumed, ...properties].map(({ text }) => text);
   const ended = violation === undefined && specification.session.exit;

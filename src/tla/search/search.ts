@@ -1,9 +1,11 @@
+import { present } from "../../assert.ts";
 import { checksOf, type Checks } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { FoundStates } from "./found-states.ts";
 import type { SharedStates } from "./shared-states.ts";
 import type { StateGraph } from "./state-graph.ts";
+import { StepLog } from "./step-log.ts";
 import type { Specification, State } from "../specification.ts";
 
 export type Violation =
@@ -31,6 +33,7 @@ export class Search {
   readonly #specification: Specification;
   readonly #configuration: Configuration;
   readonly #states: FoundStates;
+  readonly #steps: StepLog | undefined;
   #generated = 0;
   #ownDistinct = 0;
   #depth = 0;
@@ -43,13 +46,16 @@ export class Search {
   #inHand: State | undefined;
   #origin: State | undefined;
 
-  constructor(specification: Specification, configuration: Configuration) {
+  /** With `liveness`, the search records the steps if there are liveness properties. */
+  constructor(specification: Specification, configuration: Configuration, liveness = false) {
     this.#specification = specification;
     this.#configuration = configuration;
     this.checks = checksOf(specification, configuration);
     this.#states = new FoundStates(specification, configuration);
     this.#before = new Int32Array(specification.variables.length);
     this.#after = new Int32Array(specification.variables.length);
+    if (liveness && this.checks.liveness.length > 0)
+      this.#steps = new StepLog(specification.variables.length, this.#states.isReduced);
     specification.session.statistics = () => {
       const { generated, distinct, waiting, depth } = this.progress();
       return { generated, distinct, queue: waiting, diameter: depth };
@@ -120,9 +126,11 @@ export class Search {
 
   #expandOne(index: number): Violation | undefined {
     const { next } = this.checks;
+    this.#states.read(index, this.#before);
+    // Every state may repeat for ever.
+    this.#steps?.add(index, index, this.#before);
     if (next === undefined) return undefined;
     return this.#guarded(index, () => {
-      this.#states.read(index, this.#before);
       const state = this.#states.stateOf(this.#before, this.#origin!);
       const successors = this.#specification.successors(state, next);
       if (successors.length === 0 && this.#configuration.checkDeadlock)
@@ -136,42 +144,39 @@ export class Search {
     });
   }
 
-  /** Finds the steps between all states. Returns the progress after each `batch` states, and the graph at the end. */
-  *graph(batch: number): Generator<ModelProgress, StateGraph> {
-    const starts: number[] = [0];
-    const targets: number[] = [];
-    const sources: number[] = [];
+  /** Returns all states with the steps between them. The search must be complete. */
+  graph(): StateGraph {
+    const steps = present(this.#steps, "a search for liveness records its steps");
+    const { starts, targets, sources } = steps;
+    const { size } = this.#states;
     const initial: number[] = [];
-    for (let index = 0; index < this.#states.size; index++) {
-      if (this.#states.parentOf(index) < 0) initial.push(index);
-      // Every state may repeat for ever.
-      const next = new Set([index, ...this.#successorsOf(index)]);
-      for (const target of next) {
-        targets.push(target);
-        sources.push(index);
-      }
-      starts.push(targets.length);
-      if (index % batch === batch - 1) yield this.progress();
+    while (initial.length < size && this.#states.parentOf(initial.length) < 0) initial.push(initial.length);
+    const endOf = (step: number): State =>
+      steps.readEnd(step, this.#after)
+        ? this.#states.stateOf(this.#after, this.#origin!)
+        : this.#stateAt(targets[step]!);
+    return { size, initial, starts, targets, sources, stateAt: (index) => this.#stateAt(index), endOf };
+  }
+
+  /** Returns the states at `indexes`. With VIEW or SYMMETRY, each is replaced by one that follows the one before. */
+  pathThrough(indexes: readonly number[]): State[] {
+    const { next } = this.checks;
+    const path: State[] = [];
+    for (const index of indexes) {
+      const before = this.#states.isReduced ? path.at(-1) : undefined;
+      const successors = before === undefined || next === undefined ? [] : this.#specification.successors(before, next);
+      const fitting = successors.find((state) => {
+        this.#states.numbers(state, undefined, this.#before, this.#after);
+        return this.#states.find(this.#after, state) === index;
+      });
+      path.push(fitting ?? this.#stateAt(index));
     }
-    return { size: this.#states.size, initial, starts, targets, sources, stateAt: (index) => this.#stateAt(index) };
+    return path;
   }
 
   #stateAt(index: number): State {
     this.#states.read(index, this.#before);
     return this.#states.stateOf(this.#before, this.#origin!);
-  }
-
-  #successorsOf(index: number): number[] {
-    const { next } = this.checks;
-    if (next === undefined) return [];
-    const state = this.#stateAt(index);
-    const found: number[] = [];
-    for (const successor of this.#specification.successors(state, next)) {
-      this.#states.numbers(successor, state, this.#before, this.#after);
-      const target = this.#states.indexOf(this.#after);
-      if (target >= 0 && this.#isStepAllowed(state, successor)) found.push(target);
-    }
-    return found;
   }
 
   #guarded(from: number, run: () => Violation | undefined): Violation | undefined {
@@ -204,10 +209,16 @@ export class Search {
     this.#origin ??= state;
     states.numbers(state, before, this.#before, after);
     this.#inHand = state;
-    if (states.has(after, state)) return undefined;
+    const known = states.find(after, state);
+    if (known >= 0) {
+      if (this.#steps !== undefined && before !== undefined && this.#isStepAllowed(before, state))
+        this.#steps.add(parent, known, after);
+      return undefined;
+    }
     if (this.#isAllowed(state, before) && states.add(after, parent)) {
       this.#ownDistinct += 1;
       this.#next.push(states.size - 1);
+      if (before !== undefined) this.#steps?.add(parent, states.size - 1, after);
     }
     const broken = this.#violated(state, before);
     if (broken === undefined) return undefined;

@@ -12,6 +12,8 @@ export interface StateGraph {
   /** The state from which each step leads. */
   readonly sources: readonly number[];
   stateAt(index: number): State;
+  /** Returns the state in which a step ends. With VIEW or SYMMETRY it may differ from the state of its target. */
+  endOf(step: number): State;
 }
 
 /** A graph whose nodes are numbered from 0. */
@@ -20,56 +22,80 @@ export interface Graph {
   readonly targets: readonly number[];
 }
 
-/**
- * Returns the strongly connected components of the graph that has only `nodes` and the edges that `has` accepts. This
- * is the algorithm of Tarjan without recursion, because paths may be longer than the call stack.
- */
-export function components(
-  { starts, targets }: Graph,
-  nodes: readonly number[],
-  has: (edge: number) => boolean,
-): number[][] {
-  const inside = new Set(nodes);
-  const order = new Map<number, number>();
-  const low = new Map<number, number>();
-  const open: number[] = [];
-  const isOpen = new Set<number>();
-  const found: number[][] = [];
-  const enter = (node: number, path: { node: number; edge: number }[]): void => {
-    low.set(node, order.size);
-    order.set(node, order.size);
-    open.push(node);
-    isOpen.add(node);
-    path.push({ node, edge: starts[node]! });
-  };
-  for (const root of nodes) {
-    if (order.has(root)) continue;
-    const path: { node: number; edge: number }[] = [];
-    enter(root, path);
-    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
-      const { node } = top;
-      if (top.edge < starts[node + 1]!) {
-        const edge = top.edge++;
-        const target = targets[edge]!;
-        if (!inside.has(target) || !has(edge)) continue;
-        if (!order.has(target)) enter(target, path);
-        else if (isOpen.has(target)) low.set(node, Math.min(low.get(node)!, order.get(target)!));
-        continue;
-      }
-      path.pop();
-      const parent = path.at(-1);
-      if (parent !== undefined) low.set(parent.node, Math.min(low.get(parent.node)!, low.get(node)!));
-      if (low.get(node) === order.get(node)) found.push(close(node, open, isOpen));
-    }
-  }
-  return found;
-}
+const outside = -1;
+const unvisited = 0;
 
-/** Takes the component that ends with `root` from the open nodes. */
-function close(root: number, open: number[], isOpen: Set<number>): number[] {
-  const component = open.splice(open.lastIndexOf(root));
-  for (const node of component) isOpen.delete(node);
-  return component;
+/**
+ * Finds strongly connected components in parts of a graph. This is the algorithm of Tarjan without recursion, because
+ * paths may be longer than the call stack.
+ */
+export class Components {
+  readonly #graph: Graph;
+  /** For each open node, its number in the order of visits, from 1. Between two calls all nodes are `outside`. */
+  readonly #order: Int32Array;
+  readonly #low: Int32Array;
+  /** For each node on the path, the next edge to follow. */
+  readonly #edge: Int32Array;
+
+  constructor(graph: Graph) {
+    const size = graph.starts.length - 1;
+    this.#graph = graph;
+    this.#order = new Int32Array(size).fill(outside);
+    this.#low = new Int32Array(size);
+    this.#edge = new Int32Array(size);
+  }
+
+  /** Returns the components of the graph that has only `nodes` and the edges that `has` accepts. */
+  among(nodes: readonly number[], has: (edge: number) => boolean): number[][] {
+    const { starts, targets } = this.#graph;
+    const [order, low, next] = [this.#order, this.#low, this.#edge];
+    const open: number[] = [];
+    const path: number[] = [];
+    const found: number[][] = [];
+    let visited = 0;
+    const enter = (node: number): void => {
+      order[node] = low[node] = ++visited;
+      next[node] = starts[node]!;
+      open.push(node);
+      path.push(node);
+    };
+    for (const node of nodes) order[node] = unvisited;
+    for (const root of nodes) {
+      if (order[root] === unvisited) enter(root);
+      while (path.length > 0) {
+        const node = path[path.length - 1]!;
+        if (next[node]! < starts[node + 1]!) {
+          const edge = next[node]!++;
+          const target = targets[edge]!;
+          if (order[target] === outside || !has(edge)) continue;
+          if (order[target] === unvisited) enter(target);
+          else low[node] = Math.min(low[node]!, order[target]!);
+          continue;
+        }
+        path.pop();
+        const parent = path.at(-1);
+        if (parent !== undefined) low[parent] = Math.min(low[parent]!, low[node]!);
+        if (low[node] !== order[node]) continue;
+        const component = open.splice(open.lastIndexOf(node));
+        for (const member of component) order[member] = outside;
+        found.push(component);
+      }
+    }
+    return found;
+  }
+
+  /** Returns the edges between `nodes` that `has` accepts. */
+  edgesWithin(nodes: readonly number[], has: (edge: number) => boolean): number[] {
+    const { starts, targets } = this.#graph;
+    const order = this.#order;
+    const edges: number[] = [];
+    for (const node of nodes) order[node] = unvisited;
+    for (const node of nodes)
+      for (let edge = starts[node]!; edge < starts[node + 1]!; edge++)
+        if (order[targets[edge]!] !== outside && has(edge)) edges.push(edge);
+    for (const node of nodes) order[node] = outside;
+    return edges;
+  }
 }
 
 /**

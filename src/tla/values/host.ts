@@ -9,6 +9,10 @@ export interface Host {
   readonly ndJsonDeserialize?: (file: string) => Value;
   /** `JsonDeserialize(file)`. */
   readonly jsonDeserialize?: (file: string) => Value;
+  /** Returns the lines of a CSV file, or undefined if there is no such file. */
+  readonly readLines?: (file: string) => readonly string[] | undefined;
+  /** Appends a line to a CSV file. */
+  readonly appendLine?: (file: string, line: string) => void;
   /** `IOEnv`: a record of strings. */
   readonly environment?: Value;
   /** `TLCGet(name)`, for "level", "config" and the like. */

@@ -1,10 +1,13 @@
 import { isStrict } from "./equality.ts";
 import { Fault } from "./fault.ts";
-import { FiniteSet } from "./finite-set.ts";
+import { FiniteSet, Interval } from "./finite-set.ts";
 import { settled } from "./lazy-function.ts";
 import { functionOf, functionOver } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
+
+/** Returns a random number in 0 .. `below` - 1. */
+export type Chance = (below: number) => number;
 
 /** A set that is defined by a rule. It tests membership directly and is enumerated only on demand. */
 export abstract class DescribedSet extends SetValue {
@@ -28,6 +31,9 @@ export abstract class DescribedSet extends SetValue {
   }
 
   abstract describe(): string;
+
+  /** Returns a random element. Sets have this method if they know their size and can do it without an enumeration. */
+  draw?(chance: Chance): Value;
 
   override get size(): number {
     return this.#build().size;
@@ -87,6 +93,17 @@ export function boundOf(set: SetValue): number {
   return set instanceof DescribedSet ? set.bound : set.size;
 }
 
+/** Whether `drawFrom` needs no enumeration of `set`. */
+export function isDrawable(set: SetValue): boolean {
+  return set instanceof Interval || (set instanceof DescribedSet && set.finite && set.draw !== undefined);
+}
+
+/** Returns a random element of `set`, which must not be empty. */
+export function drawFrom(set: SetValue, chance: Chance): Value {
+  if (set instanceof Interval) return set.low + chance(set.size);
+  return (set instanceof DescribedSet ? set.draw?.(chance) : undefined) ?? set.elements()[chance(set.size)]!;
+}
+
 /** The power set `SUBSET base`. Smaller subsets come first. */
 export class PowerSet extends DescribedSet {
   readonly base: SetValue;
@@ -112,6 +129,10 @@ export class PowerSet extends DescribedSet {
     if (!(value instanceof SetValue)) return false;
     for (const element of value.iterate()) if (!this.base.contains(element)) return false;
     return true;
+  }
+
+  override draw(chance: Chance): Value {
+    return FiniteSet.of(this.base.elements().filter(() => chance(2) === 0));
   }
 
   override describe(): string {
@@ -184,6 +205,14 @@ export class FunctionSet extends DescribedSet {
     return true;
   }
 
+  override draw(chance: Chance): Value {
+    const { from, to } = this;
+    return functionOver(
+      from,
+      from.elements().map(() => drawFrom(to, chance)),
+    );
+  }
+
   override describe(): string {
     return "the set of functions between sets without enumeration";
   }
@@ -226,6 +255,13 @@ export class RecordSet extends DescribedSet {
     });
   }
 
+  override draw(chance: Chance): Value {
+    return functionOf(
+      this.#names,
+      this.#sets.map((set) => drawFrom(set, chance)),
+    );
+  }
+
   override describe(): string {
     return "a set of records with a field from a set without enumeration";
   }
@@ -260,6 +296,10 @@ export class ProductSet extends DescribedSet {
     const whole = settled(value);
     if (!(whole instanceof Sequence) || whole.size !== this.#sets.length) return false;
     return this.#sets.every((set, index) => set.contains(whole.at(index)));
+  }
+
+  override draw(chance: Chance): Value {
+    return Sequence.of(this.#sets.map((set) => drawFrom(set, chance)));
   }
 
   override describe(): string {

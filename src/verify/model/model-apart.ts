@@ -22,7 +22,7 @@ export async function runModelApart(
   signal: AbortSignal,
 ): Promise<ModelReport> {
   const startedMs = performance.now();
-  let begun: ModelBegun = { module: task.file, invariants: [], properties: [] };
+  let begun: ModelBegun = { module: task.file, invariants: [], properties: [], warnings: [] };
   let progress: ModelProgress = { generated: 0, distinct: 0, depth: 0, waiting: 0 };
   const thread = startThread("model/model-run-thread", task satisfies ModelTask);
   try {

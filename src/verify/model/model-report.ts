@@ -16,7 +16,7 @@ export function modelText(report: ModelReport): string {
     `${seconds.toFixed(1)} s, ${rate} distinct states/s, ${threads === 1 ? "1 thread" : `${threads} threads`}`,
   );
   if (unchecked.length > 0) lines.push(`not checked (liveness): ${unchecked.join("; ")}`);
-  return lines.join("\n");
+  return [...lines, ...report.warnings.map((warning) => `warning: ${warning}`)].join("\n");
 }
 
 /** Formats the report for programs. */

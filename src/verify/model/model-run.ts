@@ -30,6 +30,8 @@ export interface ModelBegun {
   readonly module: string;
   readonly invariants: readonly string[];
   readonly properties: readonly string[];
+  /** Reasons to doubt the result. */
+  readonly warnings: readonly string[];
 }
 
 export interface ModelReport extends ModelBegun, ModelProgress {
@@ -45,6 +47,9 @@ export interface ModelReport extends ModelBegun, ModelProgress {
 
 /** A single thread explores this many states before other threads could start. */
 const fewStates = 5_000;
+
+/** Each thread would have its own registers and its own random constants, and would write the first lines again. */
+const forOneThread = /\b(TLCSet|RandomSubset|RandomSetOfSubsets|CSVWrite|CSVWriteRecord)\b/;
 
 /** Number of states between two progress reports. */
 const statesBetweenReports = 100;
@@ -62,10 +67,11 @@ export async function runModel(options: ModelRunOptions): Promise<ModelReport> {
   const model = await openModel(source, options.print);
   const liveness = options.safetyOnly !== true && asksForLiveness(source, model);
   const { invariants, properties } = model.configuration;
-  const begun: ModelBegun = { module: source.root, invariants, properties };
+  const warnings = liveness ? livenessWarnings(model) : [];
+  const begun: ModelBegun = { module: source.root, invariants, properties, warnings };
   options.onBegin?.(begun);
-  // The registers of TLCSet are local to a thread, and liveness needs all states in one place.
-  const alone = workers === 1 || liveness || [...source.modules.values()].some((text) => /\bTLCSet\b/.test(text));
+  // Liveness needs all states in one place.
+  const alone = workers === 1 || liveness || [...source.modules.values()].some((text) => forOneThread.test(text));
   const limit = alone ? maxStates : Math.min(maxStates, fewStates);
   const result = await explore(source, model, { maxStates: limit, liveness }, onProgress);
   const report = { ...begun, threads: 1 };
@@ -126,25 +132,24 @@ function postcondition(
  */
 function asksForLiveness(source: ModelSource, { specification, configuration }: OpenModel): boolean {
   const { liveness, assumed } = saidWhere(source, () => checksOf(specification, configuration));
-  const [first] = liveness;
-  if (first === undefined) return false;
-  const { symmetry, view } = configuration;
-  const statement = symmetry.length > 0 ? "SYMMETRY" : view === undefined ? undefined : "VIEW";
-  const refuse = (error: TlaError): never => {
-    throw new UserError("SPEC_INVALID", mistakeText(error, source.directory), {
-      next: "Leave the property out of the configuration, or check what it says about safety with --safety-only.",
-    });
-  };
-  if (statement !== undefined) {
-    const what = `the property ${first.property} asks for liveness, which is not checked together with ${statement}`;
-    refuse(new TlaError(what, first.at));
-  }
+  if (liveness.length === 0) return false;
   try {
     for (const { name } of assumed) specification.temporal(name, true);
     for (const { name } of liveness) specification.temporal(name, false);
   } catch (error) {
-    if (error instanceof TlaError) refuse(error);
-    throw error;
+    if (!(error instanceof TlaError)) throw error;
+    throw new UserError("SPEC_INVALID", mistakeText(error, source.directory), {
+      next: "Leave the property out of the configuration, or check what it says about safety with --safety-only.",
+    });
   }
   return true;
+}
+
+/** Warns that states which count as one may differ in what a liveness property or a fairness condition says. */
+function livenessWarnings({ configuration: { symmetry, view } }: OpenModel): readonly string[] {
+  const statements = [...(symmetry.length > 0 ? ["SYMMETRY"] : []), ...(view === undefined ? [] : ["VIEW"])];
+  return statements.map(
+    (statement) =>
+      `with ${statement}, a check of liveness may miss a violation or report a false one; confirm the result without ${statement}`,
+  );
 }
