@@ -1,17 +1,20 @@
-/** Runs `verify --follow`: state, verdict and exit status. */
+/** Runs `verify --follow`, and `verify` with a running cluster: state, verdict and exit status. */
 
-import { once } from "node:events";
+import { once as nextEvent } from "node:events";
+import { join } from "node:path";
 import { formatDuration } from "../cli/flags/duration.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { detailOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { CheckMetrics } from "../cli/work/check-metrics.ts";
-import { type UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
-import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
+import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
-import { type FollowState, followTraces } from "../verify/follow/follow.ts";
+import { type Followed, type FollowState, followTraces } from "../verify/follow/follow.ts";
 import { verdictJson } from "../verify/report/report.ts";
-import type { Verdict } from "../verify/verdict.ts";
+import { referenceTo, type Verdict } from "../verify/verdict.ts";
+import { ClusterCopies } from "./cluster-copies.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
 import { Interruption } from "./interruption.ts";
 import { formatOf, type VerificationOptions, statesOnPage, textOf, writePage } from "./trace-verification.ts";
@@ -30,52 +33,81 @@ export type FollowOptions = Pick<
   | "fromStart"
   | "lost"
 > & {
-  /** Address of a daemon of the cluster. It knows where the traces are, and records violations and checkpoints. */
-  readonly addr?: string | undefined;
+  /** Connects to a daemon, which records violations and checkpoints. Without `paths`, it sends the traces. */
+  readonly connect?: (() => DaemonSession) | undefined;
+  /** Directory for the traces that the daemon sends. */
+  readonly copies?: string | undefined;
+  /** Check only the lines that exist at the beginning. */
+  readonly once?: boolean;
   /** Milliseconds between checkpoints. */
   readonly checkpointEvery?: number | undefined;
   /** Address at which the state is served as metrics. */
   readonly metrics?: string | undefined;
 };
 
-/** If a line has waited longer than this when the check is stopped, there is no verdict on the last lines. */
+/**
+ * If a line has waited longer than this and two rounds when the check is stopped, there is no verdict on the last
+ * lines.
+ */
 const mostBehindMs = 1000;
+
+/** What a check uses besides its options. */
+interface Parts {
+  readonly cluster: ClusterTraces | undefined;
+  readonly copies: ClusterCopies | undefined;
+  readonly continuation: Continuation | undefined;
+  readonly metrics: CheckMetrics;
+}
 
 /** Prints the state until a violation or until it is stopped, then the verdict. Resolves to the exit status. */
 export async function follow(options: FollowOptions): Promise<number> {
-  const { paths, addr } = options;
-  const cluster = addr === undefined ? undefined : new ClusterTraces(addr);
+  const { connect, checkpoint, fromStart = false } = options;
+  const cluster = connect === undefined ? undefined : new ClusterTraces(connect);
+  const continuation =
+    checkpoint === undefined ? undefined : new Continuation(fromStart ? undefined : latestCheckpoint(checkpoint));
   const metrics = new CheckMetrics();
+  let copies: ClusterCopies | undefined;
+  let interruption: Interruption | undefined;
+  let isEvidence = false;
   try {
     if (options.metrics !== undefined) await metrics.open(options.metrics);
-    if (paths.length === 0) await cluster?.start();
-    return await followWith(options, cluster, metrics);
+    copies = await openCopies(options, continuation);
+    interruption = new Interruption(options.timeout);
+    const parts = { cluster, copies, continuation, metrics };
+    const followed = await check(options, parts, interruption.signal);
+    // The report names these files, and lost lines may exist nowhere else.
+    isEvidence = followed.verdict.kind !== "accepted" || followed.state.gaps.length > 0;
+    if (isEvidence && copies !== undefined) notify(`the copies of the traces are kept in ${copies.directory}`);
+    return await conclude(followed, options, parts, interruption);
   } finally {
-    cluster?.close();
+    interruption?.end();
+    copies?.close(isEvidence);
     metrics.close();
   }
 }
 
-async function followWith(
+function openCopies(
   options: FollowOptions,
-  cluster: ClusterTraces | undefined,
-  metrics: CheckMetrics,
-): Promise<number> {
-  const { specDirectory, group, bound, timeout, html, checkpoint = "", fromStart = false } = options;
-  const continuation =
-    checkpoint === "" ? undefined : new Continuation(fromStart ? undefined : latestCheckpoint(checkpoint));
-  const paths = options.paths.length === 0 ? (cluster?.directories ?? []) : options.paths;
-  const format = formatOf(options);
-  const interruption = new Interruption(timeout);
-  const watch = format === "json" ? new StateLines() : new StateNotes();
+  continuation: Continuation | undefined,
+): Promise<ClusterCopies> | undefined {
+  const { paths, connect, checkpoint } = options;
+  if (paths.length > 0 || connect === undefined) return undefined;
+  const directory = options.copies ?? (checkpoint === undefined ? undefined : join(checkpoint, "traces"));
+  return ClusterCopies.open({ connect, directory, afterSeq: (node) => continuation?.readUpTo(node) ?? 0 });
+}
+
+async function check(options: FollowOptions, parts: Parts, signal: AbortSignal): Promise<Followed> {
+  const { specDirectory, group, bound, html, checkpoint = "", once = false } = options;
+  const { cluster, copies, continuation, metrics } = parts;
+  const watch = formatOf(options) === "json" && !once ? new StateLines() : new StateNotes(once);
   let recorded: Promise<void> | undefined;
-  const followed = await followTraces({
-    paths,
-    specDirectory,
-    signal: interruption.signal,
-    onState: (state) => {
-      metrics.state = { state: "following", lines: state.lines, behindMs: state.behindMs };
-      watch.see(state);
+  let written: Checkpoint | undefined;
+  const { verdict, state } = await followTraces({
+    ...{ specDirectory, signal, once },
+    ...(copies === undefined ? { paths: options.paths } : { paths: [copies.directory], source: copies }),
+    onState: (now) => {
+      metrics.state = { state: "following", lines: now.lines, behindMs: now.behindMs };
+      watch.see(now);
     },
     ...(group === undefined ? {} : { group }),
     ...(bound === undefined ? {} : { bound }),
@@ -85,30 +117,54 @@ async function followWith(
     ...(options.checkpointEvery === undefined ? {} : { checkpointEveryMs: options.checkpointEvery }),
     onCheckpoint: () => {
       if (continuation?.next === undefined) return;
-      const written = writeCheckpoint(checkpoint, continuation.next);
+      written = writeCheckpoint(checkpoint, continuation.next);
       continuation.wrote(written);
       recorded = cluster?.record(written);
     },
   });
   await recorded;
   watch.end();
+  if (verdict.kind !== "accepted" || written === undefined) return { verdict, state };
+  return { verdict: { ...verdict, checkpoint: referenceTo(written) }, state };
+}
+
+/** Prints the verdict, and reports a violation. Resolves to the exit status. */
+async function conclude(
+  followed: Followed,
+  options: FollowOptions,
+  { cluster, copies, metrics }: Parts,
+  interruption: Interruption,
+): Promise<number> {
+  const { group, html, once = false } = options;
   const { state } = followed;
-  const root = [...paths].join(" ");
+  const format = formatOf(options);
+  const paths = copies === undefined ? options.paths : [copies.directory];
+  const root = paths.join(" ");
   const verdict = somethingChecked(followed.verdict, root, group);
-  const isBehind = verdict.kind === "accepted" && (state.behindMs > mostBehindMs || state.missing !== null);
-  const error = isBehind ? interruption.error(`no verdict on the last lines: ${stateText(state)}`) : errorOf(verdict);
+  const allowedMs = mostBehindMs + 2 * (copies?.roundMs ?? 0);
+  const error = errorOf(verdict) ?? uncheckedError(state, interruption, once ? 0 : allowedMs);
   if (format === "json") await writeLine(jsonOf(verdict, state, error));
   else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format));
   if (verdict.kind !== "accepted") {
-    if (html !== undefined) writePage(html, { paths: [...paths] }, verdict);
+    if (html !== undefined) writePage(html, { paths }, verdict);
     if (verdict.kind === "rejected") await cluster?.report(verdict, state.cluster);
     if (options.metrics !== undefined) await showVerdict(metrics, verdict, state.lines, interruption.signal);
-    interruption.end();
     return exitStatus.verificationFailed;
   }
-  interruption.end();
-  notify(error?.message ?? `${interruption.reason}: all lines so far were checked`);
-  return error === undefined ? exitStatus.ok : interruption.exit;
+  if (error !== undefined) notify(error.message);
+  else if (!once) notify(`${interruption.reason}: all lines so far were checked`);
+  if (error === undefined) return exitStatus.ok;
+  return interruption.signal.aborted ? interruption.exit : error.exit;
+}
+
+/** Returns the error of a check that has ended while lines were waiting. */
+function uncheckedError(state: FollowState, interruption: Interruption, allowedMs: number): UserError | undefined {
+  const what = `no verdict on the last lines: ${stateText(state)}`;
+  const isWaiting = state.missing !== null || state.waitingFor.length > 0;
+  if (interruption.signal.aborted)
+    return isWaiting || state.behindMs > allowedMs ? interruption.error(what) : undefined;
+  const next = "Start this node and check again. If it will not return, remove it from the cluster or give --lost.";
+  return isWaiting ? new UserError("UNREACHABLE", what, { next }) : undefined;
 }
 
 /** Serves the verdict until the program is stopped: otherwise Prometheus would never read it. */
@@ -120,24 +176,34 @@ async function showVerdict(
 ): Promise<void> {
   metrics.state = { state: kind === "rejected" ? "violation" : "failed", lines, behindMs: 0 };
   notify("the metrics show the verdict until this command is stopped");
-  if (!signal.aborted) await once(signal, "abort");
+  if (!signal.aborted) await nextEvent(signal, "abort");
 }
 
-function jsonOf(verdict: Verdict, { behindMs }: FollowState, error: UserError | undefined): string {
+function jsonOf(verdict: Verdict, { behindMs, waitingFor, silent }: FollowState, error: UserError | undefined): string {
   const found = JSON.parse(verdictJson(verdict)) as { readonly ok: boolean };
   const detail = error === undefined ? {} : { error: detailOf(error) };
-  return JSON.stringify({ ...found, ok: error === undefined, behindMs: Math.round(behindMs), ...detail });
+  return JSON.stringify({
+    ...found,
+    ok: error === undefined,
+    behindMs: Math.round(behindMs),
+    waitingFor,
+    silent,
+    ...detail,
+  });
 }
 
-function stateText({ lines, nodes, behindMs, absent, missing }: FollowState): string {
+function stateText(state: FollowState): string {
+  const { lines, nodes, behindMs } = state;
   const behind = `${lines} lines of ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}, ${formatDuration(behindMs)} behind`;
-  return [behind, ...waits({ absent, missing })].join("; ");
+  return [behind, ...waits(state)].join("; ");
 }
 
-function waits({ absent, missing }: Pick<FollowState, "absent" | "missing">): readonly string[] {
+function waits({ absent, missing, waitingFor, silent }: FollowState): readonly string[] {
   return [
     ...(absent.length === 0 ? [] : [`there is no ${absent.join(" and no ")} yet`]),
     ...(missing === null ? [] : [`waiting for the traces of node ${missing}`]),
+    ...(waitingFor.length === 0 ? [] : [`waiting for ${waitingFor.join(" and ")}`]),
+    ...silent.map(({ name }) => `${name} does not answer`),
   ];
 }
 
@@ -163,8 +229,21 @@ class StateNotes {
   readonly #live = process.stderr.isTTY === true;
   #nextMs = 0;
   #noted = "";
+  readonly #once: boolean;
+  readonly #said = new Set<string>();
+
+  /** `once`: the check ends by itself, and its verdict has the gaps. */
+  constructor(once: boolean) {
+    this.#once = once;
+  }
 
   see(state: FollowState): void {
+    const silent = state.silent.map(({ name, reason }) => `${name} cannot be read: ${reason}`);
+    for (const warning of [...silent, ...(this.#once ? [] : state.gaps)].filter((text) => !this.#said.has(text))) {
+      this.#said.add(warning);
+      this.end();
+      notify(`warning: ${warning}`);
+    }
     if (this.#live) {
       if (performance.now() < this.#nextMs) return;
       this.#nextMs = performance.now() + msBetweenUpdates;
@@ -173,7 +252,7 @@ class StateNotes {
     }
     const names = state.nodes.map(({ name }) => name).join(", ");
     const news = [names === "" ? "no traces yet" : `following ${names}`, ...waits(state)].join("; ");
-    if (news !== this.#noted) notify(news);
+    if (news !== this.#noted && !this.#once) notify(news);
     this.#noted = news;
   }
 

@@ -9,9 +9,9 @@ import { openRun } from "../trace/merge.ts";
 import { findRuns } from "../trace/trace-files.ts";
 import { Unpacking } from "../trace/unpack.ts";
 import { exportTla } from "../verify/tla-export.ts";
+import type { FetchedTraces } from "./fetched-traces.ts";
 
-export interface ExportOptions {
-  readonly paths: readonly string[];
+export interface ExportOptions extends FetchedTraces {
   readonly specDirectory: string;
   readonly allowTorn: boolean;
   readonly group?: string | undefined;
@@ -24,12 +24,14 @@ export function exportTrace(options: ExportOptions): Answer {
   return options.tla === undefined ? exportEvidence(options) : exportForTlc(options, options.tla);
 }
 
-function exportForTlc({ paths, specDirectory, allowTorn, group }: ExportOptions, directory: string): Answer {
+function exportForTlc(options: ExportOptions, directory: string): Answer {
+  const { paths, specDirectory, allowTorn, group, lastClock = Infinity } = options;
   const groups = exportTla({
     paths,
     directory,
     specDirectory,
     allowTorn,
+    lastClock,
     warn: notify,
     ...(group === undefined ? {} : { group }),
   });
@@ -42,7 +44,8 @@ function exportForTlc({ paths, specDirectory, allowTorn, group }: ExportOptions,
   };
 }
 
-function exportEvidence({ paths, allowTorn, group, redact, audit = "" }: ExportOptions): Answer {
+function exportEvidence(options: ExportOptions): Answer {
+  const { paths, allowTorn, group, redact, audit = "", lastClock = Infinity } = options;
   const [run, another] = findRuns(paths);
   if (run === undefined || another !== undefined) {
     throw new UserError("INVALID_ARGUMENT", "evidence is of one run of one cluster", {
@@ -50,7 +53,7 @@ function exportEvidence({ paths, allowTorn, group, redact, audit = "" }: ExportO
     });
   }
   if (existsSync(audit)) throw new UserError("ALREADY_EXISTS", `${audit} exists already`, { next: "Name a new file." });
-  const { lines } = openRun(run, { schema: true, allowTorn, warn: notify });
+  const { lines } = openRun(run, { schema: true, allowTorn, lastClock, warn: notify });
   return answerOf(
     writeEvidence(audit, lines, { group, redact }),
     `written to ${audit}. Keep the hash in another place: it covers the whole file`,

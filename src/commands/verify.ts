@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Args, Flags } from "@oclif/core";
 import { parseDuration } from "../cli/flags/duration.ts";
-import { LocalCommand, readAddress } from "../cli/session/command.ts";
+import { TraceCommand } from "../cli/session/command.ts";
 import { UserError } from "../errors.ts";
 import { metricsAddress } from "../transport/address.ts";
 import { modelNames } from "../verify/objects/object-models.ts";
@@ -12,6 +12,7 @@ const onlyForTraces = [
   "allow-torn",
   "bound",
   "checkpoint",
+  "copies",
   "follow",
   "from-start",
   "group",
@@ -30,33 +31,25 @@ function refuseTogether(given: string, flags: Readonly<Record<string, unknown>>,
   if (other !== undefined) throw new UserError("INVALID_ARGUMENT", `--${given} and --${other} do not go together`);
 }
 
-export default class Verify extends LocalCommand {
+export default class Verify extends TraceCommand {
   static override summary = "Check traces against the TLA+ specification: every line, every invariant.";
   static override description =
     "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, and if there is nothing to check. Each directory with its own verdict.json is a separate run. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
   static override examples = [
     "<%= config.bin %> verify ./n1/trace ./n2/trace ./n3/trace",
     "<%= config.bin %> verify --follow ./n1/traces ./n2/traces ./n3/traces",
+    "<%= config.bin %> verify --follow --context prod",
+    "<%= config.bin %> verify --checkpoint ./checked --addr 127.0.0.1:7100",
     "<%= config.bin %> verify traces/accepted --json",
     "<%= config.bin %> verify runs --format junit > report.xml",
     "<%= config.bin %> verify runs/7 --html finding.html",
     "<%= config.bin %> verify --history history.edn --model cas-register --html history.html",
   ];
   static override strict = false;
-  static override baseFlags = {
-    ...LocalCommand.baseFlags,
-    addr: Flags.custom<string>({ parse: readAddress })({
-      description:
-        "With --follow: a daemon of the cluster. It knows the directories, and records violations and checkpoints.",
-      env: "BLIXARD_ADDR",
-      // By default no daemon is used.
-      default: "",
-      helpGroup: "GLOBAL",
-      helpValue: "HOST:PORT",
-    }),
-  };
   static override args = {
-    path: Args.string({ description: "Trace files, or directories that hold them." }),
+    path: Args.string({
+      description: "Trace files, or directories that hold them. Default: those of the cluster at --addr or --context.",
+    }),
   };
   static override flags = {
     "allow-torn": Flags.boolean({ description: "Ignore an incomplete last line." }),
@@ -79,6 +72,11 @@ export default class Verify extends LocalCommand {
       description: "With --follow: interval between checkpoints. [default: 10m]",
       helpValue: "TIME",
       dependsOn: ["follow", "checkpoint"],
+    }),
+    copies: Flags.string({
+      description:
+        "Keep the traces that the cluster sends in this directory. [default: `traces` in that of --checkpoint, or a temporary one]",
+      helpValue: "DIR",
     }),
     metrics: Flags.custom<string>({ parse: async (text) => metricsAddress(text) })({
       description:
@@ -133,22 +131,28 @@ export default class Verify extends LocalCommand {
     const { argv, flags } = await this.parse(Verify);
     if (flags.follow) refuseTogether("follow", flags, ["jobs", "keep-going", "spec"]);
     if (flags.history !== undefined) refuseTogether("history", flags, onlyForTraces);
-    const hasTraces = argv.length > 0 || (flags.follow && flags.addr !== "");
+    const isOfCluster = argv.length === 0 && flags.history === undefined && this.isDaemonNamed;
+    if (isOfCluster) refuseTogether(flags.addr === "" ? "context" : "addr", flags, ["jobs", "keep-going", "spec"]);
+    if (flags.copies !== undefined && argv.length > 0)
+      throw new UserError("INVALID_ARGUMENT", "--copies is for traces that a cluster sends, not for files", {
+        next: "Name either the files, or a cluster with --addr or --context.",
+      });
+    const hasTraces = argv.length > 0 || isOfCluster;
     if ((flags.history === undefined) === !hasTraces)
       throw new UserError("INVALID_ARGUMENT", "verify needs either traces or a history", {
-        next: "Name directories of traces, a running cluster with --follow --addr, or one file with --history.",
+        next: "Name directories of traces, a running cluster with --addr or --context, or one file with --history.",
       });
     if (flags.history !== undefined) {
       const { runHistoryVerification } = await import("../checks/history-verification.ts");
       return runHistoryVerification({ ...flags, history: flags.history });
     }
     const specDirectory = flags.spec ?? join(this.config.root, "spec");
-    if (flags.follow) {
+    if (flags.follow || isOfCluster) {
       const { follow } = await import("../checks/following.ts");
-      const addr = flags.addr === "" ? undefined : flags.addr;
       return follow({
         ...flags,
-        addr,
+        connect: this.isDaemonNamed ? () => this.connect(flags.addr) : undefined,
+        once: !flags.follow,
         paths: argv as string[],
         specDirectory,
         fromStart: flags["from-start"],

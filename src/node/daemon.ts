@@ -14,6 +14,7 @@ import {
   openDrivers,
   openImageStore,
   openKeys,
+  openPieceReader,
   openRunDirectories,
   openStorage,
   openTraceWithUpkeep,
@@ -42,6 +43,7 @@ import { ProposalCount } from "./metrics/proposal-count.ts";
 import { Monitoring } from "./monitoring.ts";
 import { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
+import { TraceReading } from "./services/trace-reading.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
@@ -186,6 +188,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     keys,
     security,
     replica,
+    traceReading: new TraceReading(stored.nodeId, openPieceReader(config), dialNode),
     traceCheck: config.traceCheck === null ? null : new TraceCheck(config.traceCheck, log.for("trace")),
     clock: monotonicClock,
     wallClock,

@@ -43,6 +43,7 @@ import type { Requests } from "./requests/requests.ts";
 import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
+import type { TraceReading } from "./services/trace-reading.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
@@ -69,6 +70,7 @@ export interface NetworkParts {
   readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly dialNode: DialNode;
+  readonly traceReading: TraceReading;
   readonly traceCheck: TraceCheck | null;
   readonly monitoring: Pick<Monitoring, "pages" | "observer" | "open" | "close">;
   readonly reload: Reload;

@@ -28,6 +28,7 @@ import type { Network } from "./network.ts";
 import { fetchSnapshot } from "./peers.ts";
 import type { Attempts } from "../shell/attempts.ts";
 import type { Requests } from "./requests/requests.ts";
+import type { TraceReading } from "./services/trace-reading.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
@@ -67,6 +68,7 @@ export interface RunningParts {
   readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly network: Network;
+  readonly traceReading: TraceReading;
   readonly traceCheck: TraceCheck | null;
   readonly monitoring: Monitoring;
   readonly reload: Reload;
@@ -200,7 +202,7 @@ export class RunningDaemon implements Daemon {
    */
   async #shutDown(ended: Ended): Promise<void> {
     const { log, storage, trace, replica, loop, requests, executor, leases, network } = this.#parts;
-    const { traceCheck, monitoring } = this.#parts;
+    const { traceCheck, traceReading, monitoring } = this.#parts;
     log.info("stopping", { reason: ended.reason });
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     executor.stop();
@@ -213,6 +215,7 @@ export class RunningDaemon implements Daemon {
     this.#endHousekeeping();
     monitoring.close();
     await network.server.close(openCallsMs);
+    await traceReading.close();
     await network.transport.close();
     await Promise.all([new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches()]);
     trace.close();
@@ -222,7 +225,7 @@ export class RunningDaemon implements Daemon {
 
   /** Ends the daemon after an error with which it cannot continue. First of all it stops writing and sending. */
   async fail(error: unknown): Promise<void> {
-    const { storage, loop, leases, network, traceCheck, monitoring } = this.#parts;
+    const { storage, loop, leases, network, traceCheck, traceReading, monitoring } = this.#parts;
     traceCheck?.stop();
     monitoring.close();
     const ended = this.#report(error);
@@ -233,6 +236,7 @@ export class RunningDaemon implements Daemon {
     await new Promise<void>((idle) => loop.stop(idle));
     await network.transport.close();
     await network.server.close(0);
+    await traceReading.close();
     await storage.close().catch(() => undefined);
     this.#resolveStopped(ended);
   }

@@ -1,17 +1,19 @@
 /** Reads the trace files of nodes while their daemons write them. */
 
 import { readdirSync, realpathSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { TraceFault } from "./fault.ts";
 import { LineFile } from "./line-file.ts";
 import { NodeOrder } from "./node-order.ts";
 import { parseLine } from "./parse-line.ts";
 import type { PlacedLine } from "./reader.ts";
+import { lastRemoved } from "./removed-files.ts";
 import { plainName } from "./trace-bytes.ts";
 import {
   checkFollows,
   checkName,
   commonCluster,
+  copiesMark,
   damageOf,
   isTraceName,
   neededFiles,
@@ -26,14 +28,17 @@ export class GrowingTraces {
   readonly #known = new Set<string>();
   readonly #nodes = new Map<string, GrowingTrace>();
   readonly #readUpTo: (node: string) => number;
+  readonly #areCopies: boolean;
   /** The id of the cluster, or `""` if no header has it yet. */
   cluster = "";
 
   /**
    * `paths` are directories and files. They need not exist yet, and the caller may add more. `readUpTo` returns the
-   * number of the last line of a node that was read before.
+   * number of the last line of a node that was read before. `areCopies`: the files may have lines that their nodes have
+   * lost.
    */
-  constructor(paths: Iterable<string>, readUpTo: (node: string) => number = () => 0) {
+  constructor(paths: Iterable<string>, readUpTo: (node: string) => number = () => 0, areCopies = false) {
+    this.#areCopies = areCopies;
     this.#paths = paths;
     this.#readUpTo = readUpTo;
   }
@@ -41,6 +46,10 @@ export class GrowingTraces {
   /** The nodes whose traces `find` has found. */
   get nodes(): readonly GrowingTrace[] {
     return [...this.#nodes.values()];
+  }
+
+  of(node: string): GrowingTrace | undefined {
+    return this.#nodes.get(node);
   }
 
   /** Finds new files. Each file has its header when it appears under its name. Returns the paths that do not exist. */
@@ -84,7 +93,7 @@ export class GrowingTraces {
   #begin(node: string, files: TraceFile[]): GrowingTrace {
     const { files: needed, ...beginning } = neededFiles(files, this.#readUpTo(node));
     files.splice(0, files.length - needed.length);
-    const trace = new GrowingTrace({ node, name: files[0]?.header.name ?? node, ...beginning });
+    const trace = new GrowingTrace({ node, name: files[0]?.header.name ?? node, ...beginning }, this.#areCopies);
     this.#nodes.set(node, trace);
     return trace;
   }
@@ -99,15 +108,22 @@ export class GrowingTrace {
   /** Files that were not opened yet. */
   readonly #files: TraceFile[] = [];
   #last: TraceFile | undefined;
-  readonly #order: NodeOrder;
+  #order: NodeOrder;
+  readonly #isCopy: boolean;
+  /** The line that was read last. */
+  #latest: { readonly seq: number; readonly incarnation: number };
+  /** The first lines of files before which lines are lost, with the reason. */
+  readonly #gaps = new WeakMap<PlacedLine, string>();
   #file: LineFile | undefined;
 
-  constructor({ node, name, startsAfter, removedLines }: Omit<NodeTrace, "files">) {
+  constructor({ node, name, startsAfter, removedLines }: Omit<NodeTrace, "files">, isCopy: boolean) {
+    this.#isCopy = isCopy;
+    this.#latest = { seq: startsAfter, incarnation: 0 };
     this.node = node;
     this.name = name;
     this.startsAfter = startsAfter;
     this.removedLines = removedLines;
-    this.#order = new NodeOrder(node, Math.max(startsAfter, removedLines));
+    this.#order = new NodeOrder(node, startsAfter);
   }
 
   /** The file that is being read. */
@@ -120,6 +136,11 @@ export class GrowingTrace {
     checkFollows(this.#last, file);
     this.#last = file;
     this.#files.push(file);
+  }
+
+  /** Says which lines before this one are lost for good, if there are any. */
+  gapBefore(placed: PlacedLine): string | undefined {
+    return this.#gaps.get(placed);
   }
 
   /** Returns the next line, or undefined if the node has written no more. */
@@ -148,8 +169,26 @@ export class GrowingTrace {
 
   #placed({ path, number }: LineFile, text: string): PlacedLine {
     const line = parseLine(text, path, number, true);
+    const placed = { line, file: path, number, text };
+    const gap = number === 1 ? this.#gapAt(placed) : undefined;
+    if (gap !== undefined) {
+      this.#gaps.set(placed, gap);
+      this.#order = new NodeOrder(this.node, line.seq - 1);
+    }
     this.#order.check(line, path, number);
-    return { line, file: path, number, text };
+    this.#latest = line;
+    return placed;
+  }
+
+  /** Explains why a file does not begin with the next line. Returns undefined if it does, or if nothing explains it. */
+  #gapAt({ line, file }: PlacedLine): string | undefined {
+    const { seq, incarnation } = this.#latest;
+    if (line.seq <= seq && line.incarnation > incarnation && this.#isCopy)
+      return `the node has lost its lines from ${line.seq} on, as after a power cut`;
+    if (line.seq <= seq + 1) return undefined;
+    const removed = lastRemoved(dirname(file));
+    if (removed?.node !== this.node || removed.lastSeq < line.seq - 1) return undefined;
+    return `lines ${seq + 1} to ${line.seq - 1} were removed before they were checked`;
   }
 }
 
@@ -158,7 +197,9 @@ function traceNames(path: string): readonly string[] {
   const names = ifPresent(() =>
     statSync(path).isDirectory() ? readdirSync(path, { recursive: true, encoding: "utf8" }) : undefined,
   );
-  return names === undefined ? [""] : names.filter(isTraceName).sort();
+  if (names === undefined) return [""];
+  const copies = names.filter((name) => name.endsWith(`/${copiesMark}`)).map((name) => `${dirname(name)}/`);
+  return names.filter((name) => isTraceName(name) && !copies.some((copy) => name.startsWith(copy))).sort();
 }
 
 /** Returns undefined if the file does not exist, or was deleted in the meantime. */

@@ -12,7 +12,7 @@ export interface MergedTrace {
   damage(): TraceFault | undefined;
 }
 
-export interface RunOptions extends Omit<ReaderOptions, "lastClock"> {
+export interface RunOptions extends ReaderOptions {
   /** Whether nodes may still be writing. Then the last lines are ignored; see `commonClock`. Default: no. */
   readonly allowGrowth?: boolean;
   /** Returns the number of the last line of a node that was read before. Files before it are skipped. Default: 0. */
@@ -24,7 +24,8 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
   const damage = (): TraceFault | undefined => damageOf(run);
   try {
     const nodes = groupByNode(run, options.allowTorn, options.warn, options.readUpTo);
-    const lastClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
+    const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
+    const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity);
     return { nodes, lines: readLines(nodes, { ...options, lastClock }, damage), damage };
   } catch (error) {
     throw causeOf(error, damage);

@@ -7,8 +7,9 @@
 import { closeSync, fstatSync, openSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
+import { LineFile } from "./line-file.ts";
 import { compressedSuffix, plainName } from "./trace-bytes.ts";
-import type { NodeTrace } from "./trace-files.ts";
+import { findRuns, groupByNode, type NodeTrace } from "./trace-files.ts";
 import { isBefore, parseTraceFileName } from "./trace-file-name.ts";
 
 /** The end of the trace of a node at the moment when it was looked at. */
@@ -34,6 +35,23 @@ export function commonClock(ends: readonly TraceEnd[]): number {
   return Math.min(...ends.filter(hasGrown).map(({ clock }) => clock));
 }
 
+/** Returns the clock of the last line of each node with traces in `directory`. Reads the last file of each. */
+export function lastClocks(directory: string): ReadonlyMap<string, number> {
+  const nodes = findRuns([directory]).flatMap((run) => groupByNode(run, true, () => {}));
+  return new Map(
+    nodes.map(({ node, files }) => {
+      const lines = new LineFile(files.at(-1)?.path ?? "");
+      let last = "";
+      for (let text = lines.next(); text !== undefined; text = lines.next()) last = text;
+      return [node, clockOf(last)];
+    }),
+  );
+}
+
+function clockOf(line: string): number {
+  return Number(/"clock":(\d+)/.exec(line)?.[1]);
+}
+
 /** Returns undefined for a file to which nothing is written. */
 function endOf(path: string): TraceEnd | undefined {
   if (path.endsWith(compressedSuffix) || statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return undefined;
@@ -42,7 +60,7 @@ function endOf(path: string): TraceEnd | undefined {
   try {
     const { size } = fstatSync(descriptor);
     const end = lineBreakBefore(descriptor, size);
-    const clock = end < 0 ? Number.NaN : Number(/"clock":(\d+)/.exec(lineBefore(descriptor, end))?.[1]);
+    const clock = end < 0 ? Number.NaN : clockOf(lineBefore(descriptor, end));
     return Number.isSafeInteger(clock) ? { path, bytes: size, laterFiles, clock } : undefined;
   } finally {
     closeSync(descriptor);

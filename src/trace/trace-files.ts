@@ -38,6 +38,11 @@ export interface TraceFile {
 
 /** A directory with this file is a separate run. All other files that the user named belong to one common run. */
 const verdictFile = "verdict.json";
+/**
+ * A directory with this file contains copies of traces. It is read only if the user names it, because it may lie in a
+ * data directory, beside an original.
+ */
+export const copiesMark = "copies.txt";
 
 /**
  * Finds the `.jsonl` and `.jsonl.gz` files under `paths`, including subdirectories. Throws if a path does not exist.
@@ -64,6 +69,7 @@ function walk(path: string, root: string, named: boolean, found: (root: string, 
     return;
   }
   const entries = readdirSync(path, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (!named && entries.some((entry) => entry.name === copiesMark)) return;
   const ownRoot = entries.some((entry) => entry.name === verdictFile) ? path : root;
   for (const entry of entries) {
     // Links to directories are not followed, so that cycles are impossible.

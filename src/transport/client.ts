@@ -97,6 +97,7 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   clusterMethods.identify,
   clusterMethods.events,
   clusterMethods.backup,
+  clusterMethods.trace,
   kvMethods.get,
   kvMethods.list,
   kvMethods.watch,

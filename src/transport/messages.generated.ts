@@ -2836,6 +2836,102 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld };
 }
 
+export interface TraceRequest {
+  readonly node: string;
+  readonly afterSeq: number;
+  readonly file: string;
+  readonly offset: number;
+}
+
+export function writeTraceRequest(writer: Writer, message: Init<TraceRequest>): void {
+  if (message.node) writer.string(10, message.node);
+  if (message.afterSeq) writer.uint(16, message.afterSeq);
+  if (message.file) writer.string(50, message.file);
+  if (message.offset) writer.uint(56, message.offset);
+}
+
+export function readTraceRequest(reader: Reader, end: number): TraceRequest {
+  let node: string = "";
+  let afterSeq: number = 0;
+  let file: string = "";
+  let offset: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        node = reader.string("node");
+        break;
+      case 16:
+        afterSeq = reader.uint();
+        break;
+      case 50:
+        file = reader.string("file");
+        break;
+      case 56:
+        offset = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { node, afterSeq, file, offset };
+}
+
+export interface TracePart {
+  readonly file: string;
+  readonly data: Buffer;
+  readonly removedSeq: number;
+  readonly offset: number;
+  readonly nextOffset: number;
+  readonly continues: boolean;
+}
+
+export function writeTracePart(writer: Writer, message: Init<TracePart>): void {
+  if (message.file) writer.string(10, message.file);
+  if (message.data !== undefined && message.data.length > 0) writer.bytes(18, message.data);
+  if (message.removedSeq) writer.uint(32, message.removedSeq);
+  if (message.offset) writer.uint(40, message.offset);
+  if (message.nextOffset) writer.uint(48, message.nextOffset);
+  if (message.continues) writer.bool(56, message.continues);
+}
+
+export function readTracePart(reader: Reader, end: number): TracePart {
+  let file: string = "";
+  let data: Buffer = noBytes;
+  let removedSeq: number = 0;
+  let offset: number = 0;
+  let nextOffset: number = 0;
+  let continues: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        file = reader.string("file");
+        break;
+      case 18:
+        data = reader.bytes();
+        break;
+      case 32:
+        removedSeq = reader.uint();
+        break;
+      case 40:
+        offset = reader.uint();
+        break;
+      case 48:
+        nextOffset = reader.uint();
+        break;
+      case 56:
+        continues = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { file, data, removedSeq, offset, nextOffset, continues };
+}
+
 export interface TraceCheckpoint {
   readonly index: number;
   readonly hash: string;
@@ -8389,6 +8485,13 @@ export const clusterMethods = {
     [false, true] as const,
     [writeEventsRequest, readEventsRequest],
     [writeEventsResponse, readEventsResponse],
+  ),
+  trace: method(
+    "/blixard.v1.Cluster/Trace",
+    ["node","operator"],
+    [false, true] as const,
+    [writeTraceRequest, readTraceRequest],
+    [writeTracePart, readTracePart],
   ),
   recordCheckpoint: method(
     "/blixard.v1.Cluster/RecordCheckpoint",

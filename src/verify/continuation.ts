@@ -11,6 +11,7 @@ import type { PlacedLine } from "../trace/reader.ts";
 import type { Checkpoint, CheckpointContent, CheckpointNode } from "./checkpoint.ts";
 import { LineChain } from "./line-chain.ts";
 import { readModules } from "./load-specification.ts";
+import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
@@ -55,6 +56,11 @@ export class Continuation {
     return this.#nodes.get(node)?.seq ?? 0;
   }
 
+  /** Returns whether `add` would say that the line was checked before. */
+  wasChecked({ node, seq }: TraceLine): boolean {
+    return seq <= this.readUpTo(node);
+  }
+
   addNode(node: string, name: string): void {
     if (!this.#chains.has(node)) this.#chains.set(node, { name, chain: new LineChain() });
   }
@@ -85,7 +91,8 @@ export class Continuation {
       throw new TraceFault("TRACE_INVALID", `checkpoint ${from.number}`, 0, what, next);
     }
     const valueOf = readValues(from.records);
-    const former = new Set(this.#nodes.keys());
+    const known = [...this.#nodes.values()];
+    const former = new Set([...this.#nodes.keys(), ...lostNodes(knownSoFar(from.lost, known), known)]);
     // A variable that a later specification has added is about lines that the former one did not know.
     const stateOf = (references: readonly ValueReference[]): State => {
       const values = initial.variables.map((name) => {

@@ -44,6 +44,13 @@ export class Examination {
     if (node !== undefined) node.lines++;
   }
 
+  /** Takes back `read` for a line that is left for another check. */
+  unread(line: TraceLine): void {
+    this.lines--;
+    const node = this.#nodes.get(line.node);
+    if (node !== undefined) node.lines--;
+  }
+
   /** Counts a line that the specification allowed. */
   accepted(placed: PlacedLine): void {
     const { line } = placed;

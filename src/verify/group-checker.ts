@@ -61,7 +61,7 @@ export class GroupChecker {
     return this.#frontier;
   }
 
-  /** Checks the next line. Returns undefined if it is allowed. After an objection, no more lines can be checked. */
+  /** Checks the next line. Returns undefined if it is allowed. An objection leaves the states as they were. */
   check(line: Value): Objection | undefined {
     if (!this.#begun) {
       this.#begun = true;
@@ -73,6 +73,11 @@ export class GroupChecker {
     );
     if (++this.#lines % linesBetweenDrops === 0 && objection === undefined) this.dropHistory();
     return objection;
+  }
+
+  /** Replaces the states, to forget what they should not know. */
+  change(next: (state: State) => State): void {
+    this.#frontier = this.#frontier.map(next);
   }
 
   /** Drops history that no line can refer to. If this is impossible, returns the reason and changes nothing. */

@@ -21,6 +21,19 @@ interface Founding {
   readonly clusters: Map<string, string>;
 }
 
+/** A line would be allowed if lines after the end of the traces of `nodes` were missing. */
+export class MissingEnd extends TraceFault {
+  readonly nodes: readonly string[];
+
+  constructor(nodes: readonly string[], { line, file, number }: PlacedLine) {
+    const names = nodes.join(" and ");
+    const what = `the last lines of ${names} seem to be missing: without them this ${line.event} cannot be judged`;
+    const next = "Give all trace files of all nodes, or --lost with this id if the files do not exist any more.";
+    super("TRACE_GAP", file, number, what, next);
+    this.nodes = nodes;
+  }
+}
+
 /** What the lines of all nodes show together. */
 export class Overview {
   /** The clock of the last line of each node. */
@@ -74,31 +87,42 @@ export function overviewOf(lines: Iterable<PlacedLine>): Overview {
  * line is allowed when the traces that have ended before count as lost, nobody is accused.
  */
 export async function otherCause(
-  { objection, placed, value }: Omit<Stop, "after">,
+  stop: Omit<Stop, "after">,
   overview: Overview,
-  { specDirectory, module = "BlixardTrace", bound = defaultBound }: RunCheckOptions,
+  options: RunCheckOptions,
   constants: ReadonlyMap<string, Value>,
 ): Promise<TraceFault | undefined> {
-  const { line } = placed;
-  const several = severalClusters(overview.foundersOf(line.group));
+  const { objection, placed } = stop;
+  const several = severalClusters(overview, placed.line.group);
   if (several !== undefined || objection.kind !== "refused") return several;
-  const ended = overview.endedBefore(line.clock);
+  const needed = await neededNodes(stop, overview.endedBefore(placed.line.clock), options, constants);
+  return needed.length === 0 ? undefined : new MissingEnd(needed, placed);
+}
+
+/** Returns those of the nodes in `ended` with whose later lines the rejected line could be allowed. */
+export async function neededNodes(
+  { objection, placed: { line }, value }: Omit<Stop, "after">,
+  ended: readonly string[],
+  { specDirectory, module = "BlixardTrace", bound = defaultBound }: RunCheckOptions,
+  constants: ReadonlyMap<string, Value>,
+): Promise<readonly string[]> {
   // Other specifications need not know lost nodes.
-  if (ended.length === 0 || module !== "BlixardTrace") return undefined;
+  if (ended.length === 0 || module !== "BlixardTrace" || objection.kind === "undecided") return [];
+  const states = objection.kind === "refused" ? objection.states : objection.before && [objection.before];
   const lost = (constants.get("Lost") as SetValue | undefined)?.elements() ?? [];
   const senders = ended.filter((node) => "from" in line && line.from === node);
   for (const missing of senders.length === 0 ? [ended] : [senders, ended]) {
     const changed = new Map([...constants, ["Lost", setOf([...lost, ...missing])] as const]);
     const specification = await loadTraceSpecification(specDirectory, module, changed);
     const laws = new Laws(specification, specification.invariants, specification.properties);
-    const checker = new GroupChecker(specification, laws, bound, objection.states);
-    if (checker.check(value) === undefined) return missingEnd(missing, placed);
+    if (new GroupChecker(specification, laws, bound, states).check(value) === undefined) return missing;
   }
-  return undefined;
+  return [];
 }
 
-/** Returns an error if the files belong to several clusters. */
-function severalClusters([one, other]: readonly PlacedLine[]): TraceFault | undefined {
+/** Returns an error if the lines of `group` belong to several clusters. */
+export function severalClusters(overview: Overview, group: string): TraceFault | undefined {
+  const [one, other] = overview.foundersOf(group);
   if (one === undefined || other === undefined) return undefined;
   const what = `nodes ${one.line.node} and ${other.line.node} have founded different clusters: no line connects them`;
   return new TraceFault(
@@ -108,12 +132,4 @@ function severalClusters([one, other]: readonly PlacedLine[]): TraceFault | unde
     what,
     "Check the traces of each cluster separately.",
   );
-}
-
-/** Returns the error for a line that would be allowed if lines after the end of these traces were missing. */
-function missingEnd(nodes: readonly string[], { line, file, number }: PlacedLine): TraceFault {
-  const names = nodes.join(" and ");
-  const what = `the last lines of ${names} seem to be missing: without them this ${line.event} cannot be judged`;
-  const next = "Give all trace files of all nodes, or --lost with this id if the files do not exist any more.";
-  return new TraceFault("TRACE_GAP", file, number, what, next);
 }

@@ -1,6 +1,8 @@
 import type { State } from "../tla/search/state.ts";
-import { FunctionValue } from "../tla/values/values.ts";
+import { FunctionValue, type Value } from "../tla/values/values.ts";
+import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
+import { ofNode, withOfNode } from "./late-lines.ts";
 import type { TracedNode } from "./traced-node.ts";
 
 /**
@@ -45,4 +47,19 @@ export function unknownNodes(frontiers: Iterable<readonly State[]>): ReadonlySet
   const roles = state?.variables.includes("role") === true ? state.get("role") : undefined;
   if (!(roles instanceof FunctionValue)) return new Set();
   return new Set(roles.keys().filter((node): node is string => roles.get(node) === "Unknown"));
+}
+
+/** Returns the state after the action `LoseTrack(node)` of the specification. */
+export function withUnknown(state: State, node: string): State {
+  return withOfNode(state, "role", node, "Unknown");
+}
+
+/**
+ * Returns whether a node restarts with more than `state` knows of. A power cut can cause that, because the log is
+ * synced and the trace is not. A node that has lost entries restarts with less.
+ */
+export function isAhead(line: Extract<TraceLine, { readonly event: "Restart" }>, state: State): boolean {
+  const known = (variable: string): Value => ofNode(state, variable, line.node);
+  if (line.term !== known("currentTerm")) return line.term > Number(known("currentTerm"));
+  return line.lastLogIndex > (known("log") as FunctionValue).size || line.commitIndex > Number(known("commitIndex"));
 }

@@ -8,12 +8,13 @@ import { type Frontiers, specificationHash } from "./continuation.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { type Stop, verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
+import { LateLines } from "./late-lines.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
-import { otherCause, overviewOf } from "./other-causes.ts";
-import { CutTraces, unknownNodes } from "./removed-lines.ts";
+import { MissingEnd, otherCause, overviewOf } from "./other-causes.ts";
+import { CutTraces, unknownNodes, withUnknown } from "./removed-lines.ts";
 import { SharedNames } from "./shared-names.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { ContextLine, Examined, Finding, RejectedVerdict, UndecidedVerdict, Verdict } from "./verdict.ts";
@@ -42,6 +43,8 @@ interface CheckParts {
   readonly options: RunCheckOptions;
   readonly examination: Examination;
   readonly names: SharedNames;
+  readonly late: LateLines;
+  readonly cut: CutTraces;
 }
 
 type Rejection = RejectedVerdict | UndecidedVerdict;
@@ -73,10 +76,12 @@ export async function checkRun(
     const specification = await loadTraceSpecification(specDirectory, module, constants);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
-    const { rejection, unknown } = await checkLines(checked(lines), specification, {
+    const { rejection, finish } = await checkLines(checked(lines), specification, {
       options,
       examination,
       names: new SharedNames(nodes, continuation?.members),
+      late: new LateLines(continuation?.nodes),
+      cut,
     });
     if (rejection !== undefined) {
       const readAgain = (): Iterable<PlacedLine> => checked(open(() => {}).lines);
@@ -84,15 +89,25 @@ export async function checkRun(
         run.damage?.() ??
         absence(rejection.verdict, readAgain, examination, servers) ??
         (await otherCause(rejection.stop, overviewOf(readAgain()), options, constants));
-      return fault === undefined ? rejection.verdict : faultVerdict(fault, examination);
+      if (fault === undefined) return rejection.verdict;
+      if (!(fault instanceof MissingEnd) || continuation === undefined || examination.steps === 0)
+        return faultVerdict(fault, examination);
+      // The copies of the traces have different ages. The next check continues at this line.
+      examination.unread(rejection.stop.placed.line);
+      examination.warnings.push(waitingText(fault, known));
     }
-    const removed = cut.fault(unknown);
+    const removed = cut.fault(finish());
     if (removed !== undefined) return undecidedVerdict(removed, examination);
   } catch (error) {
     if (error instanceof TraceFault) return faultVerdict(error, examination);
     throw error;
   }
   return { kind: "accepted", ...examination.summary() };
+}
+
+function waitingText({ nodes, file, line }: MissingEnd, known: readonly TracedNode[]): string {
+  const names = nodes.map((id) => known.find(({ node }) => node === id)?.name ?? id).join(" and ");
+  return `waiting for ${names}: the lines from ${file}:${line} on need later lines of it, and are left for the next check`;
 }
 
 /** Returns the constants of the specification. Other specifications need not know lost nodes. */
@@ -126,8 +141,8 @@ async function checkLines(
   common: CheckParts,
 ): Promise<{
   readonly rejection?: { readonly verdict: Rejection; readonly stop: Stop };
-  /** Nodes whose state is unknown after the last line. */
-  readonly unknown: ReadonlySet<string>;
+  /** Makes the checkpoint after the last accepted line. Returns the nodes whose state is unknown there. */
+  readonly finish: () => ReadonlySet<string>;
 }> {
   const { options, examination } = common;
   const laws = new Laws(specification, specification.invariants, specification.properties);
@@ -137,6 +152,8 @@ async function checkLines(
     (from) => new GroupChecker(specification, laws, bound, from),
     continuation?.begin(specification),
   );
+  for (const node of common.cut.ids) groupCheckers.change((state) => withUnknown(state, node));
+  const finish = (): ReadonlySet<string> => finishAt(groupCheckers.compactFrontiers(), options);
   examination.invariants = laws.invariants;
   examination.properties = laws.properties;
   const iterator = lines[Symbol.iterator]();
@@ -144,7 +161,10 @@ async function checkLines(
   try {
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
       const placed = next.value;
-      if (continuation?.add(placed) === true) continue;
+      if (continuation?.wasChecked(placed.line) === true) {
+        continuation.add(placed);
+        continue;
+      }
       examination.read(placed.line);
       common.names.check(placed);
       if (examination.lines % linesBetweenChecks === 0 && performance.now() - pausedMs > msBetweenPauses) {
@@ -155,29 +175,30 @@ async function checkLines(
       examination.evaluations = laws.evaluations;
       if (stop !== undefined) {
         const whole = { ...stop, after: following(iterator) };
-        return {
-          rejection: { stop: whole, verdict: verdictOf(whole, specification, examination) },
-          unknown: new Set(),
-        };
+        return { rejection: { stop: whole, verdict: verdictOf(whole, specification, examination) }, finish };
       }
+      continuation?.add(placed);
     }
   } finally {
     iterator.return?.();
   }
-  const frontiers = groupCheckers.compactFrontiers();
+  return { finish };
+}
+
+function finishAt(frontiers: Frontiers, options: RunCheckOptions): ReadonlySet<string> {
   const unknown = unknownNodes(frontiers.values());
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
-    continuation?.finish(options.lost ?? [], frontiers, hash());
+    options.continuation?.finish(options.lost ?? [], frontiers, hash());
   }
-  return { unknown };
+  return unknown;
 }
 
 function checkLine(
   placed: PlacedLine,
   groupCheckers: GroupCheckers,
-  { options, examination }: CheckParts,
+  { options, examination, late }: CheckParts,
 ): Omit<Stop, "after"> | undefined {
   const { line } = placed;
   if (line.event === "Header" || (options.group !== undefined && line.group !== options.group)) {
@@ -191,6 +212,7 @@ function checkLine(
     const objection = checker.check(value);
     examination.widest = Math.max(examination.widest, checker.widest);
     if (objection !== undefined) return { objection, placed, value };
+    late.accepted(line, checker);
     examination.remember(placed, before);
   } else {
     examination.remember(placed, undefined);
@@ -222,6 +244,10 @@ class GroupCheckers {
     return new Map(
       [...this.#checkers].flatMap(([group, checker]) => (checker === undefined ? [] : [[group, checker.frontier]])),
     );
+  }
+
+  change(next: (state: State) => State): void {
+    for (const checker of this.#checkers.values()) checker?.change(next);
   }
 
   /** Returns undefined if the group belongs to another share. */

@@ -43,6 +43,8 @@ export interface TlaExportOptions {
   /** Export only this group. */
   readonly group?: string;
   readonly allowTorn: boolean;
+  /** Clock after which lines are left out. Default: none. */
+  readonly lastClock?: number;
   readonly warn: (text: string) => void;
 }
 
@@ -101,7 +103,8 @@ function removeEmpty(directory: string, first: string | undefined): void {
 
 function exportGroups(run: TraceRun, directory: string, options: TlaExportOptions): readonly ExportedGroup[] {
   const { group, allowTorn, warn } = options;
-  const { nodes, lines } = openRun(run, { schema: true, allowTorn, allowRemoved: true, warn });
+  const { lastClock = Infinity } = options;
+  const { nodes, lines } = openRun(run, { schema: true, allowTorn, allowRemoved: true, warn, lastClock });
   const servers = nodes.map(({ node }) => node);
   const cut = nodes.flatMap(({ node, removedLines }) => (removedLines > 0 ? [node] : []));
   const writers = new Map<string, GroupWriter>();

@@ -103,6 +103,7 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   const violation = { ...newId(), nodeId: node.id, seq: 1, law: "Example", detail: name };
   await row("Cluster.ReportViolation", () => cluster.reportViolation(violation));
   await row("Cluster.Events", () => fromOldest((since) => cluster.events({ since, kinds: ["node", "worker"] })));
+  await row("Cluster.Trace", () => all(cluster.trace({})));
   await row("Cluster.Backup", () => all(cluster.backup({ read })));
 }
 

@@ -9,6 +9,7 @@ import { completes } from "../flags/completes.ts";
 import { durationFlag } from "../flags/arguments.ts";
 import { parseName } from "../flags/name.ts";
 import { notify, print } from "../terminal/output.ts";
+import { UserError } from "../../errors.ts";
 import { formatAddress, parseAddress } from "../../transport/address.ts";
 import { connectClient } from "../../transport/client.ts";
 
@@ -78,9 +79,14 @@ export abstract class DaemonCommand extends Command {
     const { context } = parsed.flags as unknown as CommonFlags;
     const isGiven = (flag: string): boolean => parsed.raw.some((token) => token.type === "flag" && token.flag === flag);
     this.#isAddressGiven = isGiven("addr");
-    if (context !== undefined && (isGiven("context") || !this.#isAddressGiven))
+    if (context !== undefined && (isGiven("context") || !this.#isAddressGiven) && this.mayConnect(parsed))
       this.#context = await readContext(context);
     return parsed;
+  }
+
+  /** Returns false if the command needs no daemon with these arguments, and so no context. */
+  protected mayConnect(_parsed: { readonly argv: readonly unknown[]; readonly flags: Output }): boolean {
+    return true;
   }
 
   /** The certificate with which the command connects; null without a context. */
@@ -94,13 +100,19 @@ export abstract class DaemonCommand extends Command {
     return this.#opened;
   }
 
+  /**
+   * Returns a further connection, which the caller must close. With a context, it takes the first node that answers.
+   */
+  protected connect(addr: string): DaemonSession {
+    return this.#open(addr, null, () => {});
+  }
+
   /** True if the user has named a daemon or a cluster. Otherwise, the address is the default. */
   protected get isDaemonNamed(): boolean {
     return this.#isAddressGiven || this.#context !== null || Boolean(process.env["BLIXARD_ADDR"]);
   }
 
-  #open(addr: string, timeoutMs: number | null): DaemonSession {
-    const notify = (line: string): void => this.notify(line);
+  #open(addr: string, timeoutMs: number | null, notify = (line: string): void => this.notify(line)): DaemonSession {
     if (this.#context === null) return new DaemonSession({ address: addr, timeoutMs, notify });
     const { addresses, security } = this.#context;
     this.#addresses = this.#isAddressGiven ? [addr] : addresses;
@@ -166,5 +178,38 @@ export abstract class LocalCommand extends Command {
 
   override async catch(error: Error): Promise<never> {
     throw error;
+  }
+}
+
+/** A command that reads traces: from the files that the user names, or from the cluster. */
+export abstract class TraceCommand extends DaemonCommand {
+  static override baseFlags = {
+    ...LocalCommand.baseFlags,
+    addr: Flags.custom<string>({ parse: readAddress })({
+      description: "A daemon of the cluster. If no files are named, it sends the traces of all members.",
+      env: "BLIXARD_ADDR",
+      // By default no daemon is used.
+      default: "",
+      helpGroup: "GLOBAL",
+      helpValue: "HOST:PORT",
+    }),
+  };
+
+  protected override mayConnect({
+    argv,
+    flags,
+  }: {
+    readonly argv: readonly unknown[];
+    readonly flags: Output;
+  }): boolean {
+    return flags["history"] === undefined && (argv.length === 0 || flags["follow"] === true);
+  }
+
+  /** Throws if the user has named neither files nor a cluster. */
+  protected requireTraces(paths: readonly unknown[]): void {
+    if (paths.length > 0 || this.isDaemonNamed) return;
+    throw new UserError("INVALID_ARGUMENT", "no traces are named", {
+      next: "Name their files or directories, or a running cluster with --addr or --context.",
+    });
   }
 }

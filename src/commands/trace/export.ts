@@ -1,18 +1,21 @@
 import { join } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { LocalCommand } from "../../cli/session/command.ts";
+import { TraceCommand } from "../../cli/session/command.ts";
 
-export default class TraceExport extends LocalCommand {
+export default class TraceExport extends TraceCommand {
   static override summary = "Export the merged trace of a run: for TLC, or as evidence for an auditor.";
   static override description =
     "--tla writes a directory for TLC: the lines as a TLA+ module, the specification and a configuration. --audit writes one file of JSON lines in a hash chain, which `trace check-export` checks.";
   static override examples = [
     "<%= config.bin %> trace export --tla ./for-tlc ./n1/trace ./n2/trace ./n3/trace",
     "<%= config.bin %> trace export --audit evidence.jsonl --redact ./traces",
+    "<%= config.bin %> trace export --audit evidence.jsonl --context prod",
   ];
   static override strict = false;
   static override args = {
-    path: Args.string({ required: true, description: "Trace files, or directories that hold them." }),
+    path: Args.string({
+      description: "Trace files, or directories that hold them. Default: those of the cluster at --addr or --context.",
+    }),
   };
   static override flags = {
     "allow-torn": Flags.boolean({ description: "Ignore an incomplete last line." }),
@@ -35,11 +38,14 @@ export default class TraceExport extends LocalCommand {
 
   override async run(): Promise<void> {
     const { argv, flags } = await this.parse(TraceExport);
+    this.requireTraces(argv);
+    const { withTraces } = await import("../../checks/fetched-traces.ts");
     const { exportTrace } = await import("../../checks/trace-export.ts");
     const specDirectory = flags.spec ?? join(this.config.root, "spec");
-    await this.print(
-      flags,
-      exportTrace({ ...flags, paths: argv as string[], specDirectory, allowTorn: flags["allow-torn"] }),
+    const cluster = { connect: () => this.connect(flags.addr), timeoutMs: flags.timeout };
+    const answer = await withTraces(argv as string[], cluster, (traces) =>
+      exportTrace({ ...flags, ...traces, specDirectory, allowTorn: flags["allow-torn"] }),
     );
+    await this.print(flags, answer);
   }
 }

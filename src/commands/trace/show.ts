@@ -1,18 +1,21 @@
 import { Args, Flags } from "@oclif/core";
-import { LocalCommand } from "../../cli/session/command.ts";
+import { TraceCommand } from "../../cli/session/command.ts";
 import { parseWholeNumber } from "../../cli/flags/name.ts";
 
-export default class TraceShow extends LocalCommand {
+export default class TraceShow extends TraceCommand {
   static override summary = "Print the traces of a run, merged in causal order.";
   static override description =
     "Ignores an incomplete last line with a warning. With --json, prints one object for each line.";
   static override examples = [
     "<%= config.bin %> trace show ./n1/trace ./n2/trace",
     "<%= config.bin %> trace show traces --event BecomeLeader --node n2 --limit 20",
+    "<%= config.bin %> trace show --context prod --event BecomeLeader",
   ];
   static override strict = false;
   static override args = {
-    path: Args.string({ required: true, description: "Trace files, or directories that hold them." }),
+    path: Args.string({
+      description: "Trace files, or directories that hold them. Default: those of the cluster at --addr or --context.",
+    }),
   };
   static override flags = {
     event: Flags.string({
@@ -31,7 +34,10 @@ export default class TraceShow extends LocalCommand {
 
   override async run(): Promise<void> {
     const { argv, flags } = await this.parse(TraceShow);
+    this.requireTraces(argv);
+    const { withTraces } = await import("../../checks/fetched-traces.ts");
     const { showTrace } = await import("../../checks/trace-lines.ts");
-    await showTrace(argv as string[], flags);
+    const cluster = { connect: () => this.connect(flags.addr), timeoutMs: flags.timeout };
+    await withTraces(argv as string[], cluster, ({ paths }) => showTrace(paths, flags));
   }
 }

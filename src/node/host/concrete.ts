@@ -16,6 +16,7 @@ import { firstFormat } from "../../storage/schema.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
 import { defaultShare, type TraceSizes, traceSizes } from "../../trace/budget.ts";
 import { EpochTrace } from "../../trace/epoch-trace.ts";
+import { PieceReader } from "../../trace/piece-reader.ts";
 import { storedBytes } from "../../trace/removal.ts";
 import { smallFilesMs, TraceUpkeep } from "../../trace/upkeep.ts";
 import { type FileUpkeep, openTraceWriter } from "../../trace/writer.ts";
@@ -140,6 +141,11 @@ export function traceSizesOf({ dataDir, traceBudgetBytes, traceRotateBytes }: Da
 
 function tracesOf(dataDir: string): string {
   return join(dataDir, "traces");
+}
+
+/** Returns the reader that serves the trace of this node to other machines. */
+export function openPieceReader({ dataDir }: DaemonConfig): PieceReader {
+  return new PieceReader(tracesOf(dataDir));
 }
 
 /** Returns the size of all trace files of a node. */

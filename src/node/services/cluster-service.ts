@@ -25,6 +25,7 @@ import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from 
 import { backUp } from "./backup-service.ts";
 import type { BackupParts } from "./backup-service.ts";
 import { StopNotice } from "./stop-notice.ts";
+import type { TraceReading } from "./trace-reading.ts";
 import { recordCheckpoint } from "./trace-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
@@ -37,6 +38,7 @@ export interface ClusterServiceParts extends BackupParts {
   readonly levels: Levels;
   readonly certificates: Certificates;
   readonly dialNode: DialNode;
+  readonly traceReading: TraceReading;
   readonly nodeStatus: () => Init<NodeStatusResponse>;
   readonly machineUse: () => Promise<MachineUse>;
   readonly reload: Reload;
@@ -106,8 +108,16 @@ export function clusterService(parts: ClusterServiceParts): Omit<ServiceHandlers
   };
 }
 
-function clusterStreams(parts: ClusterServiceParts): Pick<ServiceHandlers["cluster"], "events" | "backup"> {
+function clusterStreams(parts: ClusterServiceParts): Pick<ServiceHandlers["cluster"], "events" | "trace" | "backup"> {
+  const { self, traceReading } = parts;
   return {
+    async *trace(request, { signal }) {
+      const isOwn = ["", self.id].includes(request.node);
+      yield* traceReading.read(
+        { ...request, node: isOwn ? self.id : parts.membership().resolve(request.node).id },
+        signal,
+      );
+    },
     events: (request, context) => readEvents(parts, request, context),
     async *backup(request, context) {
       await recordAccess(parts, context, "cluster-backup", parts.self.name);

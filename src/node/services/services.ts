@@ -29,6 +29,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { BackupParts } from "./backup-service.ts";
 import { serviceService, taskService } from "./program-service.ts";
 import type { VmHere } from "../peers.ts";
+import type { TraceReading } from "./trace-reading.ts";
 import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
@@ -51,6 +52,7 @@ export interface DaemonParts extends BackupParts {
   readonly reload: Reload;
   readonly stopSoon: (reason: string, exit?: number) => void;
   readonly dialNode: DialNode;
+  readonly traceReading: TraceReading;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;

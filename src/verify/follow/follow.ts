@@ -8,12 +8,13 @@ import { specificationHash } from "../continuation.ts";
 import { contextLine, Examination } from "../examination.ts";
 import { verdictOf } from "../finding.ts";
 import { missingTraces, namedIn } from "../missing-nodes.ts";
-import { otherCause, Overview } from "../other-causes.ts";
-import { unknownNodes } from "../removed-lines.ts";
+import { MissingEnd, neededNodes, Overview, severalClusters } from "../other-causes.ts";
 import { faultVerdict, undecidedVerdict } from "../run-check.ts";
 import type { NodeCount, Verdict } from "../verdict.ts";
+import { HeldLine } from "./held-line.ts";
 import { LineQueue } from "./line-queue.ts";
-import { StreamChecker } from "./stream-checker.ts";
+import { type Refusal, StreamChecker } from "./stream-checker.ts";
+import type { MemberCopy, TraceSource } from "./trace-source.ts";
 import type { RunCheckOptions } from "../check-options.ts";
 
 /** Time between two passes over the files, if there is nothing else to do. */
@@ -27,22 +28,35 @@ const msBetweenPauses = 50;
 const defaultCheckpointEveryMs = 600_000;
 /** Recording a checkpoint in the cluster causes new lines. Without this limit, an idle cluster would write on. */
 const fewestLinesBetweenCheckpoints = 256;
-/** Time for which a line waits for the traces of a node that it names. */
-const defaultPatienceMs = 60_000;
-/** Time in which nodes may write lines that explain why a line was rejected. */
-const settlingMs = 2_000;
+/** A source says whether a node has more lines. For directories, only time can tell. */
+const defaultTimes = {
+  directories: { patienceMs: 60_000, settlingMs: 2_000 },
+  source: { patienceMs: 3_000, settlingMs: 0 },
+};
 
 export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgress" | "signal"> {
   /** Directories and files. They need not exist yet, and the caller may add more. */
   readonly paths: Iterable<string>;
+  /** Copies the traces to `paths` before each pass. Without it, other programs write the files. */
+  readonly source?: TraceSource;
+  /** End when the lines that exist at the beginning are checked, or when they wait for a member that is silent. */
+  readonly once?: boolean;
   /** Ends the check. */
   readonly signal: AbortSignal;
   /** Called after each pass over the files. */
   readonly onState?: (state: FollowState) => void;
+  /**
+   * Time for which a line waits for lines of other nodes. Then they count as missing, which ends the check. With a
+   * `source`, it waits for members without a limit; the lines of other nodes count as lost, and the check goes on.
+   */
   readonly patienceMs?: number;
+  /** Time in which lines may arrive that explain why a line was not allowed, before its cause is looked for. */
+  readonly settlingMs?: number;
   /** Called regularly, and at the end if all lines were accepted, when `continuation` contains the next checkpoint. */
   readonly onCheckpoint?: () => void;
   readonly checkpointEveryMs?: number;
+  /** The largest part of the time in which the check works. If that is not enough, it falls behind. Default: 1. */
+  readonly workShare?: number;
 }
 
 export interface FollowState {
@@ -57,6 +71,12 @@ export interface FollowState {
   readonly absent: readonly string[];
   /** The node without traces that the next line names. */
   readonly missing: string | null;
+  /** Names of the nodes whose missing lines the next line needs. */
+  readonly waitingFor: readonly string[];
+  /** The members that do not answer. */
+  readonly silent: readonly { readonly name: string; readonly reason: string }[];
+  /** Lines that are lost for good, in words. */
+  readonly gaps: readonly string[];
 }
 
 export interface Followed {
@@ -81,36 +101,52 @@ class Follower {
   readonly #checker: StreamChecker;
   readonly #queue = new LineQueue();
   readonly #overview = new Overview();
+  readonly #patienceMs: number;
+  readonly #settlingMs: number;
+  #members: ReadonlyMap<string, MemberCopy> = new Map();
   #absent: readonly string[] = [];
+  /** Nodes of which the files have more lines than were read. */
+  readonly #unread = new Set<string>();
   /** When the last pass began that read all traces to their ends. */
   #readAllMs = performance.now();
+  #isAllRead = false;
   #missing: { readonly node: string; readonly sinceMs: number } | undefined;
+  #held: HeldLine | undefined;
+  /** Counts the lines that were read, and those that were taken from the queue. */
+  #progress = 0;
+  #checkpointMs = performance.now();
+  /** Number of lines that were checked before the last checkpoint. */
+  #checkpointLines = 0;
 
   constructor(options: FollowOptions) {
     this.#options = options;
     this.#examination = new Examination(options.states);
-    const { paths, continuation } = options;
+    const { paths, continuation, source } = options;
+    const times = defaultTimes[source === undefined ? "directories" : "source"];
+    this.#patienceMs = options.patienceMs ?? times.patienceMs;
+    this.#settlingMs = options.settlingMs ?? times.settlingMs;
     this.#examination.from = continuation?.from;
-    this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0);
+    this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0, source !== undefined);
     this.#checker = new StreamChecker(options, this.#examination);
   }
 
   async run(): Promise<Verdict> {
-    const { signal, onState, checkpointEveryMs = defaultCheckpointEveryMs } = this.#options;
+    const { signal, onState, source, once = false, checkpointEveryMs = defaultCheckpointEveryMs } = this.#options;
     try {
       while (!signal.aborted) {
-        const beganMs = performance.now();
+        const [beganMs, before] = [performance.now(), this.#progress];
         await this.#findTraces();
-        const isAll = this.#read(beganMs);
+        if (signal.aborted) break;
+        this.#read(beganMs);
         const rejection = await this.#checkLines();
         if (rejection !== undefined) return rejection;
         onState?.(this.state());
+        if (once && this.#isDone()) break;
         const isDue = beganMs - this.#checkpointMs >= checkpointEveryMs;
         if (isDue && this.#examination.lines - this.#checkpointLines >= fewestLinesBetweenCheckpoints)
           this.#makeCheckpoint();
-        const restMs = isAll ? betweenPassesMs - (performance.now() - beganMs) : 0;
-        // An aborted wait ends the loop.
-        await setTimeout(Math.max(0, restMs), undefined, { signal }).catch(() => {});
+        const hasMore = (once || !this.#isAllRead) && this.#progress > before;
+        await this.#rest(hasMore ? 0 : (source?.roundMs ?? betweenPassesMs) - (performance.now() - beganMs));
       }
     } catch (error) {
       if (error instanceof TraceFault) return faultVerdict(this.#traces.damage() ?? error, this.#examination);
@@ -122,103 +158,166 @@ class Follower {
     return { kind: "accepted", ...this.#examination.summary() };
   }
 
-  /** Returns the nodes whose state is unknown. If there are any, a check cannot continue here. */
-  #makeCheckpoint(): ReadonlySet<string> {
-    const { continuation, specDirectory, module = "BlixardTrace", onCheckpoint } = this.#options;
-    this.#checkpointMs = performance.now();
-    this.#checkpointLines = this.#examination.lines;
-    const frontiers = this.#checker.compactFrontiers();
-    const unknown = unknownNodes(frontiers.values());
-    if (unknown.size > 0) return unknown;
-    continuation?.finish(this.#options.lost ?? [], frontiers, specificationHash(specDirectory, module));
-    if (continuation?.next !== undefined) onCheckpoint?.();
-    return unknown;
-  }
-
   state(): FollowState {
-    const { lines, steps, nodes } = this.#examination.summary();
+    const { lines, steps, nodes, warnings } = this.#examination.summary();
     const now = performance.now();
     const sinceMs = Math.min(this.#queue.oldestMs ?? now, this.#isAllRead ? now : this.#readAllMs);
-    const missing = this.#missing?.node ?? null;
-    const { cluster } = this.#traces;
-    return { lines, steps, nodes, behindMs: now - sinceMs, cluster, absent: this.#absent, missing };
+    const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
+    return {
+      ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
+      missing: this.#missing?.node ?? null,
+      waitingFor: this.#held?.needs.map((node) => this.#checker.nameOf(node)) ?? [],
+      silent: silent.map(({ name, reason = "" }) => ({ name, reason })),
+      gaps: warnings,
+    };
   }
 
   close(): void {
     this.#traces.close();
   }
 
-  #isAllRead = false;
-  #checkpointMs = performance.now();
-  /** Number of lines that were checked before the last checkpoint. */
-  #checkpointLines = 0;
+  /** An aborted wait ends the loop of the caller. */
+  #rest(ms: number): Promise<void> {
+    return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(() => {});
+  }
 
-  /** Finds new traces and files. */
+  #isDone(): boolean {
+    return this.#queue.isPastFirstEnds || (this.#held?.needs.some((node) => this.#members.has(node)) ?? false);
+  }
+
+  /** Returns the nodes whose state is unknown. If there are any, a check cannot continue here. */
+  #makeCheckpoint(): ReadonlySet<string> {
+    const { continuation, specDirectory, module = "BlixardTrace", onCheckpoint } = this.#options;
+    this.#checkpointMs = performance.now();
+    this.#checkpointLines = this.#examination.lines;
+    const frontiers = this.#checker.compactFrontiers();
+    const unknown = this.#checker.unknownIn(frontiers);
+    if (unknown.size > 0) return unknown;
+    continuation?.finish(this.#checker.lost, frontiers, specificationHash(specDirectory, module));
+    if (continuation?.next !== undefined) onCheckpoint?.();
+    return unknown;
+  }
+
+  /** Finds new traces and files. A node is asked for more only when its copy was read, so the copies grow no faster. */
   async #findTraces(): Promise<void> {
+    const { source, signal } = this.#options;
+    const members = (await source?.fetch((node) => !this.#unread.has(node), signal)) ?? [];
+    if (signal.aborted) return;
+    this.#members = new Map(members.map((member) => [member.node, member]));
     this.#absent = this.#traces.find();
-    await this.#checker.include(this.#traces.nodes);
+    const { nodes } = this.#traces;
+    await this.#checker.include([...nodes, ...members.filter(({ node }) => this.#traces.of(node) === undefined)]);
   }
 
-  /** Reads what the nodes have written. Returns whether this was all. */
-  #read(nowMs: number): boolean {
+  /** Reads what the nodes have written. */
+  #read(nowMs: number): void {
     this.#queue.beginPass();
-    this.#isAllRead = this.#traces.nodes.map((trace) => this.#readTrace(trace, nowMs)).every((isAll) => isAll);
+    this.#isAllRead = true;
+    for (const node of this.#checker.servers) {
+      const trace = this.#traces.of(node);
+      const state = this.#members.get(node)?.state;
+      if (trace === undefined || this.#readTrace(trace, nowMs)) this.#unread.delete(node);
+      else this.#unread.add(node);
+      if (this.#unread.has(node) || state === "partial") {
+        this.#queue.expect(node);
+        this.#isAllRead = false;
+      } else this.#queue.end(node, state === "complete");
+    }
     if (this.#isAllRead) this.#readAllMs = nowMs;
-    return this.#isAllRead;
   }
 
+  /** Returns whether this was all. */
   #readTrace(trace: GrowingTrace, nowMs: number): boolean {
     for (let room = mostWaiting - this.#queue.waiting(trace.node); room > 0; room--) {
       const placed = trace.next();
-      if (placed === undefined) {
-        this.#queue.end(trace.node);
-        return true;
-      }
+      if (placed === undefined) return true;
       this.#overview.add(placed);
       this.#queue.add(placed, nowMs);
+      this.#progress++;
     }
     return false;
   }
 
   async #checkLines(): Promise<Verdict | undefined> {
+    const { signal, workShare = 1 } = this.#options;
     let pausedMs = performance.now();
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       if (this.#waitsForTraces(placed)) return undefined;
-      this.#queue.remove(placed);
-      if (this.#options.continuation?.add(placed) === true) continue;
-      const stop = this.#checker.check(placed);
-      if (stop !== undefined) return this.#rejection(stop);
-      if (this.#examination.lines % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
-      await new Promise((resolve) => setImmediate(resolve));
-      if (this.#options.signal.aborted) return undefined;
+      const refusal = this.#take(placed);
+      if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal);
+      if (this.#progress % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
+      if (workShare < 1) await this.#rest((performance.now() - pausedMs) * (1 / workShare - 1));
+      else await new Promise((resolve) => setImmediate(resolve));
+      if (signal.aborted) return undefined;
       pausedMs = performance.now();
     }
     return undefined;
   }
 
-  async #rejection(stop: NonNullable<ReturnType<StreamChecker["check"]>>): Promise<Verdict> {
-    await this.#readOn(stop.placed.line.clock);
-    const fault =
-      this.#traces.damage() ?? (await otherCause(stop, this.#overview, this.#options, this.#checker.constants));
-    if (fault !== undefined) return faultVerdict(fault, this.#examination);
-    const { specification } = this.#checker;
-    if (specification === undefined) throw new Error("a line is rejected by a specification");
-    return verdictOf(
-      { ...stop, after: this.#queue.rest(linesAfter).map(contextLine) },
-      specification,
-      this.#examination,
-    );
+  /** Checks a line, and removes it from the queue if it is allowed. */
+  #take(placed: PlacedLine): Refusal | undefined {
+    const { continuation, source } = this.#options;
+    const { line } = placed;
+    if (continuation?.wasChecked(line) !== true) {
+      const gap = line.event === "Header" ? this.#traces.of(line.node)?.gapBefore(placed) : undefined;
+      if (gap !== undefined) this.#checker.loseTrack(line.node, gap);
+      let refusal = this.#checker.check(placed);
+      if (refusal !== undefined && source !== undefined && this.#checker.isAheadOfTrace(line)) {
+        this.#checker.loseTrack(line.node, `the last lines before line ${line.seq - 1} are lost, as after a power cut`);
+        refusal = this.#checker.check(placed);
+      }
+      if (refusal !== undefined) return refusal;
+    }
+    continuation?.add(placed);
+    this.#queue.remove(placed);
+    this.#progress++;
+    if (this.#held?.placed === placed) this.#held = undefined;
+    return undefined;
   }
 
-  /** Reads on until all nodes have reached `clock`, because the trace of a running node does not end with its file. */
-  async #readOn(clock: number): Promise<void> {
-    const { signal } = this.#options;
-    const untilMs = performance.now() + settlingMs;
-    while (this.#overview.endedBefore(clock).length > 0 && performance.now() < untilMs && !signal.aborted) {
-      await setTimeout(betweenPassesMs, undefined, { signal }).catch(() => {});
-      this.#traces.find();
-      this.#read(performance.now());
-    }
+  /**
+   * Checks the beginning of a file before its turn, because it may show that lines of its node are lost. These lines
+   * depend on no other node. Returns whether there was such a line.
+   */
+  #takeRestart(): boolean {
+    const events = this.#options.source === undefined ? [] : ["Header", "Restart"];
+    const mayShowGap = (placed: PlacedLine): boolean =>
+      events.includes(placed.line.event) || this.#traces.of(placed.line.node)?.gapBefore(placed) !== undefined;
+    return this.#queue.heads.some((placed) => mayShowGap(placed) && this.#take(placed) === undefined);
+  }
+
+  /** Returns the verdict on a line that is not allowed, or undefined while lines that could explain it may come. */
+  async #hold(refusal: Refusal): Promise<Verdict | undefined> {
+    const { source } = this.#options;
+    const { placed } = refusal;
+    const held = (this.#held = this.#held?.placed === placed ? this.#held : new HeldLine(placed));
+    const { isQueued, nodes } = this.#queue.possibleCauses(placed);
+    if (isQueued) return undefined;
+    const unsure = nodes.filter((node) => !this.#checker.isLost(node));
+    const waitedMs = performance.now() - held.sinceMs;
+    if (unsure.length > 0 && waitedMs < this.#settlingMs) return undefined;
+    const several = severalClusters(this.#overview, placed.line.group);
+    if (several !== undefined) throw several;
+    await held.findNeeds(`${this.#examination.lines} ${unsure.join(" ")}`, () =>
+      neededNodes(refusal, unsure, this.#options, this.#checker.constants),
+    );
+    if (held.needs.length === 0) return this.#rejection(refusal);
+    if (waitedMs < this.#patienceMs) return undefined;
+    if (source === undefined) throw new MissingEnd(held.needs, placed);
+    this.#checker.lose(held.needs.filter((node) => !this.#members.has(node)));
+    return undefined;
+  }
+
+  #rejection(refusal: Refusal): Verdict {
+    const damage = this.#traces.damage();
+    if (damage !== undefined) return faultVerdict(damage, this.#examination);
+    const { specification } = this.#checker;
+    if (specification === undefined) throw new Error("a line is rejected by a specification");
+    this.#held = undefined;
+    this.#queue.remove(refusal.placed);
+    this.#examination.read(refusal.placed.line);
+    const after = this.#queue.rest(linesAfter).map(contextLine);
+    return verdictOf({ ...refusal, after }, specification, this.#examination);
   }
 
   /**
@@ -226,16 +325,18 @@ class Follower {
    * to violate the specification. Throws if the line has waited too long.
    */
   #waitsForTraces(placed: PlacedLine): boolean {
-    const { group, patienceMs = defaultPatienceMs } = this.#options;
+    const { group, source } = this.#options;
     const { line } = placed;
     const isChecked = line.event !== "Header" && (group === undefined || line.group === group);
-    const node = isChecked ? namedIn(line).find((named) => !this.#checker.has(named)) : undefined;
+    const node = isChecked ? namedIn(line).find((named) => !this.#checker.servers.has(named)) : undefined;
     if (node === undefined) {
       this.#missing = undefined;
       return false;
     }
     if (this.#missing?.node !== node) this.#missing = { node, sinceMs: performance.now() };
-    if (performance.now() - this.#missing.sinceMs >= patienceMs) throw missingTraces(node, placed);
+    if (performance.now() - this.#missing.sinceMs < this.#patienceMs) return true;
+    if (source === undefined) throw missingTraces(node, placed);
+    this.#checker.lose([node]);
     return true;
   }
 }

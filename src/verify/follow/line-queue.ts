@@ -5,6 +5,9 @@
  * not yet the line that sent it. A daemon writes the line of a step before another node can see what follows from the
  * step. Therefore all lines on which a line depends are in the files when this line is read, and the next pass finds
  * them. No node has to write anything for this, so a node that is off delays nothing.
+ *
+ * This is certain only if the pass has all lines that the node had written. A copy may be older, and a node may not
+ * answer. The lines of the others go on then, and `possibleCauses` says for which nodes a line may have come too early.
  */
 
 import type { PlacedLine } from "../../trace/reader.ts";
@@ -14,6 +17,8 @@ interface WaitingLine {
   readonly pass: number;
   /** The last pass that had reached the end of the node's trace before the line was there. */
   readonly notBefore: number;
+  /** The last of these passes in which that end was certain. */
+  readonly certainlyNotBefore: number;
   readonly readMs: number;
 }
 
@@ -23,6 +28,9 @@ class NodeQueue {
   at = 0;
   /** The last pass that reached the end of the trace. */
   endedIn = 0;
+  /** The last pass that certainly reached it, and the first one that reached it at all. */
+  certainlyEndedIn = 0;
+  firstEndedIn = Infinity;
   /** Clock of the last line. The clocks of all later lines are larger. */
   clock = 0;
 
@@ -53,13 +61,48 @@ export class LineQueue {
 
   add(placed: PlacedLine, readMs: number): void {
     const queue = this.#queueOf(placed.line.node);
-    queue.lines.push({ placed, pass: this.#pass, notBefore: queue.endedIn, readMs });
+    const { endedIn: notBefore, certainlyEndedIn: certainlyNotBefore } = queue;
+    queue.lines.push({ placed, pass: this.#pass, notBefore, certainlyNotBefore, readMs });
     queue.clock = placed.line.clock;
   }
 
-  /** Notes that this pass has read the trace of `node` to its end. */
-  end(node: string): void {
-    this.#queueOf(node).endedIn = this.#pass;
+  /** Notes that this pass has read the trace of `node` to its end. `isCertain`: the node had written no more. */
+  end(node: string, isCertain = false): void {
+    const queue = this.#queueOf(node);
+    queue.endedIn = this.#pass;
+    queue.firstEndedIn = Math.min(queue.firstEndedIn, this.#pass);
+    if (isCertain) queue.certainlyEndedIn = this.#pass;
+  }
+
+  /** Notes that `node` has lines that were not read yet. */
+  expect(node: string): void {
+    this.#queueOf(node);
+  }
+
+  /** The first waiting line of each node. */
+  get heads(): readonly PlacedLine[] {
+    return [...this.#nodes.values()].flatMap(({ head }) => head?.placed ?? []);
+  }
+
+  /** Whether each trace was read to its end once, and the lines up to there were removed. */
+  get isPastFirstEnds(): boolean {
+    return [...this.#nodes.values()].every(({ head, firstEndedIn }) => firstEndedIn < (head?.pass ?? Infinity));
+  }
+
+  /**
+   * For the first waiting line of a node, returns whether it may depend on other waiting lines, and the nodes of which
+   * it may depend on lines that were not read.
+   */
+  possibleCauses({ line }: PlacedLine): { readonly isQueued: boolean; readonly nodes: readonly string[] } {
+    const pass = this.#queueOf(line.node).head?.pass ?? this.#pass;
+    const others = [...this.#nodes.values()].filter(({ node }) => node !== line.node);
+    const unread = others.filter(({ certainlyEndedIn, clock }) => certainlyEndedIn <= pass && clock < line.clock);
+    return {
+      isQueued: others.some(
+        ({ head }) => head !== undefined && head.certainlyNotBefore <= pass && head.placed.line.clock < line.clock,
+      ),
+      nodes: unread.map(({ node }) => node),
+    };
   }
 
   /** Returns the number of lines of `node` that wait. */

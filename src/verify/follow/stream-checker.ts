@@ -1,16 +1,18 @@
 /** Checks the lines of a running cluster, to which nodes may be added. */
 
 import { fromJson, type Value } from "../../tla/values/values.ts";
+import type { TraceLine } from "../../trace/event.ts";
 import type { State } from "../../tla/search/state.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
 import type { Examination } from "../examination.ts";
 import type { Stop } from "../finding.ts";
 import { GroupChecker } from "../group-checker.ts";
+import { LateLines } from "../late-lines.ts";
 import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
-import { knownSoFar, lostNodes } from "../lost-nodes.ts";
-import { CutTraces } from "../removed-lines.ts";
+import { knownSoFar, lostNodes, lostTexts } from "../lost-nodes.ts";
+import { CutTraces, isAhead, unknownNodes, withUnknown } from "../removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
 import { SharedNames } from "../shared-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
@@ -20,13 +22,20 @@ import type { TracedNode } from "../traced-node.ts";
 
 const defaultBound = 64;
 
+/** A line that is not allowed, and why. */
+export type Refusal = Omit<Stop, "after">;
+
 export class StreamChecker {
   readonly #options: RunCheckOptions;
   readonly #examination: Examination;
   readonly #groups = new Map<string, GroupChecker>();
+  readonly #late: LateLines;
   #names = new SharedNames([]);
   #servers: ReadonlySet<string> = new Set();
   #lost: ReadonlySet<string> = new Set();
+  /** Ids of the nodes that were found to be lost, besides those in the options. */
+  readonly #foundLost = new Set<string>();
+  #known: readonly TracedNode[] = [];
   /** Nodes that have removed lines which were not checked. */
   cut = new CutTraces([]);
   #specification: TraceSpecification | undefined;
@@ -37,6 +46,7 @@ export class StreamChecker {
   constructor(options: RunCheckOptions, examination: Examination) {
     this.#options = options;
     this.#examination = examination;
+    this.#late = new LateLines(options.continuation?.nodes);
   }
 
   /** The constants of the specification. */
@@ -47,8 +57,43 @@ export class StreamChecker {
     return this.#specification;
   }
 
-  has(node: string): boolean {
-    return this.#servers.has(node);
+  get servers(): ReadonlySet<string> {
+    return this.#servers;
+  }
+
+  /** The nodes whose traces are lost, by name or id. */
+  get lost(): readonly string[] {
+    return [...(this.#options.lost ?? []), ...this.#foundLost];
+  }
+
+  isLost(node: string): boolean {
+    return this.#lost.has(node);
+  }
+
+  nameOf(id: string): string {
+    return this.#known.find(({ node }) => node === id)?.name ?? id;
+  }
+
+  /** Believes what other nodes have received from these, from the next `include` on. */
+  lose(nodes: readonly string[]): void {
+    for (const node of nodes) this.#foundLost.add(node);
+  }
+
+  /** Skips the lines of a node until one of them contains its state. `why` names the lines that are missing. */
+  loseTrack(node: string, why: string): void {
+    this.#examination.warnings.push(`gap in the trace of ${this.nameOf(node)}: ${why}`);
+    for (const checker of this.#groups.values()) checker.change((state) => withUnknown(state, node));
+  }
+
+  /** Returns whether a node has found more on its disk at a restart than its lines explain. */
+  isAheadOfTrace(line: TraceLine): boolean {
+    const [state] = this.#groups.get(line.group)?.frontier ?? [];
+    return line.event === "Restart" && state !== undefined && isAhead(line, state);
+  }
+
+  /** Returns the nodes that are not lost and whose state is unknown. */
+  unknownIn(frontiers: Frontiers): ReadonlySet<string> {
+    return new Set([...unknownNodes(frontiers.values())].filter((node) => !this.#lost.has(node)));
   }
 
   /** Adds those of `nodes` that are new. This must happen before a line names them. */
@@ -59,12 +104,13 @@ export class StreamChecker {
       this.#examination.addNode(node, name);
       continuation?.addNode(node, name);
     }
-    const known = [...checked, ...nodes];
+    const known = (this.#known = [...new Map([...checked, ...nodes].map((one) => [one.node, one])).values()]);
     const named = lostNodes(knownSoFar([...(continuation?.lost ?? []), ...(this.#options.lost ?? [])], known), known);
-    this.cut = new CutTraces(nodes.filter(({ node }) => !named.has(node)));
-    const lost = named;
+    const lost = new Set([...named, ...this.#foundLost]);
+    this.cut = new CutTraces(nodes.filter(({ node }) => !lost.has(node)));
     const servers = new Set([...this.#servers, ...known.map(({ node }) => node), ...lost]);
     if (servers.size === this.#servers.size && lost.size === this.#lost.size) return;
+    this.#examination.warnings.push(...lostTexts(new Set([...lost].filter((node) => !this.#lost.has(node))), known));
     this.#lost = lost;
     this.#names = new SharedNames(nodes, continuation?.members);
     const former = this.#servers;
@@ -79,13 +125,13 @@ export class StreamChecker {
     this.#examination.properties = laws.properties;
     if (former.size === 0) {
       for (const [group, states] of continuation?.begin(specification) ?? [])
-        this.#groups.set(group, this.#newChecker(specification, laws, states));
+        this.#groups.set(group, this.#checkerFrom(states));
       return;
     }
     const [initial] = specification.initialStates();
     for (const [group, { frontier }] of this.#groups) {
       const states = frontier.map((state) => withMoreServers(state, initial as State, former));
-      this.#groups.set(group, this.#newChecker(specification, laws, states));
+      this.#groups.set(group, this.#checkerFrom(states));
     }
   }
 
@@ -95,14 +141,14 @@ export class StreamChecker {
     return new Map([...this.#groups].map(([group, { frontier }]) => [group, frontier]));
   }
 
-  /** Checks the next line. Returns the reason if it is not allowed. */
-  check(placed: PlacedLine): Omit<Stop, "after"> | undefined {
+  /** Checks the next line. If it is not allowed, returns the reason, and the line can be checked again later. */
+  check(placed: PlacedLine): Refusal | undefined {
     const examination = this.#examination;
     const { line } = placed;
     const { group } = this.#options;
-    examination.read(line);
     this.#names.check(placed);
     if (line.event === "Header" || (group !== undefined && line.group !== group)) {
+      examination.read(line);
       examination.remember(placed, undefined);
       return undefined;
     }
@@ -113,6 +159,8 @@ export class StreamChecker {
     examination.widest = Math.max(examination.widest, checker.widest);
     examination.evaluations = this.#formerEvaluations + (this.#laws?.evaluations ?? 0);
     if (objection !== undefined) return { objection, placed, value };
+    this.#late.accepted(line, checker);
+    examination.read(line);
     examination.remember(placed, before);
     examination.accepted(placed);
     return undefined;
@@ -120,15 +168,13 @@ export class StreamChecker {
 
   #checkerOf(group: string): GroupChecker {
     let checker = this.#groups.get(group);
-    if (checker === undefined) {
-      if (this.#specification === undefined || this.#laws === undefined)
-        throw new Error("a line is checked after its node was included");
-      this.#groups.set(group, (checker = this.#newChecker(this.#specification, this.#laws)));
-    }
+    if (checker === undefined) this.#groups.set(group, (checker = this.#checkerFrom()));
     return checker;
   }
 
-  #newChecker(specification: TraceSpecification, laws: Laws, from?: readonly State[]): GroupChecker {
-    return new GroupChecker(specification, laws, this.#options.bound ?? defaultBound, from);
+  #checkerFrom(states?: readonly State[]): GroupChecker {
+    if (this.#specification === undefined || this.#laws === undefined)
+      throw new Error("a line is checked after its node was included");
+    return new GroupChecker(this.#specification, this.#laws, this.#options.bound ?? defaultBound, states);
   }
 }

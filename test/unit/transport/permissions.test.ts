@@ -40,6 +40,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Cluster: {
     [everybody]: "Identify AddMember Login",
     [`node ${users}`]: "ClusterStatus NodeStatus",
+    [`node ${operators}`]: "Trace",
     [users]: "Events Contacts NodeSettings ListUsers",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation",
     [admins]:

@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -108,6 +108,49 @@ test("a line that names a node without traces waits for them; after a time they 
     },
   });
   expect(late.verdict).toMatchObject({ kind: "accepted", steps });
+});
+
+/** Copies the sample, of which `node` has only the lines up to `clock`. Returns a function that adds the others. */
+function copyOfAge(node: string, clock: number): () => void {
+  cpSync(sample, directory, { recursive: true });
+  const rests = readdirSync(join(directory, node)).map((name) => {
+    const path = join(directory, node, name);
+    const lines = readFileSync(path, "utf8").split(/(?<=\n)/);
+    const old = lines.filter((line) => (JSON.parse(line) as { clock: number }).clock <= clock);
+    if (old.length === 0) rmSync(path);
+    else writeFileSync(path, old.join(""));
+    return { path, text: lines.slice(old.length).join("") };
+  });
+  return () => rests.forEach(({ path, text }) => appendFileSync(path, text));
+}
+
+test.each([
+  ["at once", 2_000],
+  ["after the check has said for whom it waits", 0],
+])("a copy that is older than the others is no violation, if it grows %s", async (_when, settlingMs) => {
+  let update: (() => void) | undefined = copyOfAge("n3", 200);
+  const stop = new AbortController();
+  const { verdict } = await following(() => false, {
+    ...{ settlingMs, signal: stop.signal },
+    onState: ({ steps: checked, waitingFor }) => {
+      if (checked === steps) stop.abort();
+      if (checked === 0 || (settlingMs === 0 && waitingFor.join() !== "n3")) return;
+      update?.();
+      update = undefined;
+    },
+  });
+  expect(verdict).toMatchObject({ kind: "accepted", steps });
+});
+
+test("checks at checkpoints make progress with copies of different age", async () => {
+  const update = copyOfAge("n3", 200);
+  const check = () => blixard("verify", "--json", "--checkpoint", join(directory, "checked"), directory);
+  const first = JSON.parse((await check()).stdout) as { steps: number };
+  expect(first).toMatchObject({ kind: "accepted", warnings: [expect.stringContaining("waiting for n3")] });
+  // No progress is an error.
+  expect(JSON.parse((await check()).stdout)).toMatchObject({ code: "TRACE_GAP" });
+  update();
+  expect(JSON.parse((await check()).stdout)).toMatchObject({ kind: "accepted", steps: steps - first.steps });
 });
 
 test("the command prints the state and the verdict when its time is up", async () => {

@@ -1,0 +1,206 @@
+/** Copies the traces of all members to this machine, in rounds and through one daemon. */
+
+import { setMaxListeners } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { userErrorOf } from "../cli/session/failure.ts";
+import { UserError } from "../errors.ts";
+import { TraceCopy } from "../trace/trace-copy.ts";
+import { copiesMark } from "../trace/trace-files.ts";
+import type { MemberCopy, TraceSource } from "../verify/follow/trace-source.ts";
+
+export interface CopyOptions {
+  /** Connects to a daemon of the cluster. It is called again after a failure, and may then choose another one. */
+  readonly connect: () => DaemonSession;
+  /** Default: a temporary directory. */
+  readonly directory?: string | undefined;
+  /** Returns the number of the last line of a node that is not needed. */
+  readonly afterSeq?: (node: string) => number;
+  /** Time between two rounds in a cluster of up to `fewMembers`. */
+  readonly roundMs?: number;
+}
+
+/** Time without data after which a member counts as silent. */
+const silenceMs = 10_000;
+/** Time between attempts to reach a silent member. */
+const retryMs = 1_000;
+/** A member sends about this much in a round, so that the copies are not far ahead of their reader. */
+const bytesInRound = 1 << 20;
+/** In a larger cluster, the rounds take longer in proportion. */
+const fewMembers = 5;
+const requestsAtOnce = 16;
+
+interface Member {
+  readonly node: string;
+  readonly name: string;
+  readonly copy: TraceCopy;
+  /** Why the last request failed; undefined if it did not. */
+  failure?: string | undefined;
+  /** No request begins before this time. It is infinite during a request. */
+  notBeforeMs: number;
+}
+
+export class ClusterCopies implements TraceSource {
+  readonly directory: string;
+  readonly #options: CopyOptions;
+  readonly #closed = new AbortController();
+  #session: DaemonSession;
+  #members: readonly Member[] = [];
+  /** An error of this machine, such as a full disk, in a request for which no round has waited. */
+  #error: unknown;
+
+  /** Throws if the daemon does not answer, or if the directory has other content. */
+  static async open(options: CopyOptions): Promise<ClusterCopies> {
+    const session = options.connect();
+    try {
+      const { clusterId } = await session.read((daemon, call) => daemon.cluster.nodeStatus({}, call));
+      return new ClusterCopies(options, session, clusterId);
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+  }
+
+  private constructor(options: CopyOptions, session: DaemonSession, cluster: string) {
+    this.#options = options;
+    this.#session = session;
+    // Each member that is being asked listens.
+    setMaxListeners(0, this.#closed.signal);
+    this.directory = options.directory ?? mkdtempSync(join(tmpdir(), "blixard-traces-"));
+    claim(this.directory, cluster);
+  }
+
+  get roundMs(): number {
+    return (this.#options.roundMs ?? 250) * Math.max(1, this.#members.length / fewMembers);
+  }
+
+  /** The copies of the present members, by id. */
+  get copies(): ReadonlyMap<string, TraceCopy> {
+    return new Map(this.#members.map(({ node, copy }) => [node, copy]));
+  }
+
+  async fetch(isWanted: (node: string) => boolean, signal: AbortSignal): Promise<readonly MemberCopy[]> {
+    if (this.#error !== undefined) throw this.#error;
+    const reason = await this.#findMembers();
+    if (reason !== undefined) return this.#members.map(({ node, name }) => ({ node, name, state: "silent", reason }));
+    setMaxListeners(0, signal);
+    const found = new Map<Member, MemberCopy>();
+    const waiting = [...this.#members];
+    const work = async (): Promise<void> => {
+      for (let member = waiting.shift(); member !== undefined; member = waiting.shift())
+        found.set(member, await this.#round(member, isWanted(member.node), signal));
+    };
+    await Promise.all(Array.from({ length: requestsAtOnce }, work));
+    return this.#members.flatMap((member) => found.get(member) ?? []);
+  }
+
+  /** Ends all requests. A temporary directory is removed, unless it must be kept. */
+  close(keeps = false): void {
+    this.#closed.abort();
+    this.#session.close();
+    if (this.#options.directory === undefined && !keeps) rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  /** Returns the reason if the daemon does not answer. */
+  async #findMembers(): Promise<string | undefined> {
+    try {
+      const status = await this.#session.read((daemon, call) => daemon.cluster.nodeStatus({}, call));
+      const listed = status.groups[0]?.members ?? [];
+      const known = new Map(this.#members.map((member) => [member.node, member]));
+      const present = listed.length === 0 ? [{ id: status.nodeId, name: status.name }] : listed;
+      this.#members = present.map(({ id, name }) => known.get(id) ?? this.#newMember(id, name));
+      return undefined;
+    } catch (thrown) {
+      const reason = reasonOf(thrown);
+      if (this.#members.length === 0) throw thrown;
+      this.#session.close();
+      this.#session = this.#options.connect();
+      return reason;
+    }
+  }
+
+  #newMember(node: string, name: string): Member {
+    const directory = join(this.directory, `${name}-${node.slice(0, 8)}`.replaceAll(/[^\w.-]/g, "_"));
+    const copy = new TraceCopy(directory, node, this.#options.afterSeq?.(node) ?? 0);
+    return { node, name, copy, notBeforeMs: 0 };
+  }
+
+  /** A round does not wait for a member that was silent before. When it has answered, the next round does. */
+  async #round(member: Member, isWanted: boolean, signal: AbortSignal): Promise<MemberCopy> {
+    const { node, name } = member;
+    let isComplete = false;
+    if (isWanted && performance.now() >= member.notBeforeMs) {
+      const request = this.#request(member, signal);
+      if (member.failure === undefined) isComplete = await request;
+      else request.catch((error: unknown) => (this.#error = error));
+    }
+    if (member.failure !== undefined) return { node, name, state: "silent", reason: member.failure };
+    return { node, name, state: isComplete ? "complete" : "partial" };
+  }
+
+  /** Returns whether the member has sent all that it had. */
+  async #request(member: Member, signal: AbortSignal): Promise<boolean> {
+    const cancel = new AbortController();
+    const abort = (): void => cancel.abort();
+    const silence = setTimeout(abort, silenceMs);
+    const ends = [signal, this.#closed.signal];
+    for (const end of ends) end.addEventListener("abort", abort);
+    member.notBeforeMs = Infinity;
+    try {
+      signal.throwIfAborted();
+      const isComplete = await this.#receive(member, cancel.signal, () => silence.refresh());
+      Object.assign(member, { failure: undefined, notBeforeMs: 0 });
+      return isComplete;
+    } catch (thrown) {
+      member.notBeforeMs = performance.now() + retryMs;
+      if (ends.some(({ aborted }) => aborted)) return false;
+      member.failure = cancel.signal.aborted ? `it has sent nothing for ${silenceMs / 1000} s` : reasonOf(thrown);
+      return false;
+    } finally {
+      clearTimeout(silence);
+      for (const end of ends) end.removeEventListener("abort", abort);
+    }
+  }
+
+  async #receive({ node, copy }: Member, signal: AbortSignal, onPart: () => void): Promise<boolean> {
+    const request = { node, ...copy.resume() };
+    let bytes = 0;
+    for await (const part of this.#session.stream((daemon, call) =>
+      daemon.cluster.trace(request, { ...call, signal }),
+    )) {
+      signal.throwIfAborted();
+      copy.add(part);
+      onPart();
+      bytes += part.data.length;
+      if (bytes >= bytesInRound && !part.continues) return false;
+    }
+    return true;
+  }
+}
+
+/** Errors that no later request can change. */
+const finalCodes = ["FORBIDDEN", "CONFLICT", "TRACE_INVALID"];
+
+/** Returns the text of an error that says that a node cannot be read now. Throws all others. */
+function reasonOf(thrown: unknown): string {
+  const error = userErrorOf(thrown);
+  if (error === null || finalCodes.includes(error.code)) throw thrown;
+  return error.message;
+}
+
+/** Marks the directory as one with copies of this cluster. `cluster` is empty while the node belongs to none. */
+function claim(directory: string, cluster: string): void {
+  const mark = join(directory, copiesMark);
+  const text = `Copies of the traces of the blixard cluster ${cluster}\n`;
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const found = existsSync(mark) ? readFileSync(mark, "utf8") : undefined;
+  if (found === text) return;
+  if (found === undefined ? readdirSync(directory).length > 0 : !text.startsWith(found.trimEnd())) {
+    const what =
+      found === undefined ? "is not empty, and has no copies of traces" : "has the traces of another cluster";
+    throw new UserError("ALREADY_EXISTS", `${directory} ${what}`, { next: "Name a new directory with --copies." });
+  }
+  writeFileSync(mark, text);
+}
