@@ -93,6 +93,18 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
   });
 }
 
+/** Waits until a VM that does not run has its new worker, and its disk is there. Throws if it stays. */
+export async function awaitStoppedMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
+  const isMoving = ({ vm }: VmResponse): boolean =>
+    (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
+  if (!isMoving(change)) return change;
+  const seen = await watchVm(daemon, name, "moved", (now) =>
+    now.vm !== null && isMoving(now) ? { done: false, state: stateOf(now.vm, name) } : { done: true, value: now },
+  );
+  await requireMoved(daemon, name, change, seen, "is still on");
+  return seen;
+}
+
 /**
  * Throws if a move has failed and the VM runs on its former worker.
  * `change` is the answer to the request for the move.
@@ -102,11 +114,12 @@ export async function requireMoved(
   name: string,
   change: VmResponse,
   { vm }: VmResponse,
+  stays = "still runs on",
 ): Promise<void> {
   const { vm: before, index } = change;
   if (vm === null || vm.ownerId !== before?.ownerId || before.desired !== "stopped") return;
   const why = vm.failure || (await failureSince(daemon, name, index)) || "its move was cancelled";
-  throw new UserError("DRIVER_FAILED", `${titleOf(name)} still runs on ${vm.ownerName || vm.ownerId}: ${why}`, {
+  throw new UserError("DRIVER_FAILED", `${titleOf(name)} ${stays} ${vm.ownerName || vm.ownerId}: ${why}`, {
     node: vm.ownerId,
     next: "Correct the cause, then move it again.",
   });
@@ -126,7 +139,7 @@ async function failureSince(daemon: DaemonSession, name: string, since: number):
 function watchVm(
   daemon: DaemonSession,
   name: string,
-  goal: VmGoal,
+  goal: VmGoal | "moved",
   check: (seen: VmResponse) => CheckResult<VmResponse>,
 ): Promise<VmResponse> {
   return daemon.wait(

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { awaitMoved, awaitVm, requireMoved, startWaitMs } from "../../cli/work/vm-wait.ts";
+import { awaitMoved, awaitVm, requireMoved, startWaitMs, awaitStoppedMove } from "../../cli/work/vm-wait.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Move a VM to another worker, with a restart or with its memory.";
@@ -15,7 +15,7 @@ export default class VmMigrate extends DaemonCommand {
   ];
   static override args = { name: vmArgument };
   static override flags = {
-    to: nodeFlag({ description: "The worker to move it to. [default: the best one]" }),
+    to: nodeFlag({ description: "The worker to move it to. [default: that of its second copy, or the best one]" }),
     live: Flags.boolean({
       description: "Move the VM while it runs, with its memory and its disk. If that fails, it stays.",
     }),
@@ -37,10 +37,12 @@ export default class VmMigrate extends DaemonCommand {
         vmChanged(name, wait ? "runs after its move, with its memory" : "is to move with its memory", seen),
       );
     }
-    // A VM that does not run has moved as soon as the request is applied.
-    const ran = changed.vm?.observed !== "stopped" && changed.vm?.observed !== "failed";
-    const seen = wait && ran ? await awaitVm(this.waitingDaemon(flags, startWaitMs()), name, "running") : changed;
-    if (wait && ran) await requireMoved(daemon, name, changed, seen);
-    await this.print(flags, vmChanged(name, wait && ran ? "runs after its move" : "is to move", seen));
+    if (!wait) return this.print(flags, vmChanged(name, "is to move", changed));
+    const waiting = this.waitingDaemon(flags, startWaitMs());
+    if (changed.vm?.observed === "stopped" || changed.vm?.observed === "failed")
+      return this.print(flags, vmChanged(name, "has moved", await awaitStoppedMove(waiting, name, changed)));
+    const seen = await awaitVm(waiting, name, "running");
+    await requireMoved(daemon, name, changed, seen);
+    await this.print(flags, vmChanged(name, "runs after its move", seen));
   }
 }

@@ -142,6 +142,7 @@ export function vmView(
         // Clients show no other state of a task.
         doubt !== undefined && kindOf(name) === "task" ? { state: "unknown" } : {},
         { isolated, secondCopy: secondCopyView(machine, vm), guest: here.guest },
+        vm.migration === undefined ? {} : { moving: true },
       ),
     ),
   };

@@ -36,3 +36,25 @@ test.each([
   const { exit, stdout } = await blixard("vm", "migrate", "db", "--wait", "--json", "--addr", address);
   expect([exit, JSON.parse(stdout).error.message]).toEqual([1, message]);
 });
+
+test.each([
+  ["id-of-n2", 0],
+  ["id-of-n1", 1],
+])("a stopped VM is awaited until its move is over: owner %s, exit %d", async (ownerId, expected) => {
+  const stopped = { ...vm, observed: "stopped", desired: "stopped" };
+  const moving = { ...stopped, details: '{"moving":true}' };
+  const answers = [moving, { ...stopped, ownerId }];
+  const { address } = await startServer(
+    handlersOf({
+      vm: {
+        migrate: async () => ({ index: 5, vm: moving }),
+        get: async () => ({ index: 7, vm: answers.shift() ?? null }),
+        inspect: async () => ({ history: JSON.stringify(history) }),
+      },
+      cluster: { nodeStatus: async () => ({}) },
+    }),
+  );
+  const { exit, stdout } = await blixard("vm", "migrate", "db", "--wait", "--json", "--addr", address);
+  expect([exit, answers]).toEqual([expected, []]);
+  if (exit !== 0) expect(JSON.parse(stdout).error.message).toMatch(/^VM db is still on n1: .*no room$/);
+});
