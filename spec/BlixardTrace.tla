@@ -8,16 +8,16 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Tasks, Reads
+EXTENDS Disks, Reads
 
 VARIABLES
     trimmed, \* trimmed[i]: i has removed its log up to this index from its disk, where the rows have what it did
     heard    \* heard[i]: the last time, by i's clock, at which i is known to have heard a leader, how long it then waits, and until
                  \* when it may have promised a leader to do so
 
-vars == <<raftVars, clusterVars, taskVars, readVars, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, trimmed, heard>>
 
-Init == RaftInit /\ ClusterInit /\ TasksInit /\ ReadsInit /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
+Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
 (* What the JSON of a line means.                                          *)
@@ -198,6 +198,8 @@ StateAsTold(i, e) ==
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "FreeVm", "EndSurvivor",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
+DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "DeleteDisk"}
+
 (* No node keeps silent about what it came to: whoever applies tells the   *)
 (* digest of all that it has then, and of every state in which a VM        *)
 (* changed.                                                                *)
@@ -205,7 +207,7 @@ IndicesOf(told) == {told[k].index : k \in 1..Len(told)}
 
 DigestsAreTold(e) ==
     {e.index} \cup {e.vmChanges[k].index : k \in 1..Len(e.vmChanges)}
-              \cup IndicesOf(ToldIn(e, "leaseChanges")) \cup IndicesOf(ToldIn(e, "roomChanges"))
+              \cup IndicesOf(ToldIn(e, "leaseChanges")) \cup IndicesOf(ToldIn(e, "roomChanges")) \cup IndicesOf(ToldIn(e, "diskChanges"))
         \subseteq {e.digests[k].index : k \in 1..Len(e.digests)}
 
 (* A leader calls a lease expired only after it acknowledged no renewal    *)
@@ -269,6 +271,21 @@ TaskAction(i, e) ==
       [] e.event = "ReportVm"    -> ReportTask(e.uuid, e.generation, "timedOut" \in DOMAIN e /\ ~MayBeFromBefore(i, e.uuid))
       [] OTHER                   -> UNCHANGED taskVars
 
+(* What such a step is to a disk.  No guest starts while a copy is in sync. *)
+ClusterDiskAction(i, e) ==
+    CASE e.event = "Apply"    -> ApplyToDisks(i, e.index, ToldIn(e, "diskChanges"), e.vmChanges)
+      [] e.event = "LaunchVm" -> UnlinkCopy(i, e.uuid)
+      [] OTHER                -> UNCHANGED fileVars
+
+DiskAction(i, e) ==
+    /\ NameAsTold(i, e)
+    /\ CASE e.event = "MakeDisk"    -> MakeDisk(i, e.uuid, e.since)
+         [] e.event = "ReceiveDisk" -> ReceiveDisk(i, e.uuid, e.since)
+         [] e.event = "SyncCopy"    -> SyncCopy(i, e.uuid, e.to, e.since)
+         [] e.event = "OpenDisk"    -> OpenDisk(i, e.uuid)
+         [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
+         [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
+
 -----------------------------------------------------------------------------
 (* Reads.                                                                  *)
 
@@ -308,7 +325,7 @@ RecoverAs(i, e) ==
     /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm)
     /\ LET table == RecoveredTable(e.vms)
        IN  RecoverRows(i, e.lastLogIndex, e.digest, table, LeasesIn(e), RecoveredOffers(ToldIn(e, "offers"), table))
-    /\ UNCHANGED <<readVars, taskVars>>
+    /\ UNCHANGED <<readVars, taskVars, fileVars>>
 
 -----------------------------------------------------------------------------
 (* Now and then a node tells all that a check needs in order to begin      *)
@@ -326,6 +343,7 @@ ResumeAs(i, e) ==
               e.configuration.index, ToldConfiguration(e))
     /\ ResumeRows(i, e.commitIndex, e.digest, ToldTables(e))
     /\ ResumeReads(i, e.term, e.round, e.commitIndex, e.electionTimeoutMs)
+    /\ ResumeDisks(e.commitIndex)
     /\ UNCHANGED taskVars
 
 TellsWhatIsKnown(i, e) ==
@@ -348,7 +366,7 @@ TellsWhatIsKnown(i, e) ==
         /\ applied[i] = e.commitIndex
         /\ Has(digests, e.commitIndex) /\ digests[e.commitIndex] = e.digest
         /\ AreRecordsAsTold(vms[i], told.table) /\ leases[i] = told.held /\ SameOffers(offers[i], told.offers)
-        /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
+        /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
 
 (* Node i restores rows that do not follow from the known lines.  It stays  *)
 (* unknown until it resumes.                                               *)
@@ -362,21 +380,23 @@ GoesOnUnknown(e) ==
 Step(e) ==
     /\ HeardAsTold(e) /\ TrimmedAsTold(e)
     /\ IF role[e.node] = Unknown /\ e.event \notin {"Resume", "Recover"}
-       THEN UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
+       THEN UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event = "Resume"
        THEN IF role[e.node] = Unknown THEN ResumeAs(e.node, e)
             ELSE TellsWhatIsKnown(e.node, e)
        ELSE IF GoesOnUnknown(e)
-       THEN LoseTrack(e.node) /\ UNCHANGED <<clusterVars, taskVars, readVars>>
+       THEN LoseTrack(e.node) /\ UNCHANGED <<clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event = "Recover"
        THEN RecoverAs(e.node, e) /\ StateAsTold(e.node, e)
        ELSE IF e.event \in ReadEvents
-       THEN StillAsTold(e.node, e) /\ ReadAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars>>
+       THEN StillAsTold(e.node, e) /\ ReadAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars>>
        ELSE IF e.event \in ClusterEvents
-       THEN ClusterAction(e.node, e) /\ TaskAction(e.node, e) /\ UNCHANGED <<raftVars, readVars>>
+       THEN ClusterAction(e.node, e) /\ TaskAction(e.node, e) /\ ClusterDiskAction(e.node, e) /\ UNCHANGED <<raftVars, readVars>>
+       ELSE IF e.event \in DiskEvents
+       THEN DiskAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
        ELSE /\ RaftAction(e.node, e)
             /\ StateAsTold(e.node, e)
-            /\ UNCHANGED taskVars
+            /\ UNCHANGED <<taskVars, fileVars>>
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
 
 (* Every member has removed its log up to some index: no restart begins    *)
@@ -425,8 +445,8 @@ MayBeServed(grant) ==
     \E i \in Server : readAsked[i].open /\ readAsked[i].leader = grant.server /\ IsLater(grant, readAsked[i].round)
 
 DropHistory ==
-    /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll)
-       ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, log, durable, pending, committedLog>>
+    /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll)
+       ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,

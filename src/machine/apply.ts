@@ -48,6 +48,7 @@ import {
   type VmChange,
 } from "./state/write.ts";
 import type { Moment } from "./model/moment.ts";
+import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -68,6 +69,7 @@ export interface Applied {
   readonly leaseChanges: readonly LeaseChange[];
   readonly reservationChanges: readonly ReservationChange[];
   readonly offerChanges: readonly OfferChange[];
+  readonly volumeChanges: readonly VolumeChange[];
   /** The writes of the decision, for watchers. */
   readonly writes: readonly Write[];
 }
@@ -102,8 +104,8 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   store.lastIndex = index;
   const changes =
     leaf === undefined ? [...others, answered] : others.length === 0 ? [leaf, answered] : [leaf, ...others, answered];
-  const { vmChanges, leaseChanges, reservationChanges, offerChanges } = changed;
-  return { reply, changes, vmChanges, leaseChanges, reservationChanges, offerChanges, writes };
+  const { vmChanges, leaseChanges, reservationChanges, offerChanges, volumeChanges } = changed;
+  return { reply, changes, vmChanges, leaseChanges, reservationChanges, offerChanges, volumeChanges, writes };
 }
 
 /**
@@ -120,8 +122,8 @@ function unsupportedLevel(command: Command, newest: number): UserError {
   );
 }
 
-type DerivedChanges = Pick<Applied, "vmChanges" | "leaseChanges" | "reservationChanges" | "offerChanges">;
-type ChangeLists = { -readonly [K in keyof DerivedChanges]: DerivedChanges[K][number][] };
+type DerivedChanges = Omit<Applied, "reply" | "changes" | "writes">;
+type ChangeLists = { -readonly [K in Exclude<keyof DerivedChanges, "volumeChanges">]: DerivedChanges[K][number][] };
 
 const nothing: readonly never[] = Object.freeze([]);
 /** Shared result for nearly all commands, which cause no such changes. */
@@ -130,6 +132,7 @@ const noChanges: DerivedChanges = {
   leaseChanges: nothing,
   reservationChanges: nothing,
   offerChanges: nothing,
+  volumeChanges: nothing,
 };
 
 /** Commands whose decision depends on the time. */
@@ -165,6 +168,7 @@ function writeAll(
   const author = authorOf(store, envelope);
   const changed: ChangeLists = { vmChanges: [], leaseChanges: [], reservationChanges: [], offerChanges: [] };
   const happened: Happening[] = [];
+  const volumeChanges = watchVolumes(store, envelope.command, writes);
   for (const decided of writes) {
     const write = decided.table === "vm" ? storedVm(store, decided) : decided;
     const step =
@@ -180,7 +184,7 @@ function writeAll(
   }
   if (happened.length === 0 && author !== null) happened.push(...eventsOfRequest(envelope.command, decision, author));
   if (happened.length > 0) keepEvents(store, happened, moment, changes, author);
-  return changed;
+  return { ...changed, volumeChanges: volumeChanges() };
 }
 
 /** Converts the texts of the record for a cluster at level 1; see `wording.ts`. */

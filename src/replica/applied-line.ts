@@ -1,7 +1,13 @@
 /** Builds the trace line about applied entries. */
 
 import type { Applied } from "../machine/apply.ts";
-import type { TracedClusterStep, TracedLease, TracedRoomChange, TracedVmChange } from "../trace/event.ts";
+import type {
+  TracedClusterStep,
+  TracedDiskChange,
+  TracedLease,
+  TracedRoomChange,
+  TracedVmChange,
+} from "../trace/event.ts";
 import { tracedChange, tracedRoomChanges } from "./traced.ts";
 
 type ApplyLine = Extract<TracedClusterStep, { event: "Apply" }>;
@@ -12,6 +18,7 @@ export class AppliedLine {
   readonly #vmChanges: TracedVmChange[] = [];
   readonly #leaseChanges: (TracedLease & { readonly index: number })[] = [];
   readonly #roomChanges: TracedRoomChange[] = [];
+  readonly #diskChanges: TracedDiskChange[] = [];
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
   add(index: number, applied: Applied): boolean {
@@ -20,6 +27,13 @@ export class AppliedLine {
     for (const change of applied.leaseChanges) this.#leaseChanges.push({ index, ...change });
     this.#roomChanges.push(...rooms);
     return applied.vmChanges.length + applied.leaseChanges.length + rooms.length > 0;
+  }
+
+  /** Entries of any kind may change disks. Returns true if this one did. */
+  addDisks(index: number, { volumeChanges }: Applied): boolean {
+    if (volumeChanges.length === 0) return false;
+    for (const change of volumeChanges) this.#diskChanges.push({ index, ...change });
+    return true;
   }
 
   addDigest(index: number, digest: string): void {
@@ -47,6 +61,7 @@ export class AppliedLine {
       vmChanges: this.#vmChanges,
       ...leases,
       ...rooms,
+      ...(this.#diskChanges.length === 0 ? {} : { diskChanges: this.#diskChanges }),
       configurations,
     };
   }

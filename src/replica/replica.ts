@@ -329,7 +329,7 @@ export class Replica {
 
   /**
    * Applies one entry and answers the client that waits for it. Returns true when it changed a VM, a lease, a
-   * reservation or an offer.
+   * reservation, an offer or a disk.
    */
   #applyOne(entry: Entry, rows: RowChange[], traced: AppliedLine): boolean {
     const { index, term } = entry;
@@ -353,7 +353,7 @@ export class Replica {
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied);
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });
-    return changed;
+    return traced.addDisks(index, applied) || changed;
   }
 
   #applyGroupEntry(entry: Entry): readonly RowChange[] {

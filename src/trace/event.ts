@@ -4,9 +4,11 @@
  */
 
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
+import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
 import type { Role } from "../raft/message.ts";
 
 export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
+export type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
 
 /** Fields of all lines. The lines of a node have consecutive `seq` and increasing `clock`, also across restarts. */
 export interface TraceStamp {
@@ -267,6 +269,7 @@ export type TracedRaftStep =
 
 /** The steps of `spec/Cluster.tla`: what a node applies, and what its executor does with VMs. */
 export type TracedClusterStep =
+  | TracedDiskStep
   | {
       readonly event: "Apply";
       /** Index of the last entry applied by this step. */
@@ -278,6 +281,8 @@ export type TracedClusterStep =
       readonly leaseChanges?: readonly (TracedLease & { readonly index: number })[];
       /** Changes of reservations and offers; absent if there are none. */
       readonly roomChanges?: readonly TracedRoomChange[];
+      /** Changes of disks; absent if there are none. */
+      readonly diskChanges?: readonly TracedDiskChange[];
       /** The configuration entries among the applied ones, as the daemon reports them. */
       readonly configurations: readonly ({ readonly index: number } & TracedConfiguration)[];
     }

@@ -5803,6 +5803,7 @@ export interface LinkCopyRequest {
   readonly link: string;
   readonly base: string;
   readonly isNew: boolean;
+  readonly places: readonly number[];
 }
 
 export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyRequest>): void {
@@ -5815,6 +5816,7 @@ export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyReque
   if (message.link) writer.string(58, message.link);
   if (message.base) writer.string(66, message.base);
   if (message.isNew) writer.bool(72, message.isNew);
+  for (const item of message.places ?? []) writer.uint(80, item);
 }
 
 export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyRequest {
@@ -5827,6 +5829,7 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
   let link: string = "";
   let base: string = "";
   let isNew: boolean = false;
+  let places: number[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5857,12 +5860,15 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
       case 72:
         isNew = reader.bool();
         break;
+      case 80:
+        (places ??= []).push(reader.uint());
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { step, uuid, owner, since, bytes, usedBytes, link, base, isNew };
+  return { step, uuid, owner, since, bytes, usedBytes, link, base, isNew, places: places ?? none };
 }
 
 export interface LinkCopyResponse {
@@ -5870,6 +5876,7 @@ export interface LinkCopyResponse {
   readonly port: number;
   readonly key: Buffer;
   readonly base: string;
+  readonly hashes: Buffer;
 }
 
 export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResponse>): void {
@@ -5877,6 +5884,7 @@ export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResp
   if (message.port) writer.uint(16, message.port);
   if (message.key !== undefined && message.key.length > 0) writer.bytes(26, message.key);
   if (message.base) writer.string(34, message.base);
+  if (message.hashes !== undefined && message.hashes.length > 0) writer.bytes(42, message.hashes);
 }
 
 export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyResponse {
@@ -5884,6 +5892,7 @@ export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyRespo
   let port: number = 0;
   let key: Buffer = noBytes;
   let base: string = "";
+  let hashes: Buffer = noBytes;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5899,12 +5908,15 @@ export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyRespo
       case 34:
         base = reader.string("base");
         break;
+      case 42:
+        hashes = reader.bytes();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { link, port, key, base };
+  return { link, port, key, base, hashes };
 }
 
 export interface SnapshotListRequest {

@@ -2,6 +2,7 @@ import type { State } from "../tla/search/state.ts";
 import { FunctionValue, SetValue, type Value } from "../tla/values/value-kinds.ts";
 import type { TracedConsensus, TraceLine, TraceStamp } from "../trace/event.ts";
 import type { BrokenLaw } from "./verdict.ts";
+import { brokenDiskLaw } from "./broken-disk-law.ts";
 
 /**
  * Returns the invariant or property of `spec/` that a rejected line violates, with the facts that show it. The facts
@@ -10,6 +11,8 @@ import type { BrokenLaw } from "./verdict.ts";
  * `conjunct` is the false conjunct before which the most others were true.
  */
 export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
+  const ofDisk = brokenDiskLaw(line, conjunct);
+  if (ofDisk !== undefined) return ofDisk;
   const noQuorum = conjunct.includes("IsQuorum(");
   const facts = new Facts(state);
   switch (line.event) {

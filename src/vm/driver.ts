@@ -107,6 +107,15 @@ export interface VmLink {
   base(): Promise<{ readonly base: string; readonly isNew: boolean }>;
   /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */
   forgetDurable(makeDurable: () => Promise<unknown>): Promise<void>;
+  /** Forgets all changes, so that the next link begins with a comparison. Must not overlap `forgetDurable`. */
+  distrust(): Promise<void>;
+  /** When the two files were last compared, in milliseconds since the epoch. */
+  comparedMs(): Promise<number>;
+  noteCompared(): Promise<void>;
+  /** Returns those of these chunks of 1 MiB that belong to a disk of the guest. */
+  amongDisks(places: readonly number[]): Promise<readonly number[]>;
+  /** Runs `work` while the guest stands still, and both files have all its writes. Rejects if they may not. */
+  whileStill<T>(work: () => Promise<T>): Promise<T>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
   attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
   /** Returns a number that changes when the copy has accepted writes. */

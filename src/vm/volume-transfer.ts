@@ -354,6 +354,20 @@ export async function freeAt(directory: string): Promise<number> {
   return bavail * bsize;
 }
 
+/** Returns the hashes of these chunks as they are in the file now. */
+export async function hashesAt(path: string, places: readonly number[]): Promise<Uint8Array> {
+  const { size } = await stat(path);
+  const reader = await ChunkReader.open(path);
+  try {
+    const hashes = new Uint8Array(places.length * hashBytes);
+    for (const [slot, place] of places.entries())
+      hashes.set(await hashOf(await readChunk(reader, place, size)), slot * hashBytes);
+    return hashes;
+  } finally {
+    await reader.close();
+  }
+}
+
 async function hashesOf(reader: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
   const hashes = new Uint8Array(count * hashBytes);
   for (let slot = 0; slot < count; slot += 1)
@@ -375,7 +389,7 @@ async function digest(bytes: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await webcrypto.subtle.digest("SHA-256", bytes));
 }
 
-function slotOf(hashes: Uint8Array, slot: number): Uint8Array {
+export function slotOf(hashes: Uint8Array, slot: number): Uint8Array {
   return hashes.subarray(slot * hashBytes, (slot + 1) * hashBytes);
 }
 

@@ -3,14 +3,14 @@
  * die. No guest may lack a flushed block.
  */
 
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "../e2e/cluster.ts";
 import { eventually } from "../e2e/eventually.ts";
 import { guestsIn } from "../e2e/evidence.ts";
-import { endProcessesIn, killIfThere, processesIn } from "../e2e/own-processes.ts";
+import { endProcessesIn, killIfThere, processesIn, isAlive } from "../e2e/own-processes.ts";
 import type { TestNode } from "../e2e/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import { areasMib } from "./flushed-blocks.ts";
@@ -32,6 +32,9 @@ interface Scene {
   readonly owner: TestNode;
   readonly keeper: TestNode;
   readonly chance: Chance;
+  readonly writer: WritingVm;
+  /** Waits until the guest writes, and its copy is in sync. */
+  readonly recovers: () => Promise<unknown>;
 }
 
 const waitMs = 240_000;
@@ -50,6 +53,32 @@ async function restart(node: TestNode, chance: Chance, withMachine = false): Pro
   await node.start();
 }
 
+const fileOn = ({ dataDir }: TestNode, { uuid }: WritingVm): string => join(dataDir, "vms", uuid, "disk.raw");
+/** The part of the disk that the writer does not change. */
+const restOf = (path: string): Buffer => readFileSync(path).subarray(areasMib * 2 ** 20);
+
+/** The copy loses writes that the guest has completed and not flushed. Its repair must bring them back. */
+async function cutPower({ cluster, owner, keeper, chance, writer, recovers }: Scene): Promise<void> {
+  const inGuest = (script: string) =>
+    cluster.any.cli(["vm", "exec", name, "--timeout", "60s", "--", "sh", "-c", script]);
+  await writer.stop();
+  await inGuest("echo none >writer; sleep 0.5; dd if=/dev/null of=/dev/vda conv=notrunc,fsync");
+  const [path, place] = [fileOn(keeper, writer), chance.between(areasMib, diskMib - 1)];
+  const [durable, servers] = [readFileSync(path), serversOf(keeper)];
+  await inGuest(`dd if=/dev/urandom of=/dev/vda bs=64k seek=${place * 16} count=4 conv=notrunc`);
+  const isSameLink = servers.length > 0 && servers.every(({ pid }) => isAlive(pid));
+  await keeper.kill9();
+  await endProcessesIn(keeper.dataDir);
+  if (isSameLink) writeFileSync(path, durable, { flag: "r+" });
+  await keeper.start();
+  writer.start();
+  await recovers();
+  if (isSameLink && !restOf(path).equals(restOf(fileOn(owner, writer))))
+    throw new Error(`after a power cut, the copy in sync lacks writes at ${place} MiB`);
+}
+
+const powerCut = "copy's power";
+
 const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> = {
   /** If the copy is in sync, it must take over, and the files of the former owner are lost. */
   "owner's machine": async ({ cluster, owner, keeper }) => {
@@ -64,6 +93,7 @@ const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> =
     await owner.start();
   },
   "copy's machine": ({ keeper, chance }) => restart(keeper, chance, true),
+  [powerCut]: cutPower,
   "owner's daemon": ({ owner, chance }) => restart(owner, chance),
   "copy's daemon": ({ keeper, chance }) => restart(keeper, chance),
   /** A policy would wait longer after each death. */
@@ -98,13 +128,15 @@ export async function runWithCopy(cluster: Cluster, seed: number, count: number,
       if (bag.length === 0) bag = chance.shuffle(Object.keys(deaths));
       const kind = bag.pop() ?? "";
       // The other deaths come while the last one is being repaired.
-      if (chance.happens(0.6)) await recovers();
+      if (chance.happens(0.6) || kind === powerCut) await recovers();
       await pass(chance.between(0, 1_500));
       const { ownerName, secondCopy } = await eventually(() => cluster.vm(name), waitMs, "the cluster answers");
       log(`${kind}; the VM is on ${ownerName}, its copy ${secondCopy.state} on ${secondCopy.worker}`);
       await deaths[kind]?.({
         cluster,
         chance,
+        writer,
+        recovers,
         owner: cluster.node(ownerName),
         keeper: cluster.node(secondCopy.worker),
       });

@@ -50,6 +50,7 @@ export class WritingVm {
   }
 
   start(): void {
+    this.#isOver = false;
     this.#work = this.#writeRepeatedly();
   }
 

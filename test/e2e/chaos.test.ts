@@ -11,6 +11,7 @@ import type { ChaosReport } from "../chaos/chaos-run.ts";
 import { whyNoHosts } from "../chaos/hosts.ts";
 import type { VolumeReport } from "../chaos/volume-run.ts";
 import { missingForQemu } from "./qemu-here.ts";
+import type { CopyReport } from "../chaos/copy-run.ts";
 
 const why = whyNoHosts();
 const seed = process.env["BLIXARD_SEED"] ?? String(Math.floor(Math.random() * 1e6));
@@ -51,3 +52,14 @@ it(`no flushed block is lost if a disk moves while daemons and guests are killed
   expect(report.moves).toBeGreaterThan(0);
   expect(report.flushed).toBeGreaterThan(0);
 }, 900_000);
+
+it.skipIf(missingForQemu("qemu-nbd") !== null)(
+  `no flushed block is lost while the machines and processes of a disk with a copy die (seed ${seed})`,
+  async () => {
+    const report = await chaos<CopyReport>(["--replicas", "--deaths", "10"]);
+    expect([report.problems, Object.keys(report.deaths).length]).toEqual([[], 8]);
+    expect(report.traces).toMatch(/^Accepted/);
+    expect(report.checks).toBeGreaterThan(1);
+  },
+  1_500_000,
+);

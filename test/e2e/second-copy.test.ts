@@ -1,6 +1,6 @@
 /** Disks with a second copy (row D5), with real daemons and QEMU, while the guest writes and flushes all the time. */
 
-import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, writeSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
@@ -60,7 +60,7 @@ async function expectAllInCopy(former = 0): Promise<{ readonly node: TestNode; r
 
 describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of its disk", () => {
   beforeAll(async () => {
-    cluster = await run.cluster(3, shortLeases());
+    cluster = await run.cluster(3, { flags: [...shortLeases().flags, "--scrub-every", "3s"] });
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
     await cluster.any.json(["vm", "create", "db", "--disk", "64", "--replicas", "2", "--wait", "--timeout", "300s"]);
     const { uuid, secondCopy, failover } = await cluster.vm("db");
@@ -95,6 +95,21 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     },
   );
 
+  test("is compared with its copy while it writes, and a flipped byte is reported and repaired", async () => {
+    const [{ node, server }, home] = [await inSync(), await owner()];
+    const logged = home.log.length;
+    await eventually(() => home.log.slice(logged).includes("is equal to its second copy"), waitMs, "a comparison");
+    expect(await events()).not.toContain("differs from the disk");
+    const [place, before] = [33 * 2 ** 20 + 5, node.log.length];
+    const file = openSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"), "r+");
+    writeSync(file, Buffer.of(1), 0, 1, place);
+    closeSync(file);
+    await eventually(async () => (await events()).includes("differs from the disk at 33 MiB"), waitMs, "the event");
+    await expectAllInCopy(server);
+    expect([fileOn(node)[place], fileOn(home)[place]]).toEqual([0, 0]);
+    expect(node.log.slice(before)).toMatch(/"from":"comparison"/);
+  });
+
   test("writes its copy during and after a snapshot, and gets a larger disk at its next start", async () => {
     await cluster.any.json(["snapshot", "create", "db", "first"]);
     await expectAllInCopy();
@@ -121,6 +136,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     const says = (args: string, text: string) =>
       eventually(async () => (await home.cli(args.split(" "))).stderr.includes(text), waitMs, `${args}: ${text}`);
     await says("cluster wait --caught-up --timeout 3s", "the second copy of VM db is not in sync");
+    await eventually(async () => /cannot be stored in .*EISDIR/.test((await cluster.vm("db")).doing), waitMs, "why");
     await says("node stop --safely", `${node.name} has no copy in sync yet`);
     rmSync(obstacle, { recursive: true });
     succeeded(await home.cli(["cluster", "wait", "--caught-up", "--timeout", "100s"]));
@@ -151,15 +167,35 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect((await expectAllInCopy()).node).toBe(lost);
   });
 
-  test("keeps its copy in sync when it stops, but not when a snapshot is restored", async () => {
+  test("keeps its copy in sync when it stops, and fills it again when a snapshot is restored", async () => {
+    await cluster.any.json(["snapshot", "create", "db", "second"]);
+    await writesMore();
     await writer.stop();
     const { node } = await inSync();
     await cluster.any.json(["vm", "stop", "db", "--wait"]);
     expect((await cluster.vm("db")).secondCopy.state).toBe("in-sync");
-    expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
-    await cluster.any.json(["snapshot", "create", "db", "second"]);
+    const stopped = fileOn(node);
+    expect(stopped.equals(fileOn(await owner()))).toBe(true);
     await cluster.any.json(["snapshot", "restore", "db", "second", "--yes"]);
-    expect((await cluster.vm("db")).secondCopy.state).toBe("behind");
+    expect(await events()).toMatch(/falls behind: a snapshot is restored/);
+    await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
+    expect([fileOn(node).equals(stopped), fileOn(node).equals(fileOn(await owner()))]).toEqual([false, true]);
+  });
+
+  test("gets another copy before its worker is drained, and moves there without copying", async () => {
+    const [home, drained] = [await owner(), (await cluster.vm("db")).secondCopy.worker];
+    succeeded(await home.cli(["worker", "drain", drained, "--monitor", "--timeout", "120s"]));
+    const { secondCopy } = await cluster.vm("db");
+    const node = cluster.node(secondCopy.worker);
+    expect([secondCopy.state, node.name === drained, fileOn(node).equals(fileOn(home))]).toEqual([
+      "in-sync",
+      false,
+      true,
+    ]);
+    await cluster.any.json(["vm", "migrate", "db", "--wait"]);
+    expect(await owner()).toBe(node);
+    expect(node.log).toContain("is here as its second copy");
+    await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
   });
 
   test("compares its copy at the next start", async () => {

@@ -27,6 +27,7 @@ export const recordedFiles: readonly string[] = [
   "test/conformance/tla/volumes.test.ts",
   "test/conformance/verify/checkpoint.test.ts",
   "test/conformance/verify/damage.test.ts",
+  "test/conformance/verify/disk-history.test.ts",
   "test/conformance/verify/linear-simulated.test.ts",
   "test/conformance/verify/lost-nodes.test.ts",
   "test/conformance/verify/read-lies.test.ts",

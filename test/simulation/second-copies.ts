@@ -9,6 +9,9 @@ import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../src/sim/world/world.ts";
 import { awayMs, BondOperator, type Steps } from "./bound-vms.ts";
+import type { PlantedBug } from "../../src/sim/planted/planted-bug.ts";
+import { simulate } from "../../src/sim/simulate.ts";
+import type { VmEffect } from "../../src/worker/vms/event.ts";
 
 export const [name, uuid] = ["db" as Name, "uuid-of-db"];
 
@@ -105,6 +108,12 @@ const episodes: readonly Episode[] = [
   (operator, _node, ms) => commands(operator, ms, { kind: "vm-pause", name }, { kind: "vm-resume", name }),
   (operator, _node, ms) => commands(operator, ms, { kind: "vm-migrate", name }),
   (operator, _node, ms) => commands(operator, ms, replicas(1), replicas(2)),
+  function* drainWhileStopped(operator, { id: node }, ms) {
+    operator.give({ kind: "vm-stop", name, force: false });
+    yield* commands(operator, ms, { kind: "worker-admin", node, admin: "draining" });
+    yield ms;
+    operator.give({ kind: "worker-admin", node, admin: "active" });
+  },
   (operator, { id: node }, ms) =>
     commands(
       operator,
@@ -113,23 +122,34 @@ const episodes: readonly Episode[] = [
     ),
 ];
 
+const deaths = episodes.filter((episode) => /^powerCut|Dies$/.test(episode.name));
+
+/** How long a run takes, and which share of its episodes are deaths for certain. */
+export interface CopyPlan {
+  readonly untilMs: number;
+  readonly deathShare: number;
+}
+
 export interface CopyCounts {
-  episodes: number;
+  /** Episodes in which a machine, a daemon or a process died. */
+  deaths: number;
   failovers: number;
   endsInSync: boolean;
 }
 
 /** The script of a run in which the seed selects the episodes. Some begin before the copy is in sync again. */
-export function secondCopies(parts: SimulationParts, counts: CopyCounts, untilMs = 40_000): void {
+function secondCopies(parts: SimulationParts, counts: CopyCounts, { untilMs, deathShare }: CopyPlan): CopyOperator {
   const { chance, scheduler } = parts.world;
   const [operator, lots, endMs] = [new CopyOperator(parts), chance.stream("copies"), scheduler.nowMs + untilMs];
   function* steps(): Steps {
     yield* operator.createWithCopy();
     while (scheduler.nowMs < endMs) {
       const owner = operator.ownerOf(name);
-      const [node, episode] = [lots.happens(0.5) ? owner : operator.keeper, lots.pick(episodes)];
-      if (node?.state === "up") yield* episode(operator, node, lots.pick([10, 150, 700, awayMs]));
-      counts.episodes += 1;
+      const node = lots.happens(0.5) ? owner : operator.keeper;
+      const episode = lots.pick(deathShare > 0 && lots.happens(deathShare) ? deaths : episodes);
+      const isUp = node?.state === "up";
+      if (isUp) yield* episode(operator, node, lots.pick([10, 150, 700, awayMs]));
+      if (deaths.includes(episode) && isUp) counts.deaths += 1;
       if (episodes.indexOf(episode) < 4 && ![owner, undefined].includes(operator.ownerOf(name))) counts.failovers += 1;
       operator.give({ kind: "vm-start", name });
       yield* operator.untilInSync(lots.pick([100, 600, 5_000, 5_000]));
@@ -139,7 +159,34 @@ export function secondCopies(parts: SimulationParts, counts: CopyCounts, untilMs
     counts.endsInSync = yield* operator.untilInSync();
   }
   operator.run(steps());
+  return operator;
 }
 
-/** Virtual seconds after which `secondCopies` is over. */
-export const copySeconds = 75;
+export type Mistake = Omit<PlantedBug, "name" | "caughtBy">;
+
+/** Returns the effect with a command that changes nothing. */
+export function withoutCommand(effect: VmEffect, node: string): VmEffect {
+  return effect.kind === "submit" ? { ...effect, command: { kind: "volume-dropped", uuid: "none", node } } : effect;
+}
+
+/**
+ * Runs one seed. Some reports that a copy is in sync reach the log late, as do those of a daemon that has died; its
+ * successor knows as little of them as this worker does.
+ */
+export function copiesBySeed(seed: number, mistake: Mistake = {}, plan: CopyPlan = { untilMs: 40_000, deathShare: 0 }) {
+  const counts: CopyCounts = { deaths: 0, failovers: 0, endsInSync: false };
+  const faults = seed % 3 === 0 ? (["loss", "crash", "pause", "isolate-leader"] as const) : [];
+  let operator: CopyOperator;
+  const delayed = ({ chance, world, id }: SimulatedNode, effect: VmEffect): VmEffect => {
+    if (effect.kind !== "submit" || effect.command.kind !== "volume-in-sync" || !chance.happens(0.15)) return effect;
+    world.scheduler.after(chance.between(1, 600), () => operator.give(effect.command));
+    return withoutCommand(effect, id);
+  };
+  const vmEffects: Mistake["vmEffects"] = (node, effects) =>
+    (mistake.vmEffects?.(node, effects) ?? effects).map((effect) => delayed(node, effect));
+  const planted = { name: "copies", caughtBy: [], ...mistake, vmEffects };
+  const script = (parts: SimulationParts): void => void (operator = secondCopies(parts, counts, plan));
+  const seconds = plan.untilMs / 1_000 + 35;
+  const result = simulate({ nodes: 3, clients: 0, leases: true, seed, seconds, faults, planted, script });
+  return { result, counts, faults };
+}

@@ -69,6 +69,7 @@ export default class NodeStart extends LocalCommand {
       description: "Ports at which this worker receives second copies of disks, one for each. [default: 7200-7299]",
       helpValue: "FIRST-LAST",
     }),
+    "scrub-every": duration("How often the disk of a running VM is compared with its second copy. [default: 7d]"),
     open: Flags.boolean({
       description:
         "Accept connections of all users of the machine, also from other network namespaces. Without it, only processes of root and of the daemon's user may connect.",
@@ -227,6 +228,7 @@ interface GivenFlags {
   readonly "trace-file-size"?: number | undefined;
   readonly "program-user"?: string | undefined;
   readonly "disk-ports"?: string | undefined;
+  readonly "scrub-every"?: number | undefined;
   readonly metrics?: string | undefined;
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
@@ -250,6 +252,7 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     traceFileMib: flags["trace-file-size"],
     programUser: flags["program-user"],
     diskPorts: flags["disk-ports"],
+    scrubEveryMs: flags["scrub-every"],
     metrics: flags.metrics,
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],

@@ -11,6 +11,7 @@ import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
 import { volumeWait, mayHaveData } from "./local-volume.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
+import { copiesInDrain } from "./copy-drain.ts";
 
 export interface DrainObstacle {
   readonly name: Name;
@@ -26,7 +27,13 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
   const obstacles: DrainObstacle[] = [];
   for (const vm of listVms(state, node).slice(0, drainPartLength)) {
     const reason = isOver(vm) ? null : obstacleOf(state, vm);
-    if (reason !== null && obstacles.push({ name: vm.spec.name, reason }) === limit) break;
+    if (reason !== null && obstacles.push({ name: vm.spec.name, reason }) === limit) return obstacles;
+  }
+  for (const { vm, copy } of copiesInDrain(state, node)) {
+    const { name } = vm.spec;
+    const there = state.workers.get(copy.node)?.name ?? copy.node;
+    const what = copy.node === node ? "has not left yet" : `is not in sync on ${there} yet`;
+    if (obstacles.push({ name, reason: `the second copy of ${titleOf(name)} ${what}` }) === limit) break;
   }
   return obstacles;
 }

@@ -23,6 +23,7 @@ import { pendingAdmissions } from "./waiting.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import type { VolumeTransfer } from "../model/placement-record.ts";
+import { copiesInDrain } from "./copy-drain.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =
@@ -245,7 +246,8 @@ export const drainPartLength = 100;
 const drainMigrationsAtOnce = 16;
 
 function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
-  if ((state.usage.get(node)?.vms ?? 0) === 0) return [{ kind: "worker-admin", node, admin: "drained" }];
+  if ((state.usage.get(node)?.vms ?? 0) === 0)
+    return copiesInDrain(state, node).next().done === true ? [{ kind: "worker-admin", node, admin: "drained" }] : [];
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
   // volume cannot move.
   const movable = (vm: VmRecord): boolean =>

@@ -7,7 +7,7 @@
 import { Affinity } from "./affinity.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
 import { portsTaken } from "../state/ports.ts";
-import { listCopies } from "../state/query.ts";
+import { listCopies, copyInSync } from "../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { machineMissing } from "./processor.ts";
@@ -112,8 +112,13 @@ export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Plac
   return node === undefined ? placeBest(state, spec) : placeManually(state, spec, node);
 }
 
-/** Places a VM on another worker: the named one, or the best one. */
+/** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
 export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
+  const copy = copyInSync(state, vm);
+  if (copy !== undefined && (to ?? copy.node) === copy.node) {
+    const beside = placeBeside(state, vm, copy);
+    if (to !== undefined || !("accepted" in beside)) return beside;
+  }
   return to === undefined ? placeBest(state, needOf(vm), vm.owner) : placeManually(state, needOf(vm), to);
 }
 

@@ -150,6 +150,9 @@ export const startLevel = 5;
 /** From this level on, VMs can be bound to their worker (`bond.ts`). */
 export const bondLevel = 5;
 
+/** From this level on, traces contain the steps of volumes. */
+export const volumeTraceLevel = 5;
+
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;
 

@@ -4,7 +4,7 @@
  * kept until an entry allows their deletion.
  */
 
-import type { Name, NodeId, VmSpec } from "./records.ts";
+import type { Name, NodeId, VmRecord, VmSpec } from "./records.ts";
 
 /** A copy that is not the primary one. */
 export interface CopyRecord {
@@ -36,6 +36,13 @@ export function wantsSecondCopy({ replicas = 1 }: Pick<VmSpec, "replicas">): boo
  */
 export function hasVolume({ diskMib, driver }: Pick<VmSpec, "diskMib" | "driver">): boolean {
   return diskMib > 0 && driver !== "runner";
+}
+
+/** Returns whether the volume exists, and neither a guest nor a move uses it. */
+export function isVolumeAtRest(vm: VmRecord): boolean {
+  const hasEnded = vm.observed === "stopped" || vm.observed === "failed" || vm.desired === "stopped";
+  const isSettled = hasEnded && vm.observedGeneration === vm.generation;
+  return isSettled && vm.disk === "made" && vm.desired !== "deleted" && vm.migration === undefined;
 }
 
 export function copyKey(uuid: string, node: NodeId): string {

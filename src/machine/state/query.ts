@@ -142,8 +142,9 @@ export function listCheckpoints(state: MachineState): readonly (CheckpointRecord
 /** Returns the copies of volumes other than the primary ones, for all VMs or for one. */
 export function listCopies(state: MachineState, uuid?: string): readonly CopyRecord[] {
   if (state.copies.size === 0) return [];
-  const copies = recordsOf(state.copies);
-  return uuid === undefined ? copies : copies.filter((copy) => copy.uuid === uuid);
+  if (uuid === undefined) return recordsOf(state.copies);
+  const prefix = copyKey(uuid, "");
+  return state.copies.keys().flatMap((key) => (key.startsWith(prefix) && state.copies.get(key)) || []);
 }
 
 /** Returns the copy that a VM writes besides its volume, in whatever state. */

@@ -29,6 +29,8 @@ export interface DaemonOptions {
   readonly isolateGuests?: boolean;
   /** Ports at which second copies of disks are received, such as `7200-7299`. */
   readonly diskPorts?: string;
+  /** How often the disk of a running VM is compared with its second copy. */
+  readonly scrubEveryMs?: number;
   /** Accept connections on loopback without looking for their owner. */
   readonly open?: boolean;
   /** Loopback address at which metrics are served without TLS. Default: only at the port of the daemon. */
@@ -92,6 +94,7 @@ export interface DaemonConfig {
   readonly programUser: string | null;
   readonly isolateGuests: boolean;
   readonly diskPorts: PortRange;
+  readonly scrubEveryMs: number;
   readonly open: boolean;
   readonly metrics: string | null;
   readonly logLevel: LogLevel;
@@ -136,6 +139,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     programUser: options.programUser ?? null,
     isolateGuests: options.isolateGuests ?? false,
     diskPorts: parsePortRange(options.diskPorts ?? "7200-7299"),
+    scrubEveryMs: options.scrubEveryMs ?? 7 * 86_400_000,
     open: options.open ?? false,
     metrics: options.metrics === undefined ? null : metricsAddress(options.metrics),
     logLevel: options.logLevel ?? "info",

@@ -32,6 +32,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   "program-user": ({ programUser }) => programUser ?? "",
   "isolate-guests": ({ isolateGuests }) => yesOrNo(isolateGuests),
   "disk-ports": ({ diskPorts: { first, last } }) => `${first}-${last}`,
+  "scrub-every": ({ scrubEveryMs }) => duration(scrubEveryMs),
   open: ({ open }) => yesOrNo(open),
   metrics: ({ metrics }) => metrics ?? "",
   "log-level": ({ logLevel }) => logLevel,

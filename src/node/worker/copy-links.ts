@@ -2,7 +2,6 @@
 
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
-import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError, withAdvice } from "../../errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
@@ -13,24 +12,23 @@ import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages
 import type { Init } from "../../transport/wire.ts";
 import type { VmLink } from "../../vm/driver.ts";
 import type { Request } from "../../worker/vms/event.ts";
-import { knock } from "../host/concrete.ts";
+import { knock, scrubChunks, isFileError, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
 import type { SectionRequest } from "../../vm/volume-transfer.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import { mayFill } from "../../worker/vms/second-copy.ts";
+import { keepUp } from "./link-upkeep.ts";
 
 /** Time for the other worker to start its server, or to make a copy durable. */
 const stepMs = 120_000;
 const checkMs = 3_000;
 /** The other worker may need this much more time, to duplicate or compare the former copy. */
 const bytesPerMs = 20_000;
-/** A repair also sends the writes of the last one or two such periods before the failure. */
-const syncEveryMs = 60_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "watch-link" }>;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "scrubEveryMs" | "log">;
 
 export class CopyLinks {
   readonly #options: Options;
@@ -67,6 +65,17 @@ export class CopyLinks {
     const done = Promise.resolve(this.#last.get(link)).then(work, work);
     this.#last.set(link, done);
     return done;
+  }
+
+  /** Lets the other worker fetch the volume of a stopped VM. */
+  async fillStopped({ uuid, to, since }: Extract<Request, { kind: "fill-copy" }>, signal: AbortSignal): Promise<void> {
+    const { runs, self: owner, dialNode } = this.#options;
+    const { blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+    signal.throwIfAborted();
+    const peer = dialNode(to, stepMs + Math.round((blocks * 512) / bytesPerMs));
+    if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
+    signal.addEventListener("abort", () => peer.close(), { once: true });
+    await peer.vm.linkCopy({ step: "fill", uuid, owner, since }).finally(() => peer.close());
   }
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<void> {
@@ -119,8 +128,9 @@ export class CopyLinks {
     const name = await link.name();
     if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
     const over = new AbortController();
-    void forgetRegularly(link, () => peer.vm.linkCopy({ step: "sync", uuid, link: name }), over.signal);
-    const reason = await watchLink(link, this.#checkOf(peer, uuid, name), signal);
+    const damage = keepUp(this.#options, { uuid, name, link, peer }, over.signal);
+    const failure = watchLink(link, this.#checkOf(peer, uuid, name), AbortSignal.any([signal, over.signal]));
+    const reason = await Promise.race([failure, damage]);
     over.abort();
     await link.progress();
     return reason ?? "";
@@ -131,16 +141,27 @@ export class CopyLinks {
   }
 
   /** Answers the owner of a VM whose second copy is here. */
-  async serve(request: LinkCopyRequest, signal: AbortSignal): Promise<Init<LinkCopyResponse>> {
+  serve(request: LinkCopyRequest, signal: AbortSignal): Promise<Init<LinkCopyResponse>> {
+    return this.#serve(request, signal).catch((error: unknown) => {
+      if (!isFileError(error)) throw error;
+      const { runs } = this.#options;
+      throw unwritable(runs.of(request.uuid).path, error, "drain its worker, so that another one gets the copy");
+    });
+  }
+
+  async #serve(request: LinkCopyRequest, signal: AbortSignal): Promise<Init<LinkCopyResponse>> {
     const { runs, copyPlace } = this.#options;
     const { step, uuid, since, bytes, usedBytes, base } = request;
     if (getVmByUuid(this.#options.machine(), uuid) === undefined) throw this.#refusal();
     const server = runs.copyServer(runs.of(uuid));
     if (step === "check") return server.check(request.link).then(() => ({}));
     if (step === "sync") return server.sync(request.link).then(() => ({}));
+    if (step === "hash" && request.places.length <= scrubChunks.running)
+      return { hashes: Buffer.from(await server.hashes(request.link, request.places)) };
     return this.#vms.whileStopped(uuid, async () => {
       if (!mayFill(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
+      if (step === "fill") return server.fill((section) => this.#fetch(request, section, signal)).then(() => ({}));
       if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       // A late request for an earlier attempt must not be taken for one of this attempt.
       const link = `${since}-${randomUUID()}`;
@@ -172,10 +193,4 @@ export class CopyLinks {
   #nameOf(node: NodeId): string {
     return this.#options.machine().workers.get(node)?.name ?? node;
   }
-}
-
-/** After an error, the changes only stay known for longer. */
-async function forgetRegularly(link: VmLink, makeDurable: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
-  while (await delay(syncEveryMs, true, { signal, ref: false }).catch(() => false))
-    await link.forgetDurable(makeDurable).catch(() => undefined);
 }

@@ -25,6 +25,7 @@ export interface ExecutorOptions {
   readonly dialNode: DialNode;
   /** Where this worker receives second copies. */
   readonly copyPlace: { readonly host: string; readonly ports: PortRange };
+  readonly scrubEveryMs: number;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;
   /** Whether this worker holds its lease, so that it may start VMs. */

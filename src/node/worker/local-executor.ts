@@ -137,6 +137,8 @@ export class LocalExecutor {
         return this.memory.fetch(request, signal);
       case "copy-volume":
         return this.transfers.fetch(request, signal);
+      case "fill-copy":
+        return void (await this.links.fillStopped(request, signal));
       case "link-copy":
       case "watch-link":
       case "unlink-copy":

@@ -7,10 +7,11 @@ import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.genera
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../workload-name.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
-import { monotonicClock, readSection, receiveVolume, type VolumeProgress } from "../host/concrete.ts";
+import { monotonicClock, readSection, receiveVolume, type VolumeProgress, syncVolume } from "../host/concrete.ts";
 import { volumePieces, silenceMs } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { isVolumeAtRest } from "../../machine/model/volume-record.ts";
 
 const dialMs = 5_000;
 /** Errors that a further attempt would repeat. */
@@ -50,6 +51,10 @@ export class VolumeTransfers {
   async fetch(request: Extract<Request, { kind: "copy-volume" }>, signal: AbortSignal): Promise<VolumeReceived> {
     const { from, name, uuid, move } = request;
     const { dialNode, runs, log } = this.#options;
+    if (request.isInSync && (await this.#isHere(uuid))) {
+      log.info("the disk of a VM is here as its second copy", { vm: name, uuid });
+      return { kind: "complete" };
+    }
     const source = dialNode(from, dialMs);
     if (source === null)
       return { kind: "interrupted", reason: `the address of node ${from} is not known`, hasAdvanced: false };
@@ -83,6 +88,16 @@ export class VolumeTransfers {
     }
   }
 
+  /** Makes the second copy durable. Returns false if it is missing, or its disk fails. */
+  async #isHere(uuid: string): Promise<boolean> {
+    const { runs } = this.#options;
+    await this.#vms.endCopyServer(uuid);
+    return syncVolume(runs.volumeOf(runs.of(uuid))).then(
+      () => true,
+      () => false,
+    );
+  }
+
   /**
    * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume;
    * only a second copy gets such changes afterwards.
@@ -91,7 +106,9 @@ export class VolumeTransfers {
     const { self, machine, runs } = this.#options;
     const vm = getVm(machine(), name);
     const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
-    if (forSecondCopy && isCompared) return yield* readSection(runs.volumeOf(runs.of(uuid)), { first, hashes });
+    const isReadable = this.#vms.handleOf(uuid) !== undefined || (vm && isVolumeAtRest(vm) && !this.#vms.isInUse(uuid));
+    if (forSecondCopy && isCompared && isReadable)
+      return yield* readSection(runs.volumeOf(runs.of(uuid)), { first, hashes });
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
     if (forSecondCopy || !isOpen || this.#vms.isInUse(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });

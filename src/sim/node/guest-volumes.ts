@@ -17,6 +17,8 @@ export interface GuestVolume {
   sinceMs: number | null;
   /** The second copy, which gets every record. While the link is broken, the guest waits. */
   link?: { readonly file: GuestVolume; isBroken: boolean } | undefined;
+  /** The guest's process knows that this copy lacks at most the records `after` this number. */
+  marked?: { readonly file: GuestVolume; after: number } | undefined;
 }
 
 export class GuestVolumes {

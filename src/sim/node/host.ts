@@ -150,7 +150,8 @@ export class Host {
   /** Carries out a request of the worker to the driver. */
   perform(request: Request, waiting: Waiting): void {
     const { done, failed, isOpen } = waiting;
-    if (usingVolume.has(request.kind) && "uuid" in request) this.links.endServer(request.uuid);
+    if (usingVolume.has(request.kind) && "uuid" in request && this.#world.planted?.links !== "not-ended")
+      this.links.endServer(request.uuid);
     if (isAboutLink(request)) return this.links.perform(request, waiting);
     switch (request.kind) {
       case "bring-image":
@@ -229,6 +230,8 @@ export class Host {
     const memory = `booted at ${this.#node.member.name} at ${this.#world.scheduler.nowMs}`;
     const process = this.#add(uuid, name, generation, memory);
     this.#checkRunsOnce(uuid, name);
+    if (hasDisk && this.links.hasServer(uuid))
+      recordProblem(this.#world, `VM ${name} starts on a disk that a former link may still write`);
     if (hasDisk) this.volumes.begin(uuid, name);
     this.#world.stats.vmLaunches += 1;
     const { chance } = this.#node;
@@ -394,7 +397,7 @@ export class Host {
   #end(process: Process, exit: VmExit): void {
     process.exit = exit;
     this.volumes.end(process.uuid);
-    this.links.unlink(process.uuid);
+    this.links.endProcess(process.uuid);
     this.#ended.set(process.uuid, process);
   }
 

@@ -19,6 +19,11 @@ export function fetchVolume(node: SimulatedNode, request: CopyRequest, waiting: 
   const done = (received: VolumeReceived): void => {
     if (waiting.isOpen()) waiting.done(received);
   };
+  if (request.isInSync && node.host.volumes.has(request.uuid)) {
+    node.host.links.endServer(request.uuid);
+    node.host.volumes.sync(request.uuid);
+    return done({ kind: "complete" });
+  }
   node.later(answerWithinMs, () => done({ kind: "interrupted", reason: "no answer", hasAdvanced: false }));
   if (chance.happens(fullChance)) return done({ kind: "impossible", reason: "the disk here is full" });
   network.carry(node.id, request.from, () => {

@@ -68,8 +68,11 @@ export interface PlantedBug {
    * it is complete, or before it is durable. In a live migration, the source omits what the guest has written last.
    */
   readonly disks?: "deleted-when-sent" | "reported-too-early" | "not-synced" | "last-part-omitted";
-  /** A second copy is reported before it is durable; or QEMU connects again after its link has broken. */
-  readonly links?: "not-synced" | "reconnected";
+  /**
+   * A second copy is reported before it is durable; QEMU connects again after its link has broken; a repair sends only
+   * the writes since the exclusion; or a worker does not end the link to its copy when it takes over.
+   */
+  readonly links?: "not-synced" | "reconnected" | "marked-from-exclusion" | "not-ended";
   /** Replaces the clock of a worker. */
   readonly workerClockMs?: (node: SimulatedNode) => number;
   /** Replaces the start time of a process as the worker knows it. */

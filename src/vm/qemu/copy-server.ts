@@ -11,7 +11,7 @@
 import { execFile, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
-import { open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { open, readdir, readFile, rename, rm, stat, writeFile, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -21,7 +21,7 @@ import { syncDirectory } from "../../own-directory.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { volumePath } from "../volume-file.ts";
-import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes } from "../volume-transfer.ts";
+import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes, hashesAt } from "../volume-transfer.ts";
 import { writeKey } from "./link-key.ts";
 import { option } from "./qemu-arguments.ts";
 
@@ -29,6 +29,7 @@ const program = "qemu-nbd";
 const startMs = 20_000;
 const endMs = 10_000;
 const pollMs = 20;
+const other = "drain this worker, so that another one gets the copy";
 
 export interface CopyOrder {
   /** Identifies the link. It is the name of the export. */
@@ -95,7 +96,6 @@ export class CopyServer {
     const fits = base !== "" && base === (await textOf(this.#base)) && bytes === formerBytes;
     await rm(this.#base, { force: true });
     if (compare !== undefined && formerBytes !== undefined) {
-      const other = "drain this worker, so that another one gets the copy";
       await receiveVolume({ path: this.#part, older: former, ask: compare, other });
       return base;
     }
@@ -107,6 +107,25 @@ export class CopyServer {
     const file = await open(this.#part, "w", 0o600);
     await file.truncate(bytes).finally(() => file.close());
     return "";
+  }
+
+  /** Fetches the volume of a stopped VM. The former copy stays whole until then, and another call resumes. */
+  async fill(ask: ReceiveOptions["ask"]): Promise<void> {
+    await this.#endProcess();
+    for (const path of [this.#part, this.#base]) await rm(path, { force: true });
+    await makeRunDirectory(this.#dir);
+    await mkdir(this.#own, { recursive: true, mode: 0o700 });
+    await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
+    await rename(this.#part, volumePath(this.#dir));
+    await syncDirectory(this.#dir.path);
+  }
+
+  /** Returns the hashes of chunks of the copy that this link writes. */
+  async hashes(link: string, places: readonly number[]): Promise<Uint8Array> {
+    if ((await this.#pid(link)) === null) throw new UserError("NOT_FOUND", `its ${program} has ended`);
+    return hashesAt(volumePath(this.#dir), places).catch((error: Error) => {
+      throw new UserError("DISK_FAILED", error.message);
+    });
   }
 
   /** Throws unless the server of this link runs, and its file system can still make writes durable. */

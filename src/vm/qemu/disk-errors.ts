@@ -22,6 +22,8 @@ export class DiskErrors {
   /** Whether something else, such as a live migration, decides when the guest continues. */
   readonly #isHeld: () => boolean;
   #reason: string | null = null;
+  /** The kind of the last error. `query-block` shows only that of the first one. */
+  #wasFull: boolean | undefined;
   #isPaused = false;
   #isChecking = false;
   #mustCheck = false;
@@ -51,8 +53,9 @@ export class DiskErrors {
     else await rm(this.#mark, { force: true });
   }
 
-  /** Checks the guest. Called when QEMU has reported an error, and when it may have done so before. */
-  check(): void {
+  /** Checks the guest. Called when QEMU has reported an error, with its kind, and when it may have done so before. */
+  check(isFull?: boolean): void {
+    this.#wasFull = isFull ?? this.#wasFull;
     this.#mustCheck = true;
     if (!this.#isChecking) void this.#checkGuest();
   }
@@ -70,7 +73,7 @@ export class DiskErrors {
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
       while (!this.#closed && (await this.#isBlocked())) {
-        const isFull = await this.#isFull();
+        const isFull = this.#wasFull ?? (await this.#isFull());
         this.#reason = isFull
           ? "the disk of its worker is full"
           : "its worker cannot read or write its disk, and tries again";

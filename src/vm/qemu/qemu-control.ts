@@ -190,7 +190,8 @@ export class QemuControl implements VmControl {
         negotiated = true;
         client.onEvent = (event) => {
           this.link.noteEvent(event);
-          if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed) this.#diskErrors.check();
+          if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed)
+            this.#diskErrors.check(event.data["nospace"] === true);
         };
         if (this.#closed) client.close();
         else this.#diskErrors.check(); // events may have been missed

@@ -12,7 +12,7 @@
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
-import { rm, stat } from "node:fs/promises";
+import { rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -22,11 +22,15 @@ import type { CopyTarget, OnProgress, RunDir, VmLink } from "../driver.ts";
 import { readJson, writeJson } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { keyName, writeKey } from "./link-key.ts";
-import { volumeNode } from "./qemu-arguments.ts";
+import { volumeNode, rangePrefix } from "./qemu-arguments.ts";
 import type { QmpArguments, QmpEvent } from "./qmp-client.ts";
 import { whileAllowed } from "./user-network.ts";
+import { blockNodes, rangesIn } from "./block-nodes.ts";
+import { chunkBytes } from "../chunk-reader.ts";
 
 const directory = "link";
+/** Its time is that of the last comparison. It outlives links and daemons. */
+const comparedFile = "copy-compared";
 const nodes = { both: "both", mine: "mine", copy: "copy", none: "none", alone: "alone", source: "source" } as const;
 const [job, bitmap, keyObject] = ["fill", "unsent", "link-key"];
 /** A copy that hangs is cut off earlier. This limit is for a machine whose own disk is very slow. */
@@ -66,6 +70,7 @@ export class QemuLink implements VmLink {
   /** Earlier events are not about the present link. */
   #beganMs = 0;
   #hasStoppedGuest = false;
+  #keepsFailedWrite = false;
   /** Changes whenever this class stops the guest or lets it go. */
   stops = 0;
   hasFailed = false;
@@ -87,12 +92,15 @@ export class QemuLink implements VmLink {
   }
 
   async name(): Promise<string | null> {
+    // A former daemon has ended while it held the guest, which only `detach` continues.
+    if (existsSync(this.#stillMark)) return null;
     const { link } = (await readJson(this.#own, "link.json")) ?? {};
     return typeof link === "string" && (await this.#belowTop()) === nodes.both ? link : null;
   }
 
   /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */
   noteEvent({ event, data, timeMs }: QmpEvent): void {
+    if (event === "BLOCK_IO_ERROR" || event === "RESUME") this.#keepsFailedWrite = event !== "RESUME";
     if (timeMs < this.#beganMs) return;
     const isOfCopy = event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.copy;
     if (!this.exists || (!isOfCopy && !(event === "BLOCK_IO_ERROR" && this.#isFilling))) return;
@@ -117,6 +125,7 @@ export class QemuLink implements VmLink {
       if (known !== "") return { base: known, isNew: false };
       const base = randomUUID();
       await this.#changes.begin(base);
+      await this.noteCompared();
       return { base, isNew: true };
     });
   }
@@ -126,6 +135,44 @@ export class QemuLink implements VmLink {
       await makeDurable();
       if (this.hasFailed) throw failure("a write to the copy has failed");
     });
+  }
+
+  distrust(): Promise<void> {
+    return this.#inTurn(() => this.#changes.forget());
+  }
+
+  async comparedMs(): Promise<number> {
+    return (await stat(join(this.#dir.path, comparedFile)).catch(() => undefined))?.mtimeMs ?? 0;
+  }
+
+  noteCompared(): Promise<void> {
+    return writeFile(join(this.#dir.path, comparedFile), "\n", { mode: 0o600 }).catch(() => undefined); // a full disk
+  }
+
+  async amongDisks(places: readonly number[]): Promise<readonly number[]> {
+    const sizes = await blockNodes((command, args) => this.#run(command, args));
+    const isIn = (range: string, place: number): boolean => {
+      const offset = place - Number(range.slice(rangePrefix.length));
+      return offset >= 0 && offset * chunkBytes < (sizes.get(range) ?? 0);
+    };
+    const ranges = rangesIn(sizes);
+    return places.filter((place) => ranges?.some((range) => isIn(range, place)) ?? true);
+  }
+
+  async whileStill<T>(work: () => Promise<T>): Promise<T> {
+    await writeFile(this.#stillMark, "", { mode: 0o600 });
+    return this.#whileStopped(async () => {
+      // Only one of the files may have a write that has failed.
+      if ((await this.#status()) !== "paused" || this.hasFailed || this.#keepsFailedWrite)
+        throw failure("a write of the guest has failed");
+      const result = await work();
+      if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
+      return result;
+    }).finally(() => rm(this.#stillMark, { force: true }));
+  }
+
+  get #stillMark(): string {
+    return join(this.#own.path, "still");
   }
 
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
@@ -263,14 +310,14 @@ export class QemuLink implements VmLink {
   }
 
   /** The guest continues afterwards, also if an error or a former daemon has stopped it. */
-  #whileStopped(work: () => Promise<void>): Promise<void> {
+  #whileStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
       this.#hasStoppedGuest = true;
       this.stops += 1;
       try {
         await this.#run("stop");
         if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
-        await work();
+        return await work();
       } finally {
         const status = await this.#status().finally(() => (this.#hasStoppedGuest = false));
         this.stops += 1;

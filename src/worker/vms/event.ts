@@ -82,11 +82,15 @@ export type Request =
       readonly name: string;
       readonly uuid: string;
       readonly move: number;
+      /** Whether the second copy is here, and in sync. Then it only has to be made durable. */
+      readonly isInSync: boolean;
     }
   /** Delete the data of a VM whose volume is elsewhere. */
   | { readonly kind: "delete-copy"; readonly uuid: string }
   /** Fill the second copy on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
   | { readonly kind: "link-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Make that copy equal to the volume of a VM that is stopped, and durable. */
+  | { readonly kind: "fill-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Wait until this link is broken, and return why. Fails if the process has ended. */
   | { readonly kind: "watch-link"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Let the guest continue with its own volume only. */

@@ -8,6 +8,7 @@ import { discard } from "./vm-end.ts";
 import { awaitMemory } from "./vm-launch.ts";
 import { log, request, RequestFailed, trace } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+import { traceDisk } from "./volume.ts";
 
 /** Receives the memory of the VM, and submits a command to become its owner. */
 export function* receiveMemory(worker: Worker, vm: LiveMigratingVm): Steps {
@@ -53,8 +54,10 @@ function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   if (isOver()) return;
   trace(worker, { event: "ReceiveVm", vm: name, uuid, generation, move });
   const { self: node } = worker.options;
-  if (disk !== undefined)
+  if (disk !== undefined) {
+    traceDisk(worker, running, { event: "ReceiveDisk", since: move });
     yield* submitStep(worker, vm, { kind: "volume-copied", name, uuid, node, move, failure: null });
+  }
   if (isOver()) return;
   // It may have ended while the volume was reported. The source still has the guest.
   if (worker.processes.get(uuid) !== running) throw new RequestFailed("the process that has received it has ended");

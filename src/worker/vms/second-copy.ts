@@ -13,14 +13,15 @@ import { placeSecondCopy } from "../../machine/decisions/schedule.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
-import { report } from "./volume.ts";
+import { report, traceDisk } from "./volume.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Request } from "./event.ts";
+import { isLeaving } from "../../machine/decisions/copy-drain.ts";
 
-const pause = { firstMs: 500, lastMs: 30_000 };
+export const pause = { firstMs: 500, lastMs: 30_000 };
 /** After so long without a copy in sync, another worker gets the copy. */
 export const replaceAfterMs = 600_000;
 
@@ -112,19 +113,19 @@ function circumstances(worker: Worker, running: Process): string {
   return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
 }
 
-function mustMove({ machine, nowMs }: Worker, vm: VmRecord, { node }: CopyRecord, behindSinceMs = nowMs): boolean {
-  const isLeaving = machine.workers.get(node)?.admin !== "active" || machine.former.has(node);
-  return (isLeaving || nowMs - behindSinceMs >= replaceAfterMs) && typeof placeSecondCopy(machine, vm) === "string";
+export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
+  const isDue = isLeaving(machine, copy) || nowMs - behindSinceMs >= replaceAfterMs;
+  return isDue && typeof placeSecondCopy(machine, vm) === "string";
 }
 
-function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
+export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
   const { spec, uuid, owner: node } = vm;
   if (typeof placeSecondCopy(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has room");
   yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
 }
 
-function* link(worker: Worker, { spec, uuid, owner }: VmRecord, running: Process, copy: CopyRecord): Steps {
-  const { node: to, sinceIndex: since } = copy;
+function* link(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord): Steps {
+  const { uuid, node: to, sinceIndex: since } = copy;
   if (isExpired(worker.machine, to)) throw new RequestFailed("its worker has no lease");
   const isOver = (): boolean =>
     ownVm(worker, running) === undefined || secondCopyOf(worker.machine, uuid)?.sinceIndex !== since;
@@ -136,7 +137,14 @@ function* link(worker: Worker, { spec, uuid, owner }: VmRecord, running: Process
     if (error instanceof RequestFailed) yield* unlink(worker, running);
     throw error;
   }
-  yield* report(worker, { kind: "volume-in-sync", name: spec.name, uuid, node: owner, since });
+  if (!isOver()) yield* include(worker, vm, copy);
+}
+
+/** Reports that the copy is in sync. */
+export function include(worker: Worker, { spec: { name }, uuid, owner }: VmRecord, copy: CopyRecord): Steps {
+  const { node: to, sinceIndex: since } = copy;
+  traceDisk(worker, { uuid, name }, { event: "SyncCopy", to, since });
+  return report(worker, { kind: "volume-in-sync", name, uuid, node: owner, since });
 }
 
 /** A link whose copy is not in sync is excluded all the same: an earlier daemon may have sent a report. */
@@ -169,6 +177,7 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
 }
 
 function* unlink(worker: Worker, running: Process): Steps {
+  if (ownVm(worker, running) !== undefined) traceDisk(worker, running, { event: "UnlinkCopy" });
   yield* request(worker, { kind: "unlink-copy", uuid: running.uuid });
   running.mayBeLinked = false;
 }

@@ -21,6 +21,7 @@ import { handleOwnEnd, startVm } from "./vm-start.ts";
 import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { watchSecondCopies } from "./second-copy.ts";
+import { watchStoppedCopies } from "./stopped-copy.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -36,6 +37,7 @@ export function checkVms(worker: Worker): void {
   watchAddresses(worker, own);
   watchDisks(worker, own);
   watchSecondCopies(worker, own);
+  watchStoppedCopies(worker);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkVolumes(worker, own);

@@ -8,6 +8,7 @@ import type { VmEvent } from "./event.ts";
 import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+import { isTracked, traceDisk } from "./volume.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {
   const exit = yield* endVm(worker, vm, vm.forceStop);
@@ -17,6 +18,7 @@ export function* stopVm(worker: Worker, vm: VmRecord): Steps {
 export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   const { uuid, spec } = vm;
   yield* endVm(worker, vm, true);
+  if (isTracked(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
   yield* request(worker, { kind: "remove-directory", uuid, spec });
   worker.seen.delete(uuid);
   worker.ended.delete(uuid);

@@ -8,7 +8,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../workload-name.ts";
-import { prepareVolume } from "./volume.ts";
+import { prepareVolume, isTracked, traceDisk } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
@@ -50,6 +50,7 @@ function* startProcess(worker: Worker, vm: VmRecord, line: TracedClusterStep, ge
   const waits = line.event === "AwaitVm";
   if (!waits) worker.launched.set(uuid, generation);
   worker.launching += 1;
+  if (!waits && isTracked(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk" });
   trace(worker, line);
   const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
   if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });

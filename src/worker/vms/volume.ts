@@ -7,16 +7,17 @@
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
-import { levelOf, volumeLevel } from "../../machine/model/level.ts";
+import { levelOf, volumeLevel, volumeTraceLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { getVm, listCopies } from "../../machine/state/query.ts";
-import { latestOf } from "../../machine/state/vm-mismatch.ts";
+import { getVm, listCopies, copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
-import { log, request, RequestFailed, sleep, workOn } from "./work.ts";
+import { log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
+import type { TracedDiskStep } from "../../trace/event.ts";
 
 /** If the source has sent nothing for this time although it has a lease, the target cancels the move. */
 const sourceSilentMs = 60_000;
@@ -31,6 +32,14 @@ export function isTracked(machine: MachineState, { spec }: VmRecord): boolean {
   return levelOf(machine) >= volumeLevel && hasVolume(spec);
 }
 
+type DiskStep<Step = TracedDiskStep> = Step extends unknown ? Omit<Step, "vm" | "uuid"> : never;
+
+/** Writes a line about the volume of a VM, under the name that the VM has now. */
+export function traceDisk(worker: Worker, { uuid, name }: { uuid: string; name: string }, step: DiskStep): void {
+  if (levelOf(worker.machine) < volumeTraceLevel) return;
+  trace(worker, { ...step, vm: getVmByUuid(worker.machine, uuid)?.spec.name ?? name, uuid });
+}
+
 /** Creates the volume of a VM before its first start. Later it must exist. */
 export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   const { uuid, spec } = read;
@@ -39,6 +48,8 @@ export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade)
     return yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
+  if (isSuperseded(worker.machine, read)) throw new RequestFailed("the VM has a newer request");
+  traceDisk(worker, { uuid, name: spec.name }, { event: "MakeDisk", since: vm.createdIndex });
   yield* request(worker, { kind: "make-volume", uuid, spec });
   // Without this report, the cluster would not know of the volume and could leave it behind.
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made: true });
@@ -92,8 +103,13 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     report(worker, { kind: "volume-copied", name, uuid, node: worker.options.self, move, failure });
   let silentSinceMs = worker.nowMs;
   while (!isOver()) {
-    const received = yield* request(worker, { kind: "copy-volume", from, name, uuid, move }, isOver);
-    if (received.kind === "complete") return yield* reportResult(null);
+    const isInSync = copyInSync(worker.machine, vm)?.node === worker.options.self;
+    const received = yield* request(worker, { kind: "copy-volume", from, name, uuid, move, isInSync }, isOver);
+    if (received.kind === "complete") {
+      if (isOver()) return;
+      traceDisk(worker, { uuid, name }, { event: "ReceiveDisk", since: move });
+      return yield* reportResult(null);
+    }
     const reason = received.reason.slice(0, 500);
     if (received.kind === "impossible") return yield* reportResult(reason);
     log(worker, "info", "the copy of a disk was interrupted, and continues", { vm: name, reason });
@@ -105,6 +121,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
 }
 
 function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
+  traceDisk(worker, { uuid, name: vm }, { event: "DeleteDisk" });
   yield* request(worker, { kind: "delete-copy", uuid });
   yield* report(worker, { kind: "volume-dropped", uuid, node });
   log(worker, "info", "a copy of a disk was deleted, as the cluster allowed", { vm, uuid });

@@ -112,6 +112,9 @@ export interface Worker extends StepContext {
   readonly watches: Map<string, ProcessWatch>;
   readonly addressWatches: Map<string, ProcessWatch>;
   readonly diskWatches: Map<string, DiskWatch>;
+  /** Stopped VMs whose second copy a work sees to, and whether one is being filled (`stopped-copy.ts`). */
+  readonly stoppedCopies: Set<string>;
+  isFillingCopy: boolean;
   /** Live migrations: to this worker, as the index of the move by uuid; and away from it. */
   readonly arriving: Map<string, number>;
   readonly leaving: Map<string, LeavingVm>;
@@ -177,6 +180,8 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     watches: new Map(),
     addressWatches: new Map(),
     diskWatches: new Map(),
+    stoppedCopies: new Set(),
+    isFillingCopy: false,
     arriving: new Map(),
     leaving: new Map(),
     givingUp: new Set(),

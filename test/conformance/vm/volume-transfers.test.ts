@@ -81,7 +81,7 @@ function beginMove(disk: Buffer): void {
 async function finishMove(onFailure = (): void => undefined): Promise<void> {
   const disks = target();
   const { sinceIndex: move } = vm().migration!;
-  const request = { kind: "copy-volume", from: "n1", name: db, uuid, move } as const;
+  const request = { kind: "copy-volume", isInSync: false, from: "n1", name: db, uuid, move } as const;
   for (let attempt = 0; vm().migration?.disk?.state === "copying"; attempt += 1) {
     expect(attempt).toBeLessThan(5);
     const received = await disks.fetch(request, new AbortController().signal);

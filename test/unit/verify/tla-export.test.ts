@@ -73,6 +73,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "BlixardTraceFile.tla",
     "BlixardTraceLines.tla",
     "Cluster.tla",
+    "Disks.tla",
     "README.md",
     "Raft.tla",
     "Reads.tla",

@@ -29,6 +29,7 @@ describe("a repeated request (rows P6, R6)", () => {
       leaseChanges: [],
       reservationChanges: [],
       offerChanges: [],
+      volumeChanges: [],
       writes: [],
     });
     expect(digest(log.state)).toBe(before);

@@ -22,7 +22,7 @@ beforeEach(() => {
 test("the copy is excluded before the start, and reported only when it is linked", () => {
   expect(ofCopy(started)).toEqual(["submit volume-exclude", "launch", "link-copy"]);
   expect(started.indexOf("link-copy")).toBeGreaterThan(started.indexOf("submit vm-report running"));
-  expect(run.succeed("link-copy")).toEqual(["submit volume-in-sync", "watch-link"]);
+  expect(run.succeed("link-copy")).toEqual(["trace SyncCopy", "submit volume-in-sync", "watch-link"]);
 });
 
 test("a broken link stays until the exclusion is committed, and for ever if it is refused", () => {
@@ -33,19 +33,29 @@ test("a broken link stays until the exclusion is committed, and for ever if it i
   expect(ofCopy(run.succeed("submit", { ok: false, index: 1, code: "CONFLICT", message: "other owner" }))).toEqual([]);
   run.held.delete("submit");
   expect(ofCopy(run.pass(500))).toEqual(["watch-link"]);
-  expect(run.succeed("watch-link", "it hangs")).toEqual(["submit volume-exclude", "unlink-copy", "link-copy"]);
+  expect(run.succeed("watch-link", "it hangs")).toEqual([
+    "submit volume-exclude",
+    "trace UnlinkCopy",
+    "unlink-copy",
+    "link-copy",
+  ]);
 });
 
 test("failed attempts write no entry, and are repeated less and less often", () => {
   for (const pauseMs of [500, 1_000, 2_000]) {
-    expect(ofCopy(run.fail("link-copy", "no room"))).toEqual(["unlink-copy"]);
+    expect(ofCopy(run.fail("link-copy", "no room"))).toEqual(["trace UnlinkCopy", "unlink-copy"]);
     expect(ofCopy(run.pass(pauseMs - 1))).toEqual([]);
     expect(ofCopy(run.pass(1))).toEqual(["link-copy"]);
   }
 });
 
 test("the next daemon keeps a link that is in sync, and excludes one whose report may be under way", () => {
-  expect(ofCopy(run.restart("db", found))).toEqual(["submit volume-exclude", "unlink-copy", "link-copy"]);
+  expect(ofCopy(run.restart("db", found))).toEqual([
+    "submit volume-exclude",
+    "trace UnlinkCopy",
+    "unlink-copy",
+    "link-copy",
+  ]);
   run.succeed("link-copy");
   expect(ofCopy(run.restart("db", found))).toEqual(["watch-link"]);
 });
@@ -53,7 +63,7 @@ test("the next daemon keeps a link that is in sync, and excludes one whose repor
 test("the next daemon ends a link that is not wanted any more", () => {
   run.succeed("link-copy");
   run.log.accept({ kind: "vm-set", name: db, settings: { replicas: 1 } });
-  expect(ofCopy(run.restart("db", found))).toEqual(["submit volume-exclude", "unlink-copy"]);
+  expect(ofCopy(run.restart("db", found))).toEqual(["submit volume-exclude", "trace UnlinkCopy", "unlink-copy"]);
 });
 
 test("the copy stays in sync when the process ends", () => {

@@ -1,0 +1,34 @@
+/** The second copies for which a drain waits. The owners of their VMs move them (`worker/vms/second-copy.ts`). */
+
+import type { NodeId, VmRecord } from "../model/records.ts";
+import { type CopyRecord, copyKey } from "../model/volume-record.ts";
+import { getVmByUuid, secondCopyOf } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import { isExpired } from "./lease.ts";
+import { placeSecondCopy } from "./schedule.ts";
+
+/** Returns whether a second copy should leave its worker. */
+export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
+  return state.workers.get(node)?.admin !== "active" || state.former.has(node);
+}
+
+/**
+ * Returns the VMs with a copy on `node` whose second copy can leave it, or is being filled on another worker. A copy
+ * that has no other place stays, so that a cluster of two workers can be drained.
+ */
+export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
+  for (const uuid of [...state.secondCopies.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
+    const [vm, copy] = [getVmByUuid(state, uuid), secondCopyOf(state, uuid)];
+    if (vm === undefined || copy === undefined || !isCopyKept(state, vm)) continue;
+    const isUnderWay =
+      copy.node === node
+        ? typeof placeSecondCopy(state, vm) === "string"
+        : copy.state !== "in-sync" && !isExpired(state, copy.node);
+    if (isUnderWay) yield { vm, copy };
+  }
+}
+
+/** Returns whether the owner sees to the copy, now or when a start or a stop is over. */
+function isCopyKept(state: MachineState, vm: VmRecord): boolean {
+  return vm.disk === "made" && vm.desired !== "deleted" && vm.waiting === undefined && !isExpired(state, vm.owner);
+}

@@ -1,0 +1,77 @@
+/** The effects of an entry on volumes and their copies, for the trace (`spec/Disks.tla`). */
+
+import type { Command } from "../model/commands.ts";
+import type { Write } from "../model/decision.ts";
+import { levelOf, volumeTraceLevel } from "../model/level.ts";
+import type { NodeId, VolumeState } from "../model/records.ts";
+import { type CopyRecord, hasVolume, type CopyState } from "../model/volume-record.ts";
+import { getVmByUuid, listCopies } from "./query.ts";
+import type { MachineState } from "./state.ts";
+
+/** See `TracedDisk`. */
+interface VolumePlaces {
+  readonly home: NodeId;
+  readonly state: VolumeState | "unknown" | "none";
+  readonly target: NodeId;
+  readonly arrived: boolean;
+  readonly copies: readonly {
+    readonly node: NodeId;
+    readonly state: CopyState | "kept" | "only" | "forgotten";
+    readonly since: number;
+  }[];
+}
+
+/** See `TracedDiskChange`. */
+export interface VolumeChange {
+  readonly uuid: string;
+  readonly op: Command["kind"];
+  readonly node: NodeId;
+  readonly since: number;
+  readonly before: VolumePlaces;
+  readonly after: VolumePlaces;
+}
+
+/** Call it before the writes are carried out, and the result after that. */
+export function watchVolumes(
+  state: MachineState,
+  command: Command,
+  writes: readonly Write[],
+): () => readonly VolumeChange[] {
+  const uuids = levelOf(state) < volumeTraceLevel ? [] : [...new Set(writes.flatMap((it) => volumesOf(state, it)))];
+  const former = uuids.map((uuid) => ({ uuid, ...causeOf(state, command), before: placesOf(state, uuid) }));
+  return () =>
+    former
+      .map((change) => ({ ...change, after: placesOf(state, change.uuid) }))
+      .filter(({ before, after }) => JSON.stringify(before) !== JSON.stringify(after));
+}
+
+function volumesOf(state: MachineState, write: Write): readonly string[] {
+  if (write.table === "copy") return [(write.record ?? state.copies.get(write.key))?.uuid ?? []].flat();
+  const vm = write.table === "vm" ? (write.record ?? state.vms.get(write.key)) : undefined;
+  return vm !== undefined && hasVolume(vm.spec) ? [vm.uuid] : [];
+}
+
+function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op" | "node" | "since"> {
+  const { kind: op } = command;
+  const node = (op.startsWith("volume-") || op === "worker-remove") && "node" in command ? (command.node ?? "") : "";
+  if (command.kind === "volume-made") return { op, node, since: getVmByUuid(state, command.uuid)?.createdIndex ?? 0 };
+  if (command.kind === "volume-copied") return { op, node, since: command.move };
+  return { op, node, since: command.kind === "volume-in-sync" ? command.since : 0 };
+}
+
+function placesOf(state: MachineState, uuid: string): VolumePlaces {
+  const found = getVmByUuid(state, uuid);
+  const vm = found !== undefined && hasVolume(found.spec) ? found : undefined;
+  const move = vm?.migration?.disk;
+  return {
+    home: vm?.owner ?? "",
+    state: vm === undefined ? "none" : (vm.disk ?? "unknown"),
+    target: move?.to ?? "",
+    arrived: move?.state === "complete",
+    copies: listCopies(state, uuid).map((copy) => ({ node: copy.node, state: stateOf(copy), since: copy.sinceIndex })),
+  };
+}
+
+function stateOf({ isForgotten, isOnly, state }: CopyRecord): VolumePlaces["copies"][number]["state"] {
+  return isForgotten === true ? "forgotten" : isOnly === true ? "only" : (state ?? "kept");
+}

@@ -1,0 +1,44 @@
+/** Form of the steps of disks in a trace (`spec/Disks.tla`). Only clusters at level 5 or higher write them. */
+
+/** Where the files of the disks of one VM are. */
+export interface TracedDisk {
+  /** The owner of the VM, or `""` if there is no VM with a disk. */
+  readonly home: string;
+  /** The file at the home. `unknown`: the VM is older than level 4, and its owner has not reported yet. */
+  readonly state: "none" | "unknown" | "absent" | "made" | "given-up";
+  /** The worker to which a move copies the disk, or `""`. */
+  readonly target: string;
+  readonly arrived: boolean;
+  /** The files on other workers, sorted by worker. The first three states are those of a second copy. */
+  readonly copies: readonly {
+    readonly node: string;
+    readonly state: "empty" | "behind" | "in-sync" | "kept" | "only" | "forgotten";
+    /** The entry that has placed, excluded or left the copy. */
+    readonly since: number;
+  }[];
+}
+
+/** The effect of an applied entry on a disk. */
+export interface TracedDiskChange {
+  readonly index: number;
+  readonly uuid: string;
+  /** The kind of the command. */
+  readonly op: string;
+  /** The worker that a command about a disk, or `worker-remove`, names. Otherwise `""`. */
+  readonly node: string;
+  /** The entry to which a report refers: the creation of the VM, the move, or the exclusion. Otherwise 0. */
+  readonly since: number;
+  readonly before: TracedDisk;
+  readonly after: TracedDisk;
+}
+
+/** What a worker does with the files. `since` is that of the report which follows. */
+export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
+  /** The home is about to create the disk; the target of a move has all of it. */
+  (
+    | { readonly event: "MakeDisk" | "ReceiveDisk"; readonly since: number }
+    /** The second copy on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
+    | { readonly event: "SyncCopy"; readonly to: string; readonly since: number }
+    /** The worker is about to let a guest use the disk; to let it write without the second copy; to delete its file. */
+    | { readonly event: "OpenDisk" | "UnlinkCopy" | "DeleteDisk" }
+  );

@@ -1,0 +1,60 @@
+/**
+ * Compares a volume with its second copy while the guest writes both. A chunk may differ because it was written between
+ * the two reads. So it counts as damaged only if it still differs while the guest stands still.
+ */
+
+import { stat } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { chunkBytes } from "./chunk-reader.ts";
+import type { VmLink } from "./driver.ts";
+import { hashesAt, isEqual, slotOf } from "./volume-transfer.ts";
+
+/** Chunks in one request: while the guest runs, and while it stands still. */
+export const scrubChunks = { running: 64, still: 4 } as const;
+/** Most chunks that a guest writes are equal at one of these attempts, so it need not stand still. */
+const attempts = 3;
+const pauseMs = 100;
+
+export interface Scrub {
+  readonly path: string;
+  readonly link: Pick<VmLink, "amongDisks" | "whileStill">;
+  /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
+  readonly hashesOfCopy: (places: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
+  readonly signal: AbortSignal;
+}
+
+/** Returns the number of the first chunk that is damaged in one of the files, or null. Reads half of the time. */
+export async function findDamage(scrub: Scrub): Promise<number | null> {
+  const chunks = Math.ceil((await stat(scrub.path)).size / chunkBytes);
+  for (let first = 0; first < chunks; first += scrubChunks.running) {
+    const beganMs = performance.now();
+    const places = Array.from({ length: Math.min(scrubChunks.running, chunks - first) }, (_, slot) => first + slot);
+    const damaged = await damageAmong(scrub, await differing(scrub, places, false));
+    if (damaged !== null) return damaged;
+    await delay(performance.now() - beganMs, undefined, { signal: scrub.signal });
+  }
+  return null;
+}
+
+async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<number | null> {
+  const { link, signal } = scrub;
+  // The room of a deleted disk is freed only on the owner.
+  let places = suspects.length === 0 ? suspects : await link.amongDisks(suspects);
+  for (let attempt = 1; attempt < attempts && places.length > 0; attempt++) {
+    await delay(pauseMs, undefined, { signal });
+    places = await differing(scrub, places, false);
+  }
+  for (let at = 0; at < places.length; at += scrubChunks.still) {
+    await delay(pauseMs, undefined, { signal });
+    const some = places.slice(at, at + scrubChunks.still);
+    const [damaged] = await link.amongDisks(await link.whileStill(() => differing(scrub, some, true)));
+    if (damaged !== undefined) return damaged;
+  }
+  return null;
+}
+
+async function differing({ path, hashesOfCopy }: Scrub, places: readonly number[], isUrgent: boolean) {
+  const [own, other] = await Promise.all([hashesAt(path, places), hashesOfCopy(places, isUrgent)]);
+  return places.filter((_, slot) => !isEqual(slotOf(own, slot), slotOf(other, slot)));
+}

@@ -1,0 +1,72 @@
+/**
+ * Sees to the second copy of a volume while its VM is stopped: the copy leaves a worker that is drained or gone, and is
+ * filled from the file. No link is needed, because every change of the file begins with an exclusion.
+ */
+
+import { isExpired } from "../../machine/decisions/lease.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { type CopyRecord, isVolumeAtRest } from "../../machine/model/volume-record.ts";
+import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { include, mustMove, pause, place } from "./second-copy.ts";
+import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
+import type { Steps, Worker } from "./worker.ts";
+
+interface Lack {
+  readonly vm: VmRecord;
+  readonly copy: CopyRecord;
+}
+
+export function watchStoppedCopies(worker: Worker): void {
+  const uuids = [...worker.machine.secondCopies.keys()].filter((uuid) => !worker.stoppedCopies.has(uuid));
+  for (const uuid of uuids.filter((one) => lackOf(worker, one) !== undefined).sort())
+    workBeside(worker, keepCopy(worker, uuid));
+}
+
+/** Returns the VM and its copy if the VM is stopped here, and the copy could not take over, or must move. */
+function lackOf(worker: Worker, uuid: string): Lack | undefined {
+  const { machine, options, processes, mayRun } = worker;
+  const vm = getVmByUuid(machine, uuid);
+  if (vm?.owner !== options.self || !isVolumeAtRest(vm) || processes.has(uuid) || !mayRun) return undefined;
+  const copy = secondCopyOf(machine, uuid);
+  if (copy === undefined) return undefined;
+  const lacks = copy.state !== "in-sync" || isExpired(machine, copy.node) || mustMove(worker, vm, copy);
+  return lacks ? { vm, copy } : undefined;
+}
+
+function* keepCopy(worker: Worker, uuid: string): Steps {
+  worker.stoppedCopies.add(uuid);
+  let [pauseMs, lacksSinceMs] = [pause.firstMs, worker.nowMs];
+  for (let lack = lackOf(worker, uuid); lack !== undefined; lack = lackOf(worker, uuid)) {
+    const { vm, copy } = lack;
+    const isOver = (): boolean => lackOf(worker, uuid)?.copy.sinceIndex !== copy.sinceIndex;
+    const wasAway = isExpired(worker.machine, copy.node);
+    try {
+      if (mustMove(worker, vm, copy, lacksSinceMs)) yield* place(worker, vm, copy);
+      else if (wasAway) throw new RequestFailed("its worker has no lease");
+      else yield* fill(worker, lack, isOver);
+      [pauseMs, lacksSinceMs] = [pause.firstMs, worker.nowMs];
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+      yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.machine, copy.node) !== wasAway);
+      pauseMs = Math.min(pauseMs * 2, pause.lastMs);
+      if (!isOver() && copy.state !== "in-sync")
+        log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
+    }
+  }
+  worker.stoppedCopies.delete(uuid);
+}
+
+/** One copy is filled at a time, so that a drain does not take the whole network. */
+function* fill(worker: Worker, { vm, copy }: Lack, isOver: () => boolean): Steps {
+  const { uuid, node: to, sinceIndex: since } = copy;
+  const isLost = (): boolean => isOver() || isExpired(worker.machine, to);
+  while (worker.isFillingCopy && !isLost()) yield;
+  if (isLost()) return;
+  worker.isFillingCopy = true;
+  try {
+    yield* request(worker, { kind: "fill-copy", uuid, to, since }, isLost);
+  } finally {
+    worker.isFillingCopy = false;
+  }
+  if (!isOver()) yield* include(worker, vm, copy);
+}
