@@ -3,9 +3,10 @@ import { Flags } from "@oclif/core";
 import { LocalCommand } from "../cli/session/command.ts";
 
 export default class Demo extends LocalCommand {
-  static override summary = "Run a demo: a cluster, a VM, a killed leader, verified traces.";
+  static override summary = "Run a demo: a cluster, a VM, a killed leader, a lost machine, verified traces.";
   static override description =
     "Starts three daemons on free ports of this machine, creates a VM (a plain process where QEMU cannot be used), kills the leader, writes under the next one, and checks the traces against the specification. " +
+    "With QEMU and qemu-nbd it also destroys the machine of the VM, which then runs elsewhere with its data. " +
     "Each step is a command that you could type. It ends what it started and removes its data; after a failure the data is kept for a look.";
   static override examples = ["<%= config.bin %> demo", "<%= config.bin %> demo --traces ./traces --json"];
   static override flags = {

@@ -9,6 +9,7 @@ import { expect, test } from "vitest";
 import { processesIn } from "./own-processes.ts";
 import { expectRefusal, programFile, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
+import { missingForQemu } from "./qemu-here.ts";
 
 const run = useRun();
 
@@ -25,7 +26,9 @@ test("a demo succeeds, and leaves only the requested traces", async () => {
     environment: { TMPDIR: temporary },
   });
   const { ok, driver, steps } = succeeded(outcome).json;
-  expect([ok, steps.length]).toEqual([true, 15]);
+  const losesMachine = missingForQemu("qemu-nbd") === null;
+  expect([ok, steps.length]).toEqual([true, losesMachine ? 18 : 15]);
+  if (losesMachine) expect(steps.at(-4).result).toMatch(/^running on n., pid \d+; the guest reads [0-9a-f-]{36}$/);
   expect(["process", "qemu"]).toContain(driver);
   expect([processesIn(temporary), readdirSync(temporary)]).toEqual([[], []]);
   expect(readdirSync(traces, { recursive: true })).toEqual(expect.arrayContaining(["one/n1", "one/n2", "one/n3"]));

@@ -1,9 +1,10 @@
 /** The cluster of a demo: three daemons, each in its own process. */
 
+import { renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { UserError } from "../../errors.ts";
-import { type DemoProcesses, isAlive, kill } from "./processes.ts";
+import { type DemoProcesses, isAlive, kill, killAllIn } from "./processes.ts";
 import { userErrorOf } from "../session/failure.ts";
 
 /** A restarted daemon needs the same port again, so the ports are below the range from which Linux assigns ports. */
@@ -11,12 +12,15 @@ const firstPort = 20_000;
 const portCount = 12_000;
 const startAttempts = 5;
 const lookPauseMs = 25;
+/** Shorter than the defaults, so that a failover takes 11 s instead of 30. */
+const shortLeases = ["--worker-lease", "9s", "--kill-budget", "1s", "--failover-after", "11s"];
 
 export interface DemoNode {
   readonly name: string;
   readonly dataDir: string;
   address: string;
   pid: number;
+  traces: string;
 }
 
 interface GroupStatus {
@@ -34,12 +38,13 @@ export class DemoCluster {
       dataDir: join(processes.directory, name),
       address: "",
       pid: 0,
+      traces: join(processes.directory, name, "traces"),
     }));
   }
 
   /** Runs a command against the daemon of `node`. */
   ask<Result>(node: DemoNode, ...args: readonly string[]): Promise<Result> {
-    return this.#processes.run<Result>([...args, "--addr", node.address]);
+    return this.#processes.run<Result>(args, ["--addr", node.address]);
   }
 
   /**
@@ -59,13 +64,23 @@ export class DemoCluster {
 
   async start(node: DemoNode): Promise<void> {
     const args = ["node", "start", "--id", node.name, "--listen", node.address, "--data-dir", node.dataDir, "--daemon"];
-    const { pid } = await this.#processes.run<{ pid: number }>(args);
+    const { pid } = await this.#processes.run<{ pid: number }>([...args, ...shortLeases]);
     node.pid = pid;
   }
 
   async kill({ name, pid }: DemoNode): Promise<void> {
     kill(pid);
     await eventually(`${name} to end`, 5_000, async () => !isAlive(pid) || null);
+  }
+
+  /** Ends the daemon, its VMs and their watchdogs, and deletes its data. Only its traces are saved, for the check. */
+  async loseMachine(node: DemoNode): Promise<void> {
+    await this.kill(node);
+    killAllIn(node.dataDir);
+    const saved = `${node.dataDir}-traces`;
+    renameSync(node.traces, saved);
+    node.traces = saved;
+    rmSync(node.dataDir, { recursive: true });
   }
 
   /** Returns the leader that one of `among` knows and that a majority follows. */

@@ -1,6 +1,6 @@
 /**
- * The main features with real parts, step by step: a cluster, a VM, a killed leader, and the check of the traces. Every
- * step is a command that a user could type.
+ * The main features with real parts, step by step: a cluster, a VM, a killed leader, a lost machine, and the check of
+ * the traces. Every step is a command that a user could type.
  */
 
 import { cpSync } from "node:fs";
@@ -11,6 +11,7 @@ import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.
 import { DemoProcesses, isAlive } from "./processes.ts";
 import { DemoReport } from "./report.ts";
 import { userErrorOf } from "../session/failure.ts";
+import { hasCopyServer, loseMachine, type VmStatus } from "./lost-machine.ts";
 
 export interface DemoOptions {
   /** The executable file of the program. */
@@ -19,12 +20,6 @@ export interface DemoOptions {
   readonly timeoutMs: number | undefined;
   /** Directory for a copy of the traces. */
   readonly traces: string | undefined;
-}
-
-interface VmStatus {
-  readonly observed: string;
-  readonly pid: number;
-  readonly ownerName: string;
 }
 
 interface Driver {
@@ -74,16 +69,20 @@ class Demo {
   async run(): Promise<Answer> {
     await this.#formCluster();
     const driver = await this.#chooseDriver();
-    const { pid, owner } = await this.#createVm(driver);
+    const hasCopy = driver === "qemu" && hasCopyServer();
+    const { pid, owner } = await this.#createVm(driver, hasCopy);
     await this.#killLeader(pid, owner);
-    await this.#end(pid);
+    const lastPid = hasCopy ? await loseMachine(this.#cluster, this.#report, owner) : pid;
+    await this.#end(
+      lastPid,
+      this.#cluster.nodes.filter((node) => !hasCopy || node !== owner),
+    );
     await this.#verify();
     return this.#report.answer(driver);
   }
 
   copyTraces(directory: string): void {
-    for (const { name, dataDir } of this.#cluster.nodes)
-      cpSync(join(dataDir, "traces"), join(directory, name), { recursive: true });
+    for (const { name, traces } of this.#cluster.nodes) cpSync(traces, join(directory, name), { recursive: true });
   }
 
   get #first(): DemoNode {
@@ -143,7 +142,7 @@ class Demo {
   }
 
   /** Creates the VM on a follower, since the demo kills the leader. */
-  async #createVm(driver: string): Promise<{ readonly pid: number; readonly owner: DemoNode }> {
+  async #createVm(driver: string, hasCopy: boolean): Promise<{ readonly pid: number; readonly owner: DemoNode }> {
     const leader = await this.#cluster.leader(this.#cluster.nodes);
     const owner = this.#cluster.nodes.find((node) => node !== leader) ?? leader;
     let pid = 0;
@@ -157,6 +156,7 @@ class Demo {
         driver,
         "--memory",
         "128",
+        ...(hasCopy ? ["--disk", "16", "--replicas", "2"] : []),
         "--node",
         owner.name,
         "--wait",
@@ -166,7 +166,9 @@ class Demo {
       const vm = await this.#vm(owner);
       assertResult(vm.observed === "running" && isAlive(vm.pid), `VM web is ${vm.observed}, pid ${vm.pid}`);
       pid = vm.pid;
-      return `running on ${vm.ownerName}, pid ${pid}`;
+      const running = `running on ${vm.ownerName}, pid ${pid}`;
+      if (hasCopy) return `${running}; ${vm.secondCopy?.worker} has a second copy of its disk`;
+      return driver === "qemu" ? `${running}; install qemu-utils to see it survive the loss of its machine` : running;
     });
     return { pid, owner };
   }
@@ -214,18 +216,19 @@ class Demo {
     return `${6 - from} writes acknowledged`;
   }
 
-  async #end(pid: number): Promise<void> {
+  async #end(pid: number, nodes: readonly DemoNode[]): Promise<void> {
+    const [first = this.#first] = nodes;
     await this.#report.step("stop and delete the VM", async () => {
-      await this.#cluster.ask(this.#first, "vm", "stop", "web", "--wait", "--timeout", "30s");
-      await this.#cluster.ask(this.#first, "vm", "delete", "web", "--wait", "--timeout", "30s");
+      await this.#cluster.ask(first, "vm", "stop", "web", "--wait", "--timeout", "30s");
+      await this.#cluster.ask(first, "vm", "delete", "web", "--yes", "--wait", "--timeout", "30s");
       await eventually("the process of the VM to end", 5_000, async () => !isAlive(pid) || null);
       return `pid ${pid} has ended`;
     });
     await this.#report.step("stop the daemons", async () => {
-      for (const node of this.#cluster.nodes) await this.#cluster.ask(node, "node", "stop");
-      for (const { name, pid: daemon } of this.#cluster.nodes)
+      for (const node of nodes) await this.#cluster.ask(node, "node", "stop");
+      for (const { name, pid: daemon } of nodes)
         await eventually(`${name} to end`, 10_000, async () => !isAlive(daemon) || null);
-      return "all three have ended";
+      return "all have ended";
     });
   }
 
@@ -233,7 +236,7 @@ class Demo {
     await this.#report.step("check the traces of all nodes against the TLA+ specification", async () => {
       const verdict = await this.#processes.run<{ kind: string; steps: number }>([
         "verify",
-        ...this.#cluster.nodes.map(({ dataDir }) => join(dataDir, "traces")),
+        ...this.#cluster.nodes.map(({ traces }) => traces),
       ]);
       assertResult(verdict.kind === "accepted", `the verdict is ${verdict.kind}`);
       return `${verdict.steps} steps accepted; every invariant holds in every state`;

@@ -12,8 +12,8 @@ const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;
 const endPasses = 250;
 
-/** Runs `blixard ARGS… --json` and resolves to what it prints; rejects with its error. */
-export type RunCommand = <Result>(args: readonly string[]) => Promise<Result>;
+/** Runs `blixard ARGS… FLAGS… --json` and resolves to what it prints; rejects with its error. */
+export type RunCommand = <Result>(args: readonly string[], flags?: readonly string[]) => Promise<Result>;
 
 export class DemoProcesses {
   readonly directory = realpathSync(mkdtempSync(join(tmpdir(), "blixard-demo-")));
@@ -29,11 +29,11 @@ export class DemoProcesses {
       process.once(signal, () => process.exit(128 + constants.signals[signal]));
   }
 
-  readonly run: RunCommand = (args) =>
+  readonly run: RunCommand = (args, flags = []) =>
     new Promise((resolve, reject) => {
       execFile(
         this.#program,
-        [...args, "--json"],
+        args.toSpliced(args.includes("--") ? args.indexOf("--") : args.length, 0, ...flags, "--json"),
         { cwd: this.directory, maxBuffer: longestOutput },
         (error, stdout, stderr) => {
           const answer = parsed(stdout);
@@ -45,26 +45,33 @@ export class DemoProcesses {
 
   /** Ends every process of the demo. It is synchronous, because Node.js does not wait when it exits. */
   end(): void {
-    for (let pass = 0; pass < endPasses && this.#kill() > 0; pass += 1)
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
+    killAllIn(this.directory);
     if (!this.keepsData) rmSync(this.directory, { recursive: true, force: true });
   }
+}
 
-  #kill(): number {
+/** Kills the processes that work in a directory of the demo, and waits until they have ended. */
+export function killAllIn(directory: string): void {
+  for (let pass = 0; pass < endPasses; pass += 1) {
     const pids = readdirSync("/proc")
       .map(Number)
-      .filter((pid) => pid > 0 && pid !== process.pid && this.#isOwn(pid) && isAlive(pid));
+      .filter(
+        (pid) => pid > 0 && pid !== process.pid && `${placeOf(pid)}/`.startsWith(`${directory}/`) && isAlive(pid),
+      );
+    if (pids.length === 0) return;
     for (const pid of pids) kill(pid);
-    return pids.length;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
   }
+}
 
-  #isOwn(pid: number): boolean {
-    try {
-      const directory = readlinkSync(`/proc/${pid}/cwd`);
-      return directory === this.directory || directory.startsWith(`${this.directory}/`);
-    } catch {
-      return false;
-    }
+/** Returns the working directory of a process. `qemu-nbd` leaves it; its last argument is the file that it serves. */
+function placeOf(pid: number): string {
+  try {
+    const directory = readlinkSync(`/proc/${pid}/cwd`);
+    const words = directory === "/" ? readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0") : [];
+    return words[0] === "qemu-nbd" ? (words.at(-2) ?? "") : directory;
+  } catch {
+    return "";
   }
 }
 
