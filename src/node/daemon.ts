@@ -138,8 +138,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const executor: LocalExecutor = new LocalExecutor({
     ...{ ...node, drivers, runs, images, requests },
     copyPlace: { host: parseAddress(config.listen, 0).host, ports: config.diskPorts },
-    scrubEveryMs: config.scrubEveryMs,
-    ...{ bootDeadlineMs: config.bootDeadlineMs, stopGraceMs: config.stopGraceMs },
+    ...{ bootDeadlineMs: config.bootDeadlineMs, stopGraceMs: config.stopGraceMs, scrubEveryMs: config.scrubEveryMs },
     mayRun: () => leases.worker.mayRun(),
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,

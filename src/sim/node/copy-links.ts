@@ -1,7 +1,7 @@
 /** Links between simulated guests and the second copies of their volumes. They outlive daemons, as real ones do. */
 
 import type { Request } from "../../worker/vms/event.ts";
-import { mayFill } from "../../worker/vms/second-copy.ts";
+import { mayFill, usingVolume } from "../../worker/vms/second-copy.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { GuestVolume } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -57,6 +57,12 @@ export class CopyLinks {
   /** Returns whether another host may still write the file here. */
   hasServer(uuid: string): boolean {
     return this.#servers.has(uuid);
+  }
+
+  /** Ends the server if this request uses its file. */
+  endServerBefore(request: Request): void {
+    if (usingVolume.has(request.kind) && "uuid" in request && this.#node.world.planted?.links !== "not-ended")
+      this.endServer(request.uuid);
   }
 
   endServer(uuid: string): void {

@@ -17,7 +17,6 @@ import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 import { CopyLinks, isAboutLink } from "./copy-links.ts";
-import { usingVolume } from "../../worker/vms/second-copy.ts";
 
 export interface Process {
   readonly uuid: string;
@@ -150,8 +149,7 @@ export class Host {
   /** Carries out a request of the worker to the driver. */
   perform(request: Request, waiting: Waiting): void {
     const { done, failed, isOpen } = waiting;
-    if (usingVolume.has(request.kind) && "uuid" in request && this.#world.planted?.links !== "not-ended")
-      this.links.endServer(request.uuid);
+    this.links.endServerBefore(request);
     if (isAboutLink(request)) return this.links.perform(request, waiting);
     switch (request.kind) {
       case "bring-image":
