@@ -103,6 +103,8 @@ export interface VmLink {
   onFailure: () => void;
   /** Returns the name of the link if the guest writes the copy; otherwise null. */
   name(): Promise<string | null>;
+  /** Returns the name of the latest link without asking QEMU, or null. */
+  storedName(): Promise<string | null>;
   /** Identifies the copy of which the changes are known. If there is none, they are known from now on. */
   base(): Promise<{ readonly base: string; readonly isNew: boolean }>;
   /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */

@@ -12,6 +12,7 @@ import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
+import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 
 const run = useRun();
 const waitMs = 180_000;
@@ -125,6 +126,18 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
       await one.start();
     }
     await expectAllInCopy();
+  });
+
+  test("goes on if its daemon dies while QEMU waits for a copy that hangs, and accepts no other", async () => {
+    const [{ server }, home] = [await inSync(), await owner()];
+    await home.kill9();
+    killIfThere(server, "SIGSTOP");
+    const qmp = await QmpClient.connect({ path: join(home.dataDir, "vms", writer.uuid) }, "qmp.sock", waitMs, () => {});
+    // The daemon probes a silent copy in this way. It gets no answer, unless the link had ended before.
+    await qmp.execute("human-monitor-command", { "command-line": 'qemu-io copy "read 0 512"' }, 500).catch(() => null);
+    qmp.close();
+    await home.start();
+    await expectAllInCopy(server);
   });
 
   test("keeps its owner from stopping safely until the copy has caught up", async () => {

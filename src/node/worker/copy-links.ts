@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
+import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
@@ -63,8 +63,23 @@ export class CopyLinks {
       }
     };
     const done = Promise.resolve(this.#last.get(link)).then(work, work);
+    if (request.kind !== "link-copy") done.catch(() => signal.aborted || this.#breakFromAfar(request.uuid, link));
     this.#last.set(link, done);
     return done;
+  }
+
+  /**
+   * A QEMU that waits for a copy which hangs accepts no new daemon, so this one cannot cut the link. The other worker
+   * can. If that fails, the next request fails, too, and this is tried again.
+   */
+  async #breakFromAfar(uuid: string, link: VmLink): Promise<void> {
+    const name = await link.storedName().catch(() => null);
+    if (name === null) return;
+    for (const { node } of listCopies(this.#options.machine(), uuid)) {
+      const peer = this.#options.dialNode(node, checkMs);
+      await peer?.vm.linkCopy({ step: "break", uuid, link: name }).catch(() => undefined);
+      peer?.close();
+    }
   }
 
   /** Lets the other worker fetch the volume of a stopped VM. */
@@ -156,6 +171,7 @@ export class CopyLinks {
     const server = runs.copyServer(runs.of(uuid));
     if (step === "check") return server.check(request.link).then(() => ({}));
     if (step === "sync") return server.sync(request.link).then(() => ({}));
+    if (step === "break") return server.breakLink(request.link).then(() => ({}));
     if (step === "hash" && request.places.length <= scrubChunks.running)
       return { hashes: Buffer.from(await server.hashes(request.link, request.places)) };
     return this.#vms.whileStopped(uuid, async () => {

@@ -167,6 +167,12 @@ export class CopyServer {
     await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 
+  /** Kills the server of this link, which breaks its connection. */
+  async breakLink(link: string): Promise<void> {
+    const pid = await this.#pid(link);
+    if (pid !== null) kill(pid);
+  }
+
   /** Resolves when no server writes here any more. Deletes a copy that is not complete. */
   async end(): Promise<void> {
     if (!existsSync(this.#own)) return;

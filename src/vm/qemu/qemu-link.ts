@@ -94,8 +94,13 @@ export class QemuLink implements VmLink {
   async name(): Promise<string | null> {
     // A former daemon has ended while it held the guest, which only `detach` continues.
     if (existsSync(this.#stillMark)) return null;
+    const link = await this.storedName();
+    return link !== null && (await this.#belowTop()) === nodes.both ? link : null;
+  }
+
+  async storedName(): Promise<string | null> {
     const { link } = (await readJson(this.#own, "link.json")) ?? {};
-    return typeof link === "string" && (await this.#belowTop()) === nodes.both ? link : null;
+    return typeof link === "string" ? link : null;
   }
 
   /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */

@@ -70,7 +70,7 @@ export class QmpClient {
   /** Connects and negotiates capabilities. `onEnd` is called once, when the connection has ended for any reason. */
   static async connect(dir: RunDir, socketName: string, deadlineMs: number, onEnd: () => void): Promise<QmpClient> {
     const client = new QmpClient(connectIn(dir, socketName), onEnd);
-    const late = new QmpError(`no QMP greeting within ${deadlineMs} ms`);
+    const late = new QmpError(`no QMP greeting within ${Math.round(deadlineMs)} ms`);
     const timer = setTimeout(() => client.#socket.destroy(late), deadlineMs);
     try {
       await client.#awaitGreeting();
