@@ -23,6 +23,8 @@ export class Session {
   statistics: () => Statistics = () => nothing;
   /** True after `TLCSet("exit", TRUE)`: the search ends as if all states had been explored. */
   exit = false;
+  /** Counts the operators that had an effect or read something else than variables. */
+  effects = 0;
   readonly #registers: Registers;
   readonly #kept = new Map<number, Value>();
   #chance: number;
@@ -34,6 +36,7 @@ export class Session {
 
   /** Marks the current evaluation as not cacheable, because its next result may differ. */
   touch(): void {
+    this.effects += 1;
     this.#registers.reads += 1;
     this.#registers.unstableReads += 1;
   }
@@ -82,6 +85,7 @@ export class Session {
 
   /** Returns a random number in 0 .. `below` - 1 (mulberry32). */
   random(below: number): number {
+    this.effects += 1;
     this.#chance = (this.#chance + 0x6d2b79f5) | 0;
     let h = Math.imul(this.#chance ^ (this.#chance >>> 15), 1 | this.#chance);
     h = (h + Math.imul(h ^ (h >>> 7), 61 | h)) ^ h;

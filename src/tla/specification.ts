@@ -61,12 +61,14 @@ export class Specification {
   readonly #labelled = new Map<string, { readonly labels: Labels; readonly compiled: CompiledAction }>();
   readonly #codes = new Map<string, CompiledOperator>();
   readonly #stepCodes = new Map<string, CompiledOperator>();
+  readonly #noValues: readonly (Value | undefined)[];
   #emit: () => boolean = () => false;
 
   constructor(loaded: Loaded) {
     this.#loaded = loaded;
     this.variables = loaded.compilation.variables;
     this.#table = new VariableTable(this.variables);
+    this.#noValues = cells(this.variables.length);
     this.#actions = new ActionCodes(loaded, () => this.#emit());
   }
 
@@ -79,7 +81,7 @@ export class Specification {
   evaluate(definition: string, args: readonly Value[] = [], state?: State, after?: State): Value {
     const { body, layout } = this.#codeOf(definition, args.length);
     const frame: Frame = newFrame(layout.size);
-    args.forEach((arg, index) => (frame[index + 1] = arg));
+    for (let i = 0; i < args.length; i++) frame[i + 1] = args[i];
     return this.#inStates(state, after, () => body(frame));
   }
 
@@ -107,6 +109,7 @@ export class Specification {
     const values = cells<Value | undefined>(this.variables.length);
     this.#inStates(undefined, undefined, () => {
       registers.now = values;
+      registers.next = cells<Value | undefined>(values.length);
       registers.stable = false;
       this.#emit = () => {
         states.push(this.#stateOf(values, definition, ""));
@@ -295,6 +298,7 @@ export class Specification {
     const states: State[] = [];
     const { registers } = this.#loaded.compilation;
     this.#inStates(state, undefined, () => {
+      registers.next = cells<Value | undefined>(this.variables.length);
       this.#emit = () => {
         states.push(this.#stateOf(registers.next, action, "'"));
         return states.length >= most;
@@ -317,9 +321,9 @@ export class Specification {
   #inStates<T>(before: State | undefined, after: State | undefined, evaluate: () => T): T {
     const { registers } = this.#loaded.compilation;
     useTextOrder(this.#loaded.textOrder);
-    const none = this.variables.length;
-    registers.now = (before?.values as Value[] | undefined) ?? cells<Value | undefined>(none);
-    registers.next = (after?.values.slice() as Value[] | undefined) ?? cells<Value | undefined>(none);
+    // A search assigns only variables without a value, and has its own array for them.
+    registers.now = (before?.values ?? this.#noValues) as Value[];
+    registers.next = (after?.values ?? this.#noValues) as Value[];
     registers.stable = true;
     registers.primed = false;
     registers.elsewhere = false;

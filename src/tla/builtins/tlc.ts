@@ -69,6 +69,7 @@ function exchange(
 
 function tlc(host: Host, session: Session): readonly Builtin[] {
   const print = (text: string): true => {
+    session.effects += 1;
     host.print?.(text);
     return true;
   };

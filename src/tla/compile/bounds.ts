@@ -74,6 +74,13 @@ export function someInOneSet(
         }
         return false;
       }
+      if (from instanceof Interval) {
+        for (let n = from.low; n <= from.high; n++) {
+          bind(frame, n);
+          if (truth(body(frame), bodyAt) === wanted) return true;
+        }
+        return false;
+      }
       return someElement(from, (element) => {
         bind(frame, element);
         return truth(body(frame), bodyAt) === wanted;
@@ -82,6 +89,15 @@ export function someInOneSet(
       throw located(error, at);
     }
   };
+}
+
+/** Iterates over `set` in order. Errors get the place `at`. */
+export function inOrder(set: SetValue, at: Place): Iterable<Value> {
+  try {
+    return set.iterate();
+  } catch (error) {
+    throw located(error, at);
+  }
 }
 
 /** Calls `visit` for the elements, in any order, until it returns true. Returns whether it did. */

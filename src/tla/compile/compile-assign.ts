@@ -1,6 +1,7 @@
 import { assignedVariable, namedVariable, unchangedParts, type Free, type Variable } from "./assigned.ts";
+import { inOrder } from "./bounds.ts";
 import { compileGuard, type Run } from "./compile-action.ts";
-import { asSet, compileExpression, placed } from "./compile.ts";
+import { asSet, compileExpression } from "./compile.ts";
 import { sameValue } from "./compile-language.ts";
 import type { Procedure } from "./compile-procedure.ts";
 import { equal } from "../values/equality.ts";
@@ -94,7 +95,7 @@ function compileChoosing(
       if (from.contains(known)) return then(frame);
       return watch !== null && probe !== undefined && watch.failed(probe, frame);
     }
-    for (const element of placed(set.at, () => from.iterate())) {
+    for (const element of inOrder(from, set.at)) {
       cells[index] = element;
       const stop = then(frame);
       cells[index] = undefined;

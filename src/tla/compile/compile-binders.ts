@@ -1,5 +1,5 @@
 import { countCaptured } from "./captured.ts";
-import { compileBounds, compilePattern, someBinding, someInOneSet, type CompiledBound } from "./bounds.ts";
+import { compileBounds, compilePattern, inOrder, someBinding, someInOneSet, type CompiledBound } from "./bounds.ts";
 import { asSet, compileExpression, placed, truth } from "./compile.ts";
 import { located, TlaError } from "../values/fault.ts";
 import { FiniteSet, FiniteSetBuilder } from "../values/finite-set.ts";
@@ -44,7 +44,7 @@ export function compileChoose(node: Kind<"choose">, scope: Scope): Code {
   const body = compileExpression(node.body, inside);
   return (frame) => {
     const from = asSet(set(frame), bound.set.at);
-    for (const element of placed(node.at, () => from.iterate())) {
+    for (const element of inOrder(from, node.at)) {
       bind(frame, element);
       if (truth(body(frame), node.body.at)) return element;
     }

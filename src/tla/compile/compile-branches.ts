@@ -1,4 +1,4 @@
-import { compileBounds, type CompiledBound } from "./bounds.ts";
+import { compileBounds, inOrder, type CompiledBound } from "./bounds.ts";
 import { compileAction, compileGuard, type Run } from "./compile-action.ts";
 import type { ActionPlan } from "./compile-assign.ts";
 import { compileExpression, placed } from "./compile.ts";
@@ -80,12 +80,22 @@ function eachBinding(bounds: readonly CompiledBound[], branch: Run): Run {
     const bound = bounds[index];
     const set = sets[index];
     if (bound === undefined || set === undefined) return branch(frame);
-    for (const element of placed(bound.at, () => set.iterate())) {
+    for (const element of inOrder(set, bound.at)) {
       bound.bind(frame, element);
       if (nested(frame, sets, index + 1)) return true;
     }
     return false;
   };
+  const [only] = bounds;
+  if (bounds.length === 1 && only !== undefined) {
+    return (frame) => {
+      for (const element of inOrder(only.set(frame), only.at)) {
+        only.bind(frame, element);
+        if (branch(frame)) return true;
+      }
+      return false;
+    };
+  }
   return (frame) =>
     nested(
       frame,

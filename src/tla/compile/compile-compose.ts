@@ -60,7 +60,15 @@ export function compileCompositionTest(first: Expression, second: Expression, at
     inlining: [],
     procedures: new Map(),
   });
-  return (frame) => run(frame);
+  const { registers } = scope.compilation;
+  return (frame) => {
+    // The search may assign variables, and the array of the caller is not for that.
+    const { next } = registers;
+    registers.next = next.slice();
+    const found = run(frame);
+    registers.next = next;
+    return found;
+  };
 }
 
 type Outside = Pick<Registers, "now" | "next" | "stable" | "elsewhere">;

@@ -35,7 +35,8 @@ function isMember(value: Value, set: SetValue): boolean {
 /** Makes an operation on two sets, whose elements must be comparable. */
 function onSets(apply: (a: SetValue, b: SetValue) => Value): Binary {
   return (a, b, at) => {
-    const [left, right] = [asSet(a, at), asSet(b, at)];
+    const left = asSet(a, at);
+    const right = asSet(b, at);
     checkElements(left, right);
     return apply(left, right);
   };
@@ -111,7 +112,9 @@ function compileEquality(first: Code, second: Code, wanted: boolean, at: Place):
   return (frame) => {
     const a = first(frame);
     const b = second(frame);
-    return (a === b || (typeof a === "object" || typeof a !== typeof b ? slow(a, b) : false)) === wanted;
+    if (a === b) return wanted;
+    const arePlain = typeof a === "string" ? typeof b === "string" : typeof a === "number" && typeof b === "number";
+    return (!arePlain && slow(a, b)) === wanted;
   };
 }
 

@@ -5,7 +5,7 @@ import { cells, type Code } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
 import { equal } from "../values/equality.ts";
-import { assignedVariable } from "./assigned.ts";
+import { assignedVariable, namedVariable, unchangedParts } from "./assigned.ts";
 import type { Value } from "../values/value-kinds.ts";
 
 type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
@@ -45,10 +45,18 @@ export function compilePrime(node: Kind<"prime">, scope: Scope): Code {
   };
 }
 
+/** Compiles `e' # e`. A tuple of variables is compared variable by variable, without building it. */
 function changed(node: Expression, scope: Scope): (frame: Parameters<Code>[0]) => boolean {
-  const before = compileExpression(node, scope);
-  const after = compilePrime({ kind: "prime", body: node, at: node.at }, scope);
-  return (frame) => !equal(before(frame), after(frame));
+  const parts = unchangedParts(node, scope, scope.mapped);
+  const areVariables = parts.every((part) => namedVariable(part.node, part.scope) !== undefined);
+  const pairs = (areVariables ? parts : [{ node, scope }]).map(({ node: body, scope: home }) => {
+    const there = home.within(scope.layout);
+    return { before: compileExpression(body, there), after: compilePrime({ kind: "prime", body, at: body.at }, there) };
+  });
+  return (frame) => {
+    for (const { before, after } of pairs) if (!equal(before(frame), after(frame))) return true;
+    return false;
+  };
 }
 
 /** Compiles `UNCHANGED e` as a test. `compileAction` handles the places where it assigns variables. */

@@ -1,9 +1,10 @@
 import { asFunction, asSet, compileExpression, placed } from "./compile.ts";
-import { TlaError } from "../values/fault.ts";
+import { located, TlaError } from "../values/fault.ts";
 import { FiniteSet } from "../values/finite-set.ts";
+import { interned } from "../values/hashing.ts";
 import { checkItems } from "../values/kinds.ts";
 import { FunctionSet, ProductSet, RecordSet } from "../values/lazy-set.ts";
-import { functionOf, Shape, SmallFunction } from "../values/mapping.ts";
+import { functionOf, recordShape, SmallFunction, type Shape } from "../values/mapping.ts";
 import { setOf } from "../values/set-algebra.ts";
 import { cells, type Code, type Frame } from "./registers.ts";
 import type { Scope } from "./scope.ts";
@@ -19,6 +20,13 @@ function compileAll(nodes: readonly Expression[], scope: Scope): Code[] {
 }
 
 export function compileSet(node: Kind<"set">, scope: Scope): Code {
+  const code = compileItems(node, scope);
+  if (!node.items.every((item) => item.kind === "literal")) return code;
+  let known: Value | undefined;
+  return (frame) => (known ??= code(frame));
+}
+
+function compileItems(node: Kind<"set">, scope: Scope): Code {
   const codes = compileAll(node.items, scope);
   const [only] = codes;
   if (only === undefined) return () => FiniteSet.empty;
@@ -62,7 +70,7 @@ export function compileRecord(node: Kind<"record">, scope: Scope): Code {
         names,
         codes.map((code) => code(frame)),
       );
-  const shape = new Shape(names);
+  const shape = recordShape(names);
   // The same record is often made several times in a row, such as log entries and repeated messages, so the last one is
   // reused.
   let last: SmallFunction | undefined;
@@ -126,7 +134,7 @@ function outside(target: FunctionValue, key: Value, node: Expression): never {
 
 export function compileField(node: Kind<"field">, scope: Scope): Code {
   const record = compileExpression(node.record, scope);
-  const { name } = node;
+  const name = interned(node.name);
   let shape: Shape | undefined;
   let index = -1;
   return (frame) => {
@@ -188,5 +196,9 @@ function change(
   const old = fn.get(key);
   if (old === undefined) return fn;
   const next = change(old, path, depth + 1, frame, slot, value, node);
-  return next === old ? fn : placed(node.at, () => fn.with(key, next));
+  try {
+    return next === old ? fn : fn.with(key, next);
+  } catch (error) {
+    throw located(error, node.at);
+  }
 }

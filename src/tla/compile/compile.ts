@@ -16,6 +16,7 @@ import {
 } from "./compile-structures.ts";
 import { refuse, type Code, type Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
+import { interned } from "../values/hashing.ts";
 import { checkLiteral } from "../values/kinds.ts";
 import { FunctionValue, SetValue, type Value } from "../values/value-kinds.ts";
 import { printShort } from "../values/value-print.ts";
@@ -24,7 +25,7 @@ import { printShort } from "../values/value-print.ts";
 export function compileExpression(node: Expression, scope: Scope): Code {
   switch (node.kind) {
     case "literal": {
-      const { value } = node;
+      const value = typeof node.value === "string" ? interned(node.value) : node.value;
       placed(node.at, () => checkLiteral(value));
       return () => value;
     }

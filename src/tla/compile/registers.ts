@@ -34,12 +34,20 @@ export function statesNow(registers: Registers, copy: boolean): States {
 /** Runs `work` in these states. */
 export function within<T>(registers: Registers, states: States, work: () => T): T {
   const before = statesNow(registers, false);
-  Object.assign(registers, states);
+  enter(registers, states);
   try {
     return work();
   } finally {
-    Object.assign(registers, before);
+    enter(registers, before);
   }
+}
+
+function enter(registers: Registers, { now, next, stable, primed, elsewhere }: States): void {
+  registers.now = now;
+  registers.next = next;
+  registers.stable = stable;
+  registers.primed = primed;
+  registers.elsewhere = elsewhere;
 }
 
 /** The values of names bound inside an operator, by slot. Slot 0 is the frame of the operator around it. */

@@ -6,11 +6,7 @@ import type { Specification } from "../specification.ts";
 export interface Checks {
   readonly inits: readonly string[];
   readonly next: string | undefined;
-  readonly invariants: readonly {
-    readonly name: string;
-    readonly definition: string;
-    readonly reads: readonly number[];
-  }[];
+  readonly invariants: readonly Named[];
   /** Predicates on initial states, from properties. */
   readonly initials: readonly Named[];
   /** Predicates on every step, from properties. */
@@ -56,7 +52,7 @@ export function checksOf(specification: Specification, configuration: Configurat
   const checks: Checks = {
     inits: parts?.initial ?? (init === undefined ? [] : [init]),
     next: parts === undefined ? next : parts.actions[0],
-    invariants: invariants.map((law) => ({ ...law, reads: placesOf(specification, law.definition) })),
+    invariants,
     initials: named(({ initial }) => initial),
     steps: named(({ steps }) => steps),
     assumed: parts?.liveness ?? [],
@@ -75,8 +71,4 @@ function refuseUnsupported(specification: Specification, configuration: Configur
     const refusal = specification.refusals(name)[0];
     if (refusal !== undefined) throw refusal;
   }
-}
-
-function placesOf(specification: Specification, definition: string): number[] {
-  return [...specification.readSet(definition)].map((variable) => specification.variables.indexOf(variable));
 }

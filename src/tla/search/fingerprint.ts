@@ -72,6 +72,13 @@ export class Fingerprints {
     into.second = second === 0 ? 1 : second;
   }
 
+  /** Compares the values with these numbers by their hashes, which gives the same order in every thread. */
+  compare(a: number, b: number): number {
+    if (this.#seconds[a] === undefined) this.#storeHashes(a);
+    if (this.#seconds[b] === undefined) this.#storeHashes(b);
+    return this.#firsts[a]! - this.#firsts[b]! || this.#seconds[a]! - this.#seconds[b]!;
+  }
+
   #storeHashes(number: number): void {
     const value = this.#valueAt(number);
     // Filled in order, so that the arrays stay dense.

@@ -1,5 +1,5 @@
 import { present } from "../../assert.ts";
-import { checksOf, type Checks } from "./checks.ts";
+import { checksOf, type Checks, type Named } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { FoundStates } from "./found-states.ts";
@@ -7,6 +7,7 @@ import type { SharedStates } from "./shared-states.ts";
 import type { StateGraph } from "./state-graph.ts";
 import { StepLog } from "./step-log.ts";
 import type { Specification, State } from "../specification.ts";
+import { Verdicts } from "./verdicts.ts";
 
 export type Violation =
   | { readonly kind: "invariant" | "property"; readonly name: string; readonly trace: readonly State[] }
@@ -34,6 +35,10 @@ export class Search {
   readonly #configuration: Configuration;
   readonly #states: FoundStates;
   readonly #steps: StepLog | undefined;
+  readonly #constraints: readonly Verdicts[];
+  readonly #invariants: readonly { readonly name: string; readonly verdicts: Verdicts }[];
+  /** If all `parts` are true, so is the property. They read fewer variables than the whole. */
+  readonly #properties: readonly (Named & { readonly parts: readonly Verdicts[] })[];
   #generated = 0;
   #ownDistinct = 0;
   #depth = 0;
@@ -52,6 +57,17 @@ export class Search {
     this.#configuration = configuration;
     this.checks = checksOf(specification, configuration);
     this.#states = new FoundStates(specification, configuration);
+    this.#constraints = configuration.constraints.map((name) => new Verdicts(specification, name, "state"));
+    this.#invariants = this.checks.invariants.map(({ name, definition }) => ({
+      name,
+      verdicts: new Verdicts(specification, definition, "state"),
+    }));
+    this.#properties = this.checks.steps.map((property) => ({
+      ...property,
+      parts: specification
+        .conjunctsOfStep(property.definition)
+        .map((part) => new Verdicts(specification, part, "step")),
+    }));
     this.#before = new Int32Array(specification.variables.length);
     this.#after = new Int32Array(specification.variables.length);
     if (liveness && this.checks.liveness.length > 0)
@@ -82,6 +98,7 @@ export class Search {
       for (const state of this.#specification.initialStates(first)) {
         if (!others.every((name) => this.#specification.holds(name, state))) continue;
         this.#generated += 1;
+        this.#states.numbers(state, undefined, this.#before, this.#after);
         const violation = this.#found(state, undefined, -1);
         if (violation !== undefined) return violation;
       }
@@ -137,6 +154,7 @@ export class Search {
         return { kind: "deadlock", trace: this.#trace(index) };
       for (const successor of successors) {
         this.#generated += 1;
+        this.#states.numbers(successor, state, this.#before, this.#after);
         const violation = this.#stepViolation(state, successor, index) ?? this.#found(successor, state, index);
         if (violation !== undefined) return violation;
       }
@@ -191,12 +209,24 @@ export class Search {
   }
 
   #stepViolation(before: State, after: State, index: number): Violation | undefined {
-    for (const { name, definition } of this.checks.steps) {
+    for (const { name, definition, parts } of this.#properties) {
       this.#inHand = after;
+      if (parts.length > 0 && this.#allHold(parts, before, after)) continue;
       if (!this.#specification.holdsAction(definition, before, after))
         return { kind: "property", name, trace: [...this.#trace(index), after] };
     }
     return undefined;
+  }
+
+  /** Returns false also for an error, which the whole property may not have. */
+  #allHold(parts: readonly Verdicts[], before: State, after: State): boolean {
+    try {
+      for (const part of parts) if (!part.holds(before, this.#before, after, this.#after)) return false;
+      return true;
+    } catch (error) {
+      if (error instanceof TlaError) return false;
+      throw error;
+    }
   }
 
   /**
@@ -207,7 +237,6 @@ export class Search {
     const states = this.#states;
     const after = this.#after;
     this.#origin ??= state;
-    states.numbers(state, before, this.#before, after);
     this.#inHand = state;
     const known = states.find(after, state);
     if (known >= 0) {
@@ -226,8 +255,7 @@ export class Search {
   }
 
   #isAllowed(state: State, before: State | undefined): boolean {
-    const { constraints } = this.#configuration;
-    if (!constraints.every((name) => this.#specification.holds(name, state))) return false;
+    for (const constraint of this.#constraints) if (!constraint.holds(state, this.#after)) return false;
     return before === undefined || this.#isStepAllowed(before, state);
   }
 
@@ -243,13 +271,18 @@ export class Search {
     state: State,
     before: State | undefined,
   ): { readonly kind: "invariant" | "property"; readonly name: string } | undefined {
-    for (const { name, definition, reads } of this.checks.invariants) {
-      if (before !== undefined && reads.every((index) => this.#after[index] === this.#before[index])) continue;
-      if (!this.#specification.holds(definition, state)) return { kind: "invariant", name };
+    for (const { name, verdicts } of this.#invariants) {
+      if (before !== undefined && this.#areUnchanged(verdicts.reads)) continue;
+      if (!verdicts.holds(state, this.#after)) return { kind: "invariant", name };
     }
     if (before !== undefined) return undefined;
     const initial = this.checks.initials.find(({ definition }) => !this.#specification.holds(definition, state));
     return initial === undefined ? undefined : { kind: "property", name: initial.name };
+  }
+
+  #areUnchanged(places: readonly number[]): boolean {
+    for (const place of places) if (this.#after[place] !== this.#before[place]) return false;
+    return true;
   }
 
   #trace(index: number): State[] {

@@ -1,4 +1,4 @@
-import type { Fingerprint, Fingerprints } from "./fingerprint.ts";
+import type { Fingerprints } from "./fingerprint.ts";
 import { rename, renamingOf, type Renaming } from "../values/permute.ts";
 import { ModelValue, SetValue, type Value } from "../values/value-kinds.ts";
 import type { ValueTable } from "../values/value-table.ts";
@@ -52,43 +52,49 @@ export class Symmetry {
   readonly #table: ValueTable;
   readonly #fingerprints: Fingerprints;
   readonly #images: number[][];
-  readonly #least: Fingerprint = { first: 0, second: 0 };
-  readonly #other: Fingerprint = { first: 0, second: 0 };
+  /** The renamings that give the least values so far. */
+  readonly #leading: Int32Array;
 
   constructor(renamings: readonly Renaming[], table: ValueTable, fingerprints: Fingerprints) {
-    this.#renamings = renamings;
+    this.#renamings = [new Map(), ...renamings];
+    this.#leading = new Int32Array(this.#renamings.length);
     this.#table = table;
     this.#fingerprints = fingerprints;
-    this.#images = renamings.map(() => []);
+    this.#images = this.#renamings.map(() => []);
   }
 
   /** Whether there are no renamings. */
   get trivial(): boolean {
-    return this.#renamings.length === 0;
+    return this.#renamings.length === 1;
   }
 
   /**
-   * Replaces `key` by the representative of all its renamings: the one with the smallest fingerprint, which is the same
-   * in every thread.
+   * Replaces `key` by the representative of all its renamings: the least one, compared by the hashes of its values from
+   * left to right. Most renamings lose at the first values, so their other images are never computed.
    */
   reduce(key: Int32Array): void {
-    const least = this.#least;
-    const other = this.#other;
-    const fingerprints = this.#fingerprints;
-    const original = key.slice();
-    const candidate = new Int32Array(key.length);
-    fingerprints.of(original, least);
-    for (let r = 0; r < this.#renamings.length; r++) {
-      for (let i = 0; i < key.length; i++) candidate[i] = this.#image(r, original[i]!);
-      fingerprints.of(candidate, other);
-      if (other.first > least.first || (other.first === least.first && other.second >= least.second)) continue;
-      key.set(candidate);
-      least.first = other.first;
-      least.second = other.second;
+    const leading = this.#leading;
+    let count = leading.length;
+    for (let r = 0; r < count; r++) leading[r] = r;
+    for (let i = 0; i < key.length; i++) {
+      const number = key[i]!;
+      let least = this.#image(leading[0]!, number);
+      let kept = 1;
+      for (let place = 1; place < count; place++) {
+        const image = this.#image(leading[place]!, number);
+        const order = image === least ? 0 : this.#fingerprints.compare(image, least);
+        if (order > 0) continue;
+        if (order < 0) kept = 0;
+        least = image;
+        leading[kept++] = leading[place]!;
+      }
+      key[i] = least;
+      count = kept;
     }
   }
 
   #image(renaming: number, number: number): number {
+    if (renaming === 0) return number;
     const images = this.#images[renaming]!;
     let image = images[number];
     if (image === undefined) {

@@ -1,4 +1,4 @@
-import { hashInteger, hashText } from "./hashing.ts";
+import { hashInteger, hashString } from "./hashing.ts";
 import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
 
 /** Returns a 32-bit hash that is equal for equal values. Composite values cache it. */
@@ -7,7 +7,7 @@ export function hashOf(value: Value): number {
     case "number":
       return hashInteger(value);
     case "string":
-      return hashText(value, 0x811c9dc5);
+      return hashString(value);
     case "boolean":
       return value ? 0x3c6ef372 : 0x1b873593;
     default:

@@ -157,6 +157,10 @@ export class FiniteSetBuilder {
   }
 }
 
+/** Intervals of natural numbers below this one exist once, with their lists of elements. */
+const sharedEnd = 64;
+const sharedIntervals = Array.from<Interval | undefined>({ length: sharedEnd * sharedEnd });
+
 /** The interval `low .. high`, not empty. The list of its elements is built on demand. */
 export class Interval extends SetValue {
   override readonly finite = true;
@@ -173,7 +177,9 @@ export class Interval extends SetValue {
 
   /** Returns the integers from `low` to `high`, or the empty set if `low` is greater. */
   static of(low: number, high: number): SetValue {
-    return low > high ? FiniteSet.empty : new Interval(low, high);
+    if (low > high) return FiniteSet.empty;
+    if (low < 0 || high >= sharedEnd) return new Interval(low, high);
+    return (sharedIntervals[low * sharedEnd + high] ??= new Interval(low, high));
   }
 
   override get size(): number {
@@ -194,11 +200,20 @@ export class Interval extends SetValue {
   }
 
   override elements(): readonly Value[] {
-    this.#all ??= Array.from({ length: this.size }, (_, index) => this.low + index);
+    if (this.#all === undefined) {
+      const all: number[] = [];
+      for (let n = this.low; n <= this.high; n++) all.push(n);
+      this.#all = all;
+    }
     return this.#all;
   }
 
-  override *iterate(): Iterable<Value> {
+  /** A loop over an array is faster than one over a generator. */
+  override iterate(): Iterable<Value> {
+    return this.size <= sharedEnd ? this.elements() : this.#count();
+  }
+
+  *#count(): Iterable<Value> {
     for (let n = this.low; n <= this.high; n++) yield n;
   }
 }

@@ -24,3 +24,37 @@ export function hashInteger(n: number): number {
 export function hashPair(a: number, b: number): number {
   return mix(Math.imul(a, 0x9e3779b1) ^ (b + 0x7f4a7c15));
 }
+
+/** Recent strings, such as the ids of nodes, which occur in every line of a trace. */
+const knownTexts = new Map<string, { readonly text: string; hash: number | undefined }>();
+const mostTexts = 8192;
+/** `JSON.parse` interns strings up to this length, and they are hashed faster than they are looked up. */
+const shortText = 10;
+
+function known(text: string): { readonly text: string; hash: number | undefined } {
+  let entry = knownTexts.get(text);
+  if (entry === undefined) {
+    if (knownTexts.size >= mostTexts) knownTexts.clear();
+    const holder = Object.create(null) as Record<string, true>;
+    holder[text] = true;
+    entry = { text: Object.keys(holder)[0]!, hash: undefined };
+    knownTexts.set(entry.text, entry);
+  }
+  return entry;
+}
+
+/** Returns `text` as the string that V8 keeps for names of properties. Two such strings are compared in one step. */
+export function interned(text: string): string {
+  return known(text).text;
+}
+
+/** Does the same for a string from `JSON.parse`. */
+export function internedJson(text: string): string {
+  return text.length <= shortText ? text : interned(text);
+}
+
+/** Returns the hash of a string that is a value. */
+export function hashString(text: string): number {
+  const seed = 0x811c9dc5;
+  return text.length <= shortText ? hashText(text, seed) : (known(text).hash ??= hashText(text, seed));
+}

@@ -48,12 +48,15 @@ export function checkItems(items: readonly Value[]): void {
 
 /** Throws a `Fault` if the elements of the sets are of different kinds. */
 export function checkElements(a: SetValue, b: SetValue): void {
-  if (isStrict()) checkItems([...exampleOf(a), ...exampleOf(b)]);
+  if (!isStrict()) return;
+  const left = exampleOf(a);
+  const right = exampleOf(b);
+  if (left !== undefined && right !== undefined && !equal(left, right)) checkComparable(left, right);
 }
 
-function exampleOf(set: SetValue): readonly Value[] {
-  if (set instanceof Interval) return [set.low];
-  return set instanceof FiniteSet ? set.examples().slice(0, 1) : [];
+function exampleOf(set: SetValue): Value | undefined {
+  if (set instanceof Interval) return set.low;
+  return set instanceof FiniteSet ? set.examples()[0] : undefined;
 }
 
 /** Throws a `Fault` if `value`, which is not in the set, cannot be compared with its elements. */
@@ -70,19 +73,21 @@ function mixed(a: Value, b: Value): Fault {
 function checkSets(a: SetValue, b: SetValue): void {
   if (a.size !== b.size || a.size > mostSearched) return;
   const others = b.elements();
-  for (const [at, element] of a.elements().entries()) {
-    const other = others[at]!;
-    if (!equal(element, other)) return checkComparable(element, other);
-  }
+  const elements = a.elements();
+  for (let at = 0; at < elements.length; at++)
+    if (!equal(elements[at]!, others[at]!)) return checkComparable(elements[at]!, others[at]!);
 }
 
 function checkFunctions(a: FunctionValue, b: FunctionValue): void {
   if (a.size !== b.size || a.size > mostSearched) return;
   const others = b.keys();
-  for (const [at, key] of a.keys().entries()) {
+  const keys = a.keys();
+  for (let at = 0; at < keys.length; at++) {
+    const key = keys[at]!;
     const other = others[at]!;
     if (!equal(key, other)) return checkComparable(key, other);
-    const [left, right] = [a.get(key)!, b.get(other)!];
+    const left = a.get(key)!;
+    const right = b.get(other)!;
     if (!equal(left, right)) return checkComparable(left, right);
   }
 }

@@ -1,7 +1,7 @@
 import { compare, equal, hashOf, sameImages } from "./equality.ts";
 import { FiniteSet } from "./finite-set.ts";
 import { Entry, find, insert, visitEntries, type TrieNode } from "./hash-trie.ts";
-import { hashPair } from "./hashing.ts";
+import { hashPair, interned } from "./hashing.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, SetValue, type Value } from "./value-kinds.ts";
 
@@ -50,6 +50,20 @@ export class Shape {
     this.#set ??= FiniteSet.ofSorted(this.keys);
     return this.#set;
   }
+}
+
+const recordShapes = new Map<string, Shape>();
+
+/** Returns the common shape of records with these fields, which must be sorted. Such records are compared faster. */
+export function recordShape(names: readonly string[]): Shape {
+  const key = JSON.stringify(names);
+  let shape = recordShapes.get(key);
+  if (shape === undefined) {
+    // JSON objects that are used as tables have new keys each time, so the number of shapes is limited.
+    if (recordShapes.size > 4096) recordShapes.clear();
+    recordShapes.set(key, (shape = new Shape(names.map(interned))));
+  }
+  return shape;
 }
 
 function placesOf(keys: readonly Value[]): Map<Value, number> {

@@ -129,6 +129,6 @@ export class Sequence extends FunctionValue {
   }
 
   override keys(): readonly Value[] {
-    return Array.from({ length: this.size }, (_, index) => index + 1);
+    return this.domain().elements();
   }
 }

@@ -179,7 +179,8 @@ export function union(a: SetValue, b: SetValue): SetValue {
 function addAll(a: SetValue, b: SetValue): SetValue {
   if (b.size === 0) return a;
   if (a.size === 0) return b;
-  const [large, small] = a.size >= b.size ? [enumerated(a), b] : [enumerated(b), a];
+  const large = enumerated(a.size >= b.size ? a : b);
+  const small = a.size >= b.size ? b : a;
   let result = large;
   if (small.size > 4 && small.size > large.size / 4)
     return FiniteSet.of([...large.unordered(), ...enumerated(small).unordered()]);

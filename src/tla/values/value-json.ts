@@ -1,5 +1,6 @@
 import { Fault } from "./fault.ts";
-import { functionOf, Shape, SmallFunction } from "./mapping.ts";
+import { internedJson } from "./hashing.ts";
+import { functionOf, recordShape, SmallFunction, type Shape } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
 
@@ -37,7 +38,7 @@ function knownLayout(keys: readonly string[]): Layout {
     const order = [...keys].sort();
     // Objects that are used as tables have new keys each time, so the number of cached layouts is limited.
     if (layouts.size > 4096) layouts.clear();
-    layouts.set(name, (layout = { shape: new Shape(order), order }));
+    layouts.set(name, (layout = { shape: recordShape(order), order }));
   }
   return layout;
 }
@@ -49,6 +50,7 @@ function knownLayout(keys: readonly string[]): Layout {
 export function fromJson(json: unknown): Value {
   switch (typeof json) {
     case "string":
+      return internedJson(json);
     case "boolean":
       return json;
     case "number":

@@ -1,4 +1,5 @@
 import { FiniteSet } from "./finite-set.ts";
+import { interned } from "./hashing.ts";
 import { functionOver, merge, recordOf } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
@@ -17,7 +18,7 @@ export function modelValue(name: string): ModelValue {
 
 /** Makes a set of these elements. */
 export function setOf(elements: Iterable<Value>): SetValue {
-  return FiniteSet.of(elements);
+  return FiniteSet.of(Array.from(elements, (element) => (typeof element === "string" ? interned(element) : element)));
 }
 
 /** Makes a sequence of these elements. */
