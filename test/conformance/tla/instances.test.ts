@@ -128,9 +128,9 @@ test("errors in the files are reported with file and line", async () => {
   expect(report.violation).toMatchObject({ kind: "liveness", name: "Sometimes", backTo: 1 });
   expect(modelText(report)).toContain("The last state repeats forever.");
   writeFileSync(join(scratch, "Live.cfg"), "INIT Init\nNEXT Next\nPROPERTY Sometimes\nVIEW x\n");
-  await expect(runModel({ file: live })).rejects.toMatchObject({
-    code: "SPEC_INVALID",
-    message: `${live}:6:14: the property Sometimes asks for liveness, which is not checked together with VIEW`,
+  await expect(runModel({ file: live })).resolves.toMatchObject({
+    violation: { kind: "liveness", name: "Sometimes" },
+    warnings: [expect.stringContaining("with VIEW")],
   });
   writeFileSync(join(scratch, "Live.cfg"), "INIT Init\nNEXT Next\nPROPERTY Sometimes\n");
   await expect(runModel({ file: live, safetyOnly: true })).resolves.toMatchObject({
