@@ -232,12 +232,18 @@ NameAsTold(i, e) == \A vm \in DOMAIN vms[i] : vms[i][vm].uuid = e.uuid => vm = e
 (* After a crash, i may trim its log to the same index again.              *)
 TrimmedAsTold(e) == trimmed' = IF e.event = "Trim" /\ e.index > trimmed[e.node] THEN [trimmed EXCEPT ![e.node] = e.index] ELSE trimmed
 
+(* The digest is a sum over the rows, and before the first entry there are *)
+(* none.  Later digests are compared with those of other lines.            *)
+EmptyDigest == "0000000000000000"
+
 ClusterAction(i, e) ==
     CASE e.event = "Trim"          -> e.index \in 1..applied[i] /\ UNCHANGED clusterVars
       [] e.event = "Apply"         -> DigestsAreTold(e) /\ Apply(i, e.index, e.vmChanges, e.digests, Configurations(e.configurations),
                                                                  ToldIn(e, "leaseChanges"), ToldIn(e, "roomChanges"))
-      [] e.event = "ApplySnapshot" -> Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
-      [] e.event = "RestoreRows"   -> RestoreOwn(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
+      [] e.event = "ApplySnapshot" -> /\ e.index = 0 => e.digest = EmptyDigest
+                                      /\ Restore(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
+      [] e.event = "RestoreRows"   -> /\ e.index = 0 => e.digest = EmptyDigest
+                                      /\ RestoreOwn(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)

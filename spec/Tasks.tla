@@ -37,8 +37,10 @@ SubmitTasks(i, n) ==
 
 (* An attempt that was seen to run is not launched again, whatever became  *)
 (* of the daemon.                                                          *)
+AttemptRunsOnce(uuid, generation) == Attempt(uuid, generation) \notin begun
+
 LaunchTask(i, uuid, generation, atMs) ==
-    /\ Attempt(uuid, generation) \notin begun
+    /\ AttemptRunsOnce(uuid, generation)
     /\ launches' = Put(launches, <<uuid, i>>, [generation |-> generation, atMs |-> atMs])
     /\ UNCHANGED <<timeouts, begun, late>>
 

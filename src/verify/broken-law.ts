@@ -1,8 +1,10 @@
 import type { State } from "../tla/search/state.ts";
-import { FunctionValue, SetValue, type Value } from "../tla/values/value-kinds.ts";
+import { FunctionValue, type Value } from "../tla/values/value-kinds.ts";
 import type { TracedConsensus, TraceLine, TraceStamp } from "../trace/event.ts";
 import type { BrokenLaw } from "./verdict.ts";
+import { brokenAgreement } from "./broken-agreement.ts";
 import { brokenDiskLaw } from "./broken-disk-law.ts";
+import { Facts, field } from "./state-facts.ts";
 
 /**
  * Returns the invariant or property of `spec/` that a rejected line violates, with the facts that show it. The facts
@@ -15,9 +17,11 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
   if (ofDisk !== undefined) return ofDisk;
   const noQuorum = conjunct.includes("IsQuorum(");
   const facts = new Facts(state);
+  const disagreement = brokenAgreement(line, facts, conjunct);
+  if (disagreement !== undefined) return disagreement;
   switch (line.event) {
     case "LaunchVm":
-      return owners(line, facts) ?? (/finished|\.seen # generation/.test(conjunct) ? startedAgain(line) : undefined);
+      return owners(line, facts) ?? startedAgain(line, facts, conjunct);
     case "AdoptVm":
     case "ContinueVm":
     case "VmReady":
@@ -81,7 +85,17 @@ function owners(line: TraceLine & { readonly vm: string; readonly uuid: string }
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
-function startedAgain({ node, vm, generation }: Step<"LaunchVm">): BrokenLaw {
+function startedAgain(
+  { node, vm, uuid, generation }: Step<"LaunchVm">,
+  facts: Facts,
+  conjunct: string,
+): BrokenLaw | undefined {
+  if (facts.hasBegun(uuid, generation))
+    return law(
+      "AttemptRunsOnce",
+      `${node} starts \`${vm}\` again in generation ${generation}, an attempt that has run`,
+    );
+  if (!/finished|\.seen # generation/.test(conjunct)) return undefined;
   return law("NoVmChangeWithoutCommit", `${node} starts \`${vm}\` again in generation ${generation}, without an entry`);
 }
 
@@ -151,69 +165,3 @@ function applied(line: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
 const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
 
 const list = (nodes: ReadonlySet<string>): string => [...nodes].join(" and ");
-
-/** Reads values from a state of `spec/`. All results are empty for other specifications. */
-class Facts {
-  readonly #state: State;
-
-  constructor(state: State) {
-    this.#state = state;
-  }
-
-  #variable(name: string): Value | undefined {
-    return this.#state.variables.includes(name) ? this.#state.get(name) : undefined;
-  }
-
-  at(variable: string, node: string): Value | undefined {
-    return field(this.#variable(variable), node);
-  }
-
-  /** Returns the value of a variable that is a table by index. */
-  of(variable: string, index: number): Value | undefined {
-    const table = this.#variable(variable);
-    return table instanceof FunctionValue ? table.get(index) : undefined;
-  }
-
-  entry(node: string, index: number): Value | undefined {
-    const log = this.at("log", node);
-    return log instanceof FunctionValue ? log.get(index) : undefined;
-  }
-
-  nodes(variable: string, node: string): readonly string[] {
-    return elements(this.at(variable, node)).map(String);
-  }
-
-  /** Returns the keys of a table at `node` whose values satisfy `wanted`. */
-  keys(variable: string, node: string, wanted: (value: Value | undefined) => boolean): readonly string[] {
-    const table = this.at(variable, node);
-    if (!(table instanceof FunctionValue)) return [];
-    return table
-      .keys()
-      .filter((key) => wanted(table.get(key)))
-      .map(String);
-  }
-
-  leadersOf(term: number): readonly string[] {
-    const leaders = elements(this.#variable("leaders")).filter((leader) => field(leader, "term") === term);
-    return leaders.map((leader) => String(field(leader, "server")));
-  }
-
-  /** Returns the nodes on which the VM runs. */
-  runners(uuid: string): readonly string[] {
-    const processes = elements(this.#variable("running")).filter((process) => field(process, "uuid") === uuid);
-    return processes.map((process) => String(field(process, "server")));
-  }
-
-  ownerOf(node: string, vm: string): string | undefined {
-    const owner = field(field(this.at("vms", node), vm), "owner");
-    return typeof owner === "string" ? owner : undefined;
-  }
-}
-
-function field(value: Value | undefined, key: string): Value | undefined {
-  return value instanceof FunctionValue ? value.get(key) : undefined;
-}
-
-function elements(value: Value | undefined): readonly Value[] {
-  return value instanceof SetValue && value.finite ? value.elements() : [];
-}
