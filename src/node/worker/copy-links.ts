@@ -63,7 +63,8 @@ export class CopyLinks {
       }
     };
     const done = Promise.resolve(this.#last.get(link)).then(work, work);
-    if (request.kind !== "link-copy") done.catch(() => signal.aborted || this.#breakFromAfar(request.uuid, link));
+    if (request.kind !== "link-copy")
+      done.catch(() => (signal.aborted ? undefined : this.#breakFromAfar(request.uuid, link)));
     this.#last.set(link, done);
     return done;
   }
