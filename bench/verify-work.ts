@@ -6,6 +6,7 @@ import { simulate } from "../src/sim/simulate.ts";
 import { writeTraces } from "../src/sim/write-traces.ts";
 import { verifyTraces } from "../src/verify/check.ts";
 import { runModel } from "../src/verify/model/model-run.ts";
+import { keepHeapSmall } from "../src/verify/small-heap.ts";
 import { LongTrace } from "../test/unit/verify/long-trace.ts";
 
 const [work = "", ...args] = process.argv.slice(2);
@@ -63,12 +64,11 @@ function cpuSeconds(): number {
  */
 async function verify(directory: string, specDirectory: string): Promise<void> {
   const marks: { lines: number; seconds: number }[] = [{ lines: 0, seconds: cpuSeconds() }];
-  // `blixard verify` treats a long trace in the same way: one thread checks it, with a suitable size of V8's young
-  // generation.
+  // `blixard verify` treats a long trace in the same way.
+  keepHeapSmall();
   const verdict = await verifyTraces({
     paths: [directory],
     specDirectory,
-    jobs: 2,
     onProgress: ({ lines }) => marks.push({ lines, seconds: cpuSeconds() }),
   });
   marks.push({ lines: verdict.lines, seconds: cpuSeconds() });

@@ -94,6 +94,8 @@ try {
   if (chosen.includes("models")) {
     model("Counters", join(root, "bench/models"), "1");
     model("Counters", join(root, "bench/models"), "2");
+    model("Sort", join(root, "bench/models"), "1");
+    model("Lock", join(root, "bench/models"), "1");
     model("MCRaft", join(root, "spec"), "1");
     model("MCRaft", join(root, "spec"), "2");
   }

@@ -19,6 +19,7 @@ import { findingPage } from "../verify/report/page.ts";
 import { githubAnnotations } from "../verify/report/report-github.ts";
 import { junitXml } from "../verify/report/report-junit.ts";
 import { partialText, runsText, verdictJson, verdictText } from "../verify/report/report.ts";
+import { keepHeapSmall } from "../verify/small-heap.ts";
 import { referenceTo, type Verdict } from "../verify/verdict.ts";
 import { Interruption } from "./interruption.ts";
 import type { VerifyOptions } from "../verify/check-options.ts";
@@ -53,8 +54,10 @@ export interface VerificationOptions {
 
 /** Number of states on the page. */
 export const statesOnPage = 200;
-/** Smaller traces are checked in one thread, because each further one needs about half a second to start. */
-const bytesWorthThreads = 4 << 20;
+/** From this size on, memory matters. */
+const bytesOfLongTraces = 4 << 20;
+/** With less work, a thread does not pay: V8 compiles the checker for each one again. */
+const bytesForEachThread = 32 << 20;
 
 /** Prints the verdict on stdout, also a rejection. Resolves to the exit status. */
 export async function runTraceVerification(options: VerificationOptions): Promise<number> {
@@ -65,11 +68,13 @@ export async function runTraceVerification(options: VerificationOptions): Promis
   const watch = new Watch(keepGoing);
   const interruption = new Interruption(timeout);
   const continuation = continuationOf(options);
+  const bytes = findRuns(paths).reduce((total, run) => total + runBytes(run), 0);
+  if (bytes >= bytesOfLongTraces) keepHeapSmall();
   const verified = await verifyRuns({
     paths,
     specDirectory,
     allowTorn,
-    jobs: options.jobs ?? worthwhileJobs(paths),
+    jobs: options.jobs ?? worthwhileJobs(bytes),
     keepGoing,
     apart: options.apart ?? false,
     signal: interruption.signal,
@@ -149,9 +154,8 @@ export function formatOf({ format, json }: Pick<VerificationOptions, "format" | 
   return json ? "json" : (format ?? "text");
 }
 
-function worthwhileJobs(paths: readonly string[]): number {
-  const bytes = findRuns(paths).reduce((total, run) => total + runBytes(run), 0);
-  return bytes < bytesWorthThreads ? 1 : availableParallelism();
+function worthwhileJobs(bytes: number): number {
+  return Math.max(1, Math.min(availableParallelism(), Math.floor(bytes / bytesForEachThread)));
 }
 
 export function textOf(result: VerifyResult, format: VerdictFormat): string {

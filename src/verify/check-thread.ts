@@ -1,14 +1,12 @@
 /** Thread that checks runs for `threads.ts`. */
 
-import { setFlagsFromString } from "node:v8";
 import { parentPort } from "node:worker_threads";
 import { UserError } from "../errors.ts";
 import { checkFiles } from "./check.ts";
+import { keepHeapSmall } from "./small-heap.ts";
 import type { ThreadAnswer, ThreadTask } from "./threads.ts";
 
-// Little of the memory that a long trace uses stays in use. Early garbage collection keeps the heap small at little
-// cost.
-setFlagsFromString("--heap-growing-percent=50");
+keepHeapSmall();
 
 // The rule is about windows. A message to a thread has no target origin.
 // oxlint-disable-next-line unicorn/require-post-message-target-origin

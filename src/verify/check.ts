@@ -7,7 +7,7 @@ import { MemoryLines } from "../trace/memory-lines.ts";
 import { mergeLines, openRun } from "../trace/merge.ts";
 import { findRuns, type TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
-import { checkInThreads } from "./threads.ts";
+import { checkInThreads, isDivisible } from "./threads.ts";
 import { faultVerdict, checkRun } from "./run-check.ts";
 import { type RunVerdict, summed } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
@@ -39,7 +39,7 @@ export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> 
   const startedMs = performance.now();
   const { paths, jobs = 1, apart = false, keepGoing = false, group, signal } = options;
   const found = findRuns(paths);
-  const isAlone = options.continuation !== undefined || (jobs === 1 && !apart);
+  const isAlone = options.continuation !== undefined || (!apart && (jobs === 1 || !isDivisible(found, options)));
   const checked = isAlone ? checkInTurn(found, options) : checkInThreads(found, options);
   const runs: RunVerdict[] = [];
   let unjudged: readonly string[] | undefined;

@@ -44,6 +44,11 @@ export async function* checkInThreads(runs: readonly TraceRun[], options: Verify
   }
 }
 
+/** Whether there is work for a second thread. A single one would only add the time of its start. */
+export function isDivisible(runs: readonly TraceRun[], options: VerifyOptions): boolean {
+  return runs.length > 1 || runs.some((run) => sharesOf(run, 1, options.jobs ?? 1, options).length > 1);
+}
+
 /** Divides a run into shares if there are more threads than runs and the run has several groups. */
 function sharesOf(run: TraceRun, runs: number, jobs: number, { group }: VerifyOptions): readonly (Share | undefined)[] {
   const spare = Math.floor(jobs / runs);

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test } from "vitest";
 import { verifyRuns, type VerifyResult } from "../../../src/verify/check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import { RingTrace, specDirectory } from "./ring-trace.ts";
@@ -76,6 +76,18 @@ test("groups of one run are distributed to threads", { timeout: 300_000 }, async
   expect(await sameByThreads({ paths: [bad.done()] })).toMatchObject({
     verdict: { kind: "rejected", event: { group: "shard-1", event: "HandleTimeoutNowRequest" } },
   });
+});
+
+test("one group of one run starts no thread, however many are allowed", async () => {
+  let started = 0;
+  const count = (): void => void started++;
+  process.on("worker", count);
+  onTestFinished(() => void process.off("worker", count));
+  const options = { specDirectory, module: "TokenTrace", jobs: 4 };
+  await verifyRuns({ ...options, paths: [ring().create("n1").pass("n1", "n2").done()] });
+  expect(started).toBe(0);
+  await verifyRuns({ ...options, paths: [ring().create("n1").create("n2", "shard-1").done()] });
+  expect(started).toBe(2);
 });
 
 test("errors in a thread are reported like others", { timeout: 300_000 }, async () => {
