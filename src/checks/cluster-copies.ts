@@ -20,10 +20,11 @@ export interface CopyOptions {
   readonly afterSeq?: (node: string) => number;
   /** Time between two rounds in a cluster of up to `fewMembers`. */
   readonly roundMs?: number;
+  /** Time without data after which a member counts as silent. */
+  readonly silenceMs?: number;
 }
 
-/** Time without data after which a member counts as silent. */
-const silenceMs = 10_000;
+const defaultTimes = { roundMs: 250, silenceMs: 10_000 };
 /** Time between attempts to reach a silent member. */
 const retryMs = 1_000;
 /** A member sends about this much in a round, so that the copies are not far ahead of their reader. */
@@ -73,7 +74,7 @@ export class ClusterCopies implements TraceSource {
   }
 
   get roundMs(): number {
-    return (this.#options.roundMs ?? 250) * Math.max(1, this.#members.length / fewMembers);
+    return (this.#options.roundMs ?? defaultTimes.roundMs) * Math.max(1, this.#members.length / fewMembers);
   }
 
   /** The copies of the present members, by id. */
@@ -142,6 +143,7 @@ export class ClusterCopies implements TraceSource {
 
   /** Returns whether the member has sent all that it had. */
   async #request(member: Member, signal: AbortSignal): Promise<boolean> {
+    const { silenceMs = defaultTimes.silenceMs } = this.#options;
     const cancel = new AbortController();
     const abort = (): void => cancel.abort();
     const silence = setTimeout(abort, silenceMs);

@@ -1,5 +1,6 @@
 /** Records in a cluster what a check of its traces has found: checkpoints and violations. */
 
+import { setTimeout } from "node:timers/promises";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
@@ -7,6 +8,7 @@ import type { Checkpoint } from "../verify/checkpoint.ts";
 import type { RejectedVerdict } from "../verify/verdict.ts";
 
 const requestMs = 5_000;
+const reportAgainMs = 30_000;
 
 /** Records the hash of a checkpoint in the log of the cluster, and up to which lines it goes. */
 export function recordCheckpoint(
@@ -29,25 +31,40 @@ export class ClusterTraces {
     this.#connect = connect;
   }
 
-  /** Reports a violation, which becomes an event of the cluster. A failure to do so does not hide the verdict. */
-  async report({ event, law, breaks, what }: RejectedVerdict, cluster: string): Promise<void> {
-    if (event === undefined) return;
+  /**
+   * Reports a violation, which becomes an event of the cluster. A failure to do so does not hide the verdict.
+   * `persists`: it is tried until the cluster has a quorum again.
+   */
+  async report(verdict: RejectedVerdict, cluster: string, persists: boolean): Promise<void> {
+    while (!(await this.#report(verdict, cluster))) {
+      if (!persists) return;
+      await setTimeout(reportAgainMs);
+    }
+  }
+
+  /** Returns false if another attempt may succeed. */
+  async #report({ event, law, breaks, what }: RejectedVerdict, cluster: string): Promise<boolean> {
+    if (event === undefined) return true;
     const { node: nodeId, seq } = event;
     const violation = { nodeId, seq, law: breaks?.law ?? law ?? event.event, detail: breaks?.facts ?? what };
     const session = this.#connect();
     try {
       const { clusterId } = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
       // A node that formed the cluster and has not restarted since then has no cluster id in its traces.
-      if (cluster !== "" && clusterId !== cluster)
-        return notify(`not recorded: ${session.address} belongs to another cluster`);
+      if (cluster !== "" && clusterId !== cluster) {
+        notify(`not recorded: ${session.address} belongs to another cluster`);
+        return true;
+      }
       const { index } = await session.write((daemon, request, options) =>
         daemon.cluster.reportViolation({ request, ...violation }, options),
       );
       notify(`reported to the cluster at index ${index}; see \`blixard events --kind trace\``);
+      return true;
     } catch (thrown) {
       const error = userErrorOf(thrown);
       if (error === null) throw thrown;
       notify(`the cluster could not record it: ${error.message}`);
+      return error.code === "INVALID_ARGUMENT";
     } finally {
       session.close();
     }

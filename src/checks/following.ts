@@ -16,6 +16,7 @@ import { verdictJson } from "../verify/report/report.ts";
 import { referenceTo, type Verdict } from "../verify/verdict.ts";
 import { ClusterCopies } from "./cluster-copies.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
+import { attachToDaemon, daemonTimes, daemonWorkShare, shrinkCopies } from "./daemon-check.ts";
 import { Interruption } from "./interruption.ts";
 import { formatOf, type VerificationOptions, statesOnPage, textOf, writePage } from "./trace-verification.ts";
 
@@ -39,6 +40,8 @@ export type FollowOptions = Pick<
   readonly copies?: string | undefined;
   /** Check only the lines that exist at the beginning. */
   readonly once?: boolean;
+  /** A daemon has started this process; see `daemon-check.ts`. */
+  readonly isOfDaemon?: boolean;
   /** Milliseconds between checkpoints. */
   readonly checkpointEvery?: number | undefined;
   /** Address at which the state is served as metrics. */
@@ -62,6 +65,7 @@ interface Parts {
 /** Prints the state until a violation or until it is stopped, then the verdict. Resolves to the exit status. */
 export async function follow(options: FollowOptions): Promise<number> {
   const { connect, checkpoint, fromStart = false } = options;
+  if (options.isOfDaemon === true) attachToDaemon();
   const cluster = connect === undefined ? undefined : new ClusterTraces(connect);
   const continuation =
     checkpoint === undefined ? undefined : new Continuation(fromStart ? undefined : latestCheckpoint(checkpoint));
@@ -93,17 +97,23 @@ function openCopies(
   const { paths, connect, checkpoint } = options;
   if (paths.length > 0 || connect === undefined) return undefined;
   const directory = options.copies ?? (checkpoint === undefined ? undefined : join(checkpoint, "traces"));
-  return ClusterCopies.open({ connect, directory, afterSeq: (node) => continuation?.readUpTo(node) ?? 0 });
+  const afterSeq = (node: string): number => continuation?.readUpTo(node) ?? 0;
+  return ClusterCopies.open({
+    connect,
+    directory,
+    afterSeq,
+    ...(options.isOfDaemon === true ? daemonTimes : {}),
+  });
 }
 
 async function check(options: FollowOptions, parts: Parts, signal: AbortSignal): Promise<Followed> {
-  const { specDirectory, group, bound, html, checkpoint = "", once = false } = options;
+  const { specDirectory, group, bound, html, checkpoint = "", once = false, isOfDaemon = false } = options;
   const { cluster, copies, continuation, metrics } = parts;
   const watch = formatOf(options) === "json" && !once ? new StateLines() : new StateNotes(once);
   let recorded: Promise<void> | undefined;
   let written: Checkpoint | undefined;
   const { verdict, state } = await followTraces({
-    ...{ specDirectory, signal, once },
+    ...{ specDirectory, signal, once, workShare: isOfDaemon ? daemonWorkShare : 1 },
     ...(copies === undefined ? { paths: options.paths } : { paths: [copies.directory], source: copies }),
     onState: (now) => {
       metrics.state = { state: "following", lines: now.lines, behindMs: now.behindMs };
@@ -117,6 +127,7 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
     ...(options.checkpointEvery === undefined ? {} : { checkpointEveryMs: options.checkpointEvery }),
     onCheckpoint: () => {
       if (continuation?.next === undefined) return;
+      if (isOfDaemon && copies !== undefined && written !== undefined) shrinkCopies(copies, written);
       written = writeCheckpoint(checkpoint, continuation.next);
       continuation.wrote(written);
       recorded = cluster?.record(written);
@@ -147,7 +158,7 @@ async function conclude(
   else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format));
   if (verdict.kind !== "accepted") {
     if (html !== undefined) writePage(html, { paths }, verdict);
-    if (verdict.kind === "rejected") await cluster?.report(verdict, state.cluster);
+    if (verdict.kind === "rejected") await cluster?.report(verdict, state.cluster, options.isOfDaemon === true);
     if (options.metrics !== undefined) await showVerdict(metrics, verdict, state.lines, interruption.signal);
     return exitStatus.verificationFailed;
   }

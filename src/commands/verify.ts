@@ -120,6 +120,8 @@ export default class Verify extends TraceCommand {
       description: "Kind of the objects in a history. [default: the first that has all operations]",
       dependsOn: ["history"],
     }),
+    // For the process that a daemon starts.
+    "of-daemon": Flags.boolean({ description: "Run beside a daemon.", hidden: true }),
     "keep-going": Flags.boolean({ description: "Continue with other runs after a rejection." }),
     spec: Flags.string({
       description: "Directory of the specification. [default: the specification of this program]",
@@ -153,6 +155,7 @@ export default class Verify extends TraceCommand {
         ...flags,
         connect: this.isDaemonNamed ? () => this.connect(flags.addr) : undefined,
         once: !flags.follow,
+        isOfDaemon: flags["of-daemon"],
         paths: argv as string[],
         specDirectory,
         fromStart: flags["from-start"],

@@ -11,7 +11,7 @@ import { commandProblem } from "./check-command.ts";
 import { advance, momentOf } from "./state/clock.ts";
 import { decideCluster, decideVoters } from "./decisions/cluster.ts";
 import type { AccessCommand, AddressReport, Command, Envelope, Refusal, Reply } from "./model/commands.ts";
-import type { TraceViolation, VolumeCommand } from "./model/commands.ts";
+import type { TraceCommand, TraceViolation, VolumeCommand } from "./model/commands.ts";
 import type { UserCommand } from "./model/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
 import { commandMessage, openEnvelope } from "./envelope.ts";
@@ -32,6 +32,7 @@ import { decideAddresses } from "./decisions/vm-addresses.ts";
 import { decideVm } from "./decisions/vm-decision.ts";
 import { withVolume } from "./decisions/volume-laws.ts";
 import { decideVolume } from "./decisions/volume.ts";
+import { decideTrace } from "./decisions/trace.ts";
 import { decideViolation } from "./decisions/violation.ts";
 import { vmInWords } from "./model/vm-text.ts";
 import { decideWorker } from "./decisions/worker.ts";
@@ -270,8 +271,6 @@ function decide(state: MachineState, command: Command, moment: Moment, newest: n
     case "image-hold":
     case "image-remove":
       return decideImage(state, command, index);
-    case "trace-use":
-    case "trace-checkpoint":
     case "authority-add":
     case "authority-remove":
     case "credential-set":
@@ -290,6 +289,7 @@ function decideOther(
   command:
     | AccessCommand
     | AddressReport
+    | TraceCommand
     | TraceViolation
     | UserCommand
     | VolumeCommand
@@ -309,6 +309,10 @@ function decideOther(
     case "vm-set":
     case "vm-rename":
       return withVolume(state, command, decideVm(state, command, moment.index), moment.index);
+    case "check-set":
+    case "trace-use":
+    case "trace-checkpoint":
+      return decideTrace(state, command, moment.index);
     case "trace-violation":
       return decideViolation(state, command);
     case "worker-report":

@@ -236,6 +236,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-exclude", shape({ ...ownerFields, reason: isMessage })],
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
+  ["check-set", shape({ kind: isKind, isOn: isBoolean })],
   ["trace-use", shape({ kind: isKind, node: isIdentifier, name: isName, percent: isCount(1, 100) })],
   ["trace-checkpoint", shape({ kind: isKind, hash: isSha256, nodes: isListOf(isShape(checkedShape), checkedLimit) })],
   [

@@ -11,6 +11,7 @@ import {
   type DialNode,
   dial,
   monotonicClock,
+  openCheckpointStore,
   openDrivers,
   openImageStore,
   openKeys,
@@ -31,9 +32,9 @@ import { nodeSecurity } from "./host/node-security.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
 import { timers } from "./host/timers.ts";
-import { TraceCheck } from "./host/trace-check.ts";
 import { Leases } from "./leases/leases.ts";
 import { Certificates } from "./membership/certificates.ts";
+import { CheckDuty } from "./membership/check-duty.ts";
 import { Levels } from "./membership/levels.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network } from "./network.ts";
@@ -128,7 +129,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const transport = (): PeerTransport => network.transport;
   const certificates = new Certificates({ ...node, requests, transport, log: log.for("keys", group) });
   const traceKeeping = new TraceKeeping({ ...node, name: config.name, requests });
-  const cluster = { levels, certificates, traceKeeping };
+  const cluster = { levels, certificates, traceKeeping, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
 
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
@@ -189,7 +190,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     security,
     replica,
     traceReading: new TraceReading(stored.nodeId, openPieceReader(config), dialNode),
-    traceCheck: config.traceCheck === null ? null : new TraceCheck(config.traceCheck, log.for("trace")),
+    checkpointStore: openCheckpointStore(config),
     clock: monotonicClock,
     wallClock,
     timers,

@@ -9,6 +9,7 @@ import { members } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Storage } from "../storage/storage.ts";
+import type { CheckpointStore } from "../trace/checkpoint-files.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { RunningServer } from "../transport/server.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
@@ -30,9 +31,9 @@ import { DaemonPort } from "./host/daemon-port.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
-import type { TraceCheck } from "./host/trace-check.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { Certificates } from "./membership/certificates.ts";
+import type { CheckDuty } from "./membership/check-duty.ts";
 import type { Levels } from "./membership/levels.ts";
 import { Membership } from "./membership/membership.ts";
 import type { Monitoring } from "./monitoring.ts";
@@ -71,7 +72,8 @@ export interface NetworkParts {
   readonly leases: Leases;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
-  readonly traceCheck: TraceCheck | null;
+  readonly checkpointStore: CheckpointStore;
+  readonly checkDuty: CheckDuty;
   readonly monitoring: Pick<Monitoring, "pages" | "observer" | "open" | "close">;
   readonly reload: Reload;
   readonly stopSoon: (reason: string, exit?: number) => void;
@@ -85,6 +87,8 @@ export interface Network {
   readonly membership: Membership;
   /** Address at which other nodes reach this one. */
   readonly address: string;
+  /** Address at which the server listens, and by which commands on this machine find its socket. */
+  readonly bound: string;
 }
 
 /** Opens the port for metrics, if the configuration has one, and the network. */
@@ -149,7 +153,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     }),
     report: (event) => log.for("peers").warn(event.kind, { ...event }),
   });
-  opened = { server, transport, membership: makeMembership(parts, address, port), address };
+  opened = { server, transport, membership: makeMembership(parts, address, port), address, bound };
   server.servePeers(transport.service);
   transport.setMembers(members(configurationInForce(replica.raft).configuration));
   server.setServing(true);

@@ -1,6 +1,5 @@
 /** Runs the parts of the daemon: starts them, carries out the outputs of the replica, and stops everything in order. */
 
-import { join } from "node:path";
 import { UserError, exitStatus } from "../errors.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { members } from "../raft/configuration.ts";
@@ -17,10 +16,10 @@ import type { Loop } from "../shell/loop.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
-import type { TraceCheck } from "./host/trace-check.ts";
 import { adaptTo } from "./host/v8-flags.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { Certificates } from "./membership/certificates.ts";
+import type { CheckDuty } from "./membership/check-duty.ts";
 import type { Levels } from "./membership/levels.ts";
 import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Monitoring } from "./monitoring.ts";
@@ -69,7 +68,7 @@ export interface RunningParts {
   readonly leases: Leases;
   readonly network: Network;
   readonly traceReading: TraceReading;
-  readonly traceCheck: TraceCheck | null;
+  readonly checkDuty: CheckDuty;
   readonly monitoring: Monitoring;
   readonly reload: Reload;
 }
@@ -106,13 +105,13 @@ export class RunningDaemon implements Daemon {
   }
 
   start(): void {
-    const { config, log, identity, replica, loop, attempts, levels, certificates, traceKeeping } = this.#parts;
-    const { images, qemu, executor, leases, network, traceCheck, monitoring } = this.#parts;
+    const { log, identity, replica, loop, attempts, levels, certificates, traceKeeping } = this.#parts;
+    const { images, qemu, executor, leases, network, checkDuty, monitoring } = this.#parts;
     loop.start();
     leases.worker.start();
     images.start();
     executor.start().catch((error: unknown) => void this.fail(error));
-    traceCheck?.start(this.address, join(config.dataDir, "checkpoints"));
+    checkDuty.start(network.bound);
     const adapt = adaptTo(replica.raft, replica.packing);
     this.#endHousekeeping = every(housekeepingEveryMs, () => {
       monitoring.passTime(housekeepingEveryMs);
@@ -121,6 +120,7 @@ export class RunningDaemon implements Daemon {
       levels.maintain();
       certificates.maintain();
       traceKeeping.maintain();
+      checkDuty.maintain();
       qemu.maintain();
       leases.duties.passTime();
       adapt();
@@ -202,11 +202,11 @@ export class RunningDaemon implements Daemon {
    */
   async #shutDown(ended: Ended): Promise<void> {
     const { log, storage, trace, replica, loop, requests, executor, leases, network } = this.#parts;
-    const { traceCheck, traceReading, monitoring } = this.#parts;
+    const { checkDuty, traceReading, monitoring } = this.#parts;
     log.info("stopping", { reason: ended.reason });
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     executor.stop();
-    traceCheck?.stop();
+    const checkEnded = checkDuty.stop();
     network.server.setServing(false);
     const { raft } = replica;
     if (raft.role === "Leader" && raft.progress.size > 0)
@@ -215,7 +215,7 @@ export class RunningDaemon implements Daemon {
     this.#endHousekeeping();
     monitoring.close();
     await network.server.close(openCallsMs);
-    await traceReading.close();
+    await Promise.all([traceReading.close(), checkEnded]);
     await network.transport.close();
     await Promise.all([new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches()]);
     trace.close();
@@ -225,8 +225,8 @@ export class RunningDaemon implements Daemon {
 
   /** Ends the daemon after an error with which it cannot continue. First of all it stops writing and sending. */
   async fail(error: unknown): Promise<void> {
-    const { storage, loop, leases, network, traceCheck, traceReading, monitoring } = this.#parts;
-    traceCheck?.stop();
+    const { storage, loop, leases, network, checkDuty, traceReading, monitoring } = this.#parts;
+    const checkEnded = checkDuty.stop();
     monitoring.close();
     const ended = this.#report(error);
     if (this.#ending !== null) return;
@@ -236,7 +236,7 @@ export class RunningDaemon implements Daemon {
     await new Promise<void>((idle) => loop.stop(idle));
     await network.transport.close();
     await network.server.close(0);
-    await traceReading.close();
+    await Promise.all([traceReading.close(), checkEnded]);
     await storage.close().catch(() => undefined);
     this.#resolveStopped(ended);
   }

@@ -24,6 +24,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "cluster:token": () => import("../commands/cluster/token.ts"),
   "cluster:transfer": () => import("../commands/cluster/transfer.ts"),
   "cluster:upgrade": () => import("../commands/cluster/upgrade.ts"),
+  "cluster:verify": () => import("../commands/cluster/verify.ts"),
   "cluster:voters": () => import("../commands/cluster/voters.ts"),
   "cluster:wait": () => import("../commands/cluster/wait.ts"),
   completion: () => import("../commands/completion.ts"),

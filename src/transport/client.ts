@@ -98,6 +98,7 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   clusterMethods.events,
   clusterMethods.backup,
   clusterMethods.trace,
+  clusterMethods.readCheckpoint,
   kvMethods.get,
   kvMethods.list,
   kvMethods.watch,

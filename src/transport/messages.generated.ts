@@ -2779,6 +2779,7 @@ export interface ClusterStatusResponse {
   readonly checkpoints: readonly TraceCheckpoint[];
   readonly wantedVoters: number;
   readonly votersHeld: boolean;
+  readonly checkOn: boolean;
 }
 
 export function writeClusterStatusResponse(writer: Writer, message: Init<ClusterStatusResponse>): void {
@@ -2790,6 +2791,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   for (const item of message.checkpoints ?? []) writer.nested(50, writeTraceCheckpoint, item);
   if (message.wantedVoters) writer.uint(56, message.wantedVoters);
   if (message.votersHeld) writer.bool(64, message.votersHeld);
+  if (message.checkOn) writer.bool(72, message.checkOn);
 }
 
 export function readClusterStatusResponse(reader: Reader, end: number): ClusterStatusResponse {
@@ -2801,6 +2803,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let checkpoints: TraceCheckpoint[] | undefined;
   let wantedVoters: number = 0;
   let votersHeld: boolean = false;
+  let checkOn: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2828,12 +2831,15 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 64:
         votersHeld = reader.bool();
         break;
+      case 72:
+        checkOn = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn };
 }
 
 export interface TraceRequest {
@@ -2930,6 +2936,114 @@ export function readTracePart(reader: Reader, end: number): TracePart {
   }
   reader.ended(end);
   return { file, data, removedSeq, offset, nextOffset, continues };
+}
+
+export interface SetCheckRequest {
+  readonly request: RequestId | null;
+  readonly on: boolean;
+}
+
+export function writeSetCheckRequest(writer: Writer, message: Init<SetCheckRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.on) writer.bool(16, message.on);
+}
+
+export function readSetCheckRequest(reader: Reader, end: number): SetCheckRequest {
+  let request: RequestId | null = null;
+  let on: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 16:
+        on = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, on };
+}
+
+export interface SetCheckResponse {
+  readonly changed: boolean;
+}
+
+export function writeSetCheckResponse(writer: Writer, message: Init<SetCheckResponse>): void {
+  if (message.changed) writer.bool(8, message.changed);
+}
+
+export function readSetCheckResponse(reader: Reader, end: number): SetCheckResponse {
+  let changed: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        changed = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { changed };
+}
+
+export interface ReadCheckpointRequest {
+  readonly hash: string;
+}
+
+export function writeReadCheckpointRequest(writer: Writer, message: Init<ReadCheckpointRequest>): void {
+  if (message.hash) writer.string(10, message.hash);
+}
+
+export function readReadCheckpointRequest(reader: Reader, end: number): ReadCheckpointRequest {
+  let hash: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        hash = reader.string("hash");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { hash };
+}
+
+export interface CheckpointPart {
+  readonly file: string;
+  readonly data: Buffer;
+}
+
+export function writeCheckpointPart(writer: Writer, message: Init<CheckpointPart>): void {
+  if (message.file) writer.string(10, message.file);
+  if (message.data !== undefined && message.data.length > 0) writer.bytes(18, message.data);
+}
+
+export function readCheckpointPart(reader: Reader, end: number): CheckpointPart {
+  let file: string = "";
+  let data: Buffer = noBytes;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        file = reader.string("file");
+        break;
+      case 18:
+        data = reader.bytes();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { file, data };
 }
 
 export interface TraceCheckpoint {
@@ -8511,6 +8625,20 @@ export const clusterMethods = {
     [false, false] as const,
     [writeRecordCheckpointRequest, readRecordCheckpointRequest],
     [writeRecordCheckpointResponse, readRecordCheckpointResponse],
+  ),
+  readCheckpoint: method(
+    "/blixard.v1.Cluster/ReadCheckpoint",
+    ["node"],
+    [false, true] as const,
+    [writeReadCheckpointRequest, readReadCheckpointRequest],
+    [writeCheckpointPart, readCheckpointPart],
+  ),
+  setCheck: method(
+    "/blixard.v1.Cluster/SetCheck",
+    ["admin"],
+    [false, false] as const,
+    [writeSetCheckRequest, readSetCheckRequest],
+    [writeSetCheckResponse, readSetCheckResponse],
   ),
   reportViolation: method(
     "/blixard.v1.Cluster/ReportViolation",

@@ -4,8 +4,15 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import {
+  checkpointBeginning,
+  checkpointEnd,
+  checkpointFiles,
+  checkpointNumber,
+  keptCheckpointFiles,
+} from "../trace/checkpoint-files.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { writeWhole } from "../trace/whole-file.ts";
 import type { ValueRecord, ValueReference } from "../tla/values/value-records.ts";
@@ -46,22 +53,7 @@ export interface Checkpoint extends CheckpointBody {
   readonly hash: string;
 }
 
-const filePattern = /^checkpoint-(\d{6,})\.json$/;
-/** The last section can be checked again from the checkpoint before it. */
-const keptFiles = 3;
 const contentPattern = /^\{"hash":"([0-9a-f]{64})","body":(.*)\}\n$/;
-
-function numberOf(name = ""): number {
-  return Number(filePattern.exec(name)?.[1] ?? 0);
-}
-
-/** Returns the names of the checkpoints in `directory`, the oldest first. */
-function checkpointFiles(directory: string): readonly string[] {
-  if (!existsSync(directory)) return [];
-  return readdirSync(directory)
-    .filter((name) => filePattern.test(name))
-    .sort((a, b) => numberOf(a) - numberOf(b));
-}
 
 /** Returns the newest checkpoint in `directory`, if there is one. Throws `TraceFault` if it is damaged. */
 export function latestCheckpoint(directory: string): Checkpoint | undefined {
@@ -80,13 +72,14 @@ function readCheckpoint(path: string): Checkpoint {
 
 /** Writes a checkpoint, and removes old ones. */
 export function writeCheckpoint(directory: string, content: CheckpointContent): Checkpoint {
-  const body: CheckpointBody = { ...content, number: numberOf(checkpointFiles(directory).at(-1)) + 1 };
+  const body: CheckpointBody = { ...content, number: checkpointNumber(checkpointFiles(directory).at(-1)) + 1 };
   const text = JSON.stringify(body);
   const hash = hashOf(text);
   mkdirSync(directory, { recursive: true });
   const path = join(directory, `checkpoint-${String(body.number).padStart(6, "0")}.json`);
-  writeWhole(path, (append) => append(Buffer.from(`{"hash":"${hash}","body":${text}}\n`)));
-  for (const old of checkpointFiles(directory).slice(0, -keptFiles)) rmSync(join(directory, old), { force: true });
+  writeWhole(path, (append) => append(Buffer.from(checkpointBeginning(hash) + text + checkpointEnd)));
+  for (const old of checkpointFiles(directory).slice(0, -keptCheckpointFiles))
+    rmSync(join(directory, old), { force: true });
   return { ...body, hash };
 }
 

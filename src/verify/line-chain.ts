@@ -56,7 +56,10 @@ export class LineChain {
 
   /** Continues with the file whose first line has the number `seq`. */
   #begin(seq: number): void {
-    if (this.#seq === 0 && seq > 1) this.#hash = seq === this.#start.seq + 1 ? this.#start.hash : this.#start.file.hash;
+    const start = this.#start;
+    // The files before these may be there only in part.
+    if (this.#seq <= start.seq && seq === start.seq + 1) this.#hash = start.hash;
+    else if (this.#seq === 0 ? seq > 1 : this.#seq < start.seq && seq === start.file.seq) this.#hash = start.file.hash;
     this.#file = { seq, hash: this.#hash };
   }
 }

@@ -100,6 +100,8 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   await row("Cluster.RotateCa", () => cluster.rotateCa({}).then(() => cluster.rotateCa({ finish: true })));
   const checkpoint = { ...newId(), hash: randomBytes(32).toString("hex"), nodes: [{ node: node.id, seq: 1 }] };
   await row("Cluster.RecordCheckpoint", () => cluster.recordCheckpoint(checkpoint));
+  await row("Cluster.ReadCheckpoint", () => refused(all(cluster.readCheckpoint(checkpoint)), "NOT_FOUND"));
+  await row("Cluster.SetCheck", () => cluster.setCheck({ ...newId(), on: true }));
   const violation = { ...newId(), nodeId: node.id, seq: 1, law: "Example", detail: name };
   await row("Cluster.ReportViolation", () => cluster.reportViolation(violation));
   await row("Cluster.Events", () => fromOldest((since) => cluster.events({ since, kinds: ["node", "worker"] })));

@@ -49,6 +49,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["cluster members", { members: expect.any(Array) }],
     ["cluster health", { health: "healthy", peers: expect.any(Array) }],
     ["cluster upgrade", { level: isNew ? newestLevel : 1, complete: true, members: expect.any(Array) }],
+    ["cluster verify", { on: isNew }],
     ["cluster voters", { wanted: isNew ? 5 : null, voters: ["n1", "n2", "n3"], learners: [] }],
     ...(isNew ? voterCommands : []),
     ["top", { machines: expect.any(Array), vms: [] }],
@@ -174,6 +175,7 @@ const voterCommands: readonly (readonly [string, Json])[] = [
   ["node config", { file: null, settings: expect.any(Array) }],
   ["node reload", { file: null, changes: [], certificatesChanged: false }],
   ["cluster voters 3 --hold", { wanted: 3, held: true }],
+  ["cluster verify --off", { on: false, changed: true }],
   ["cluster voters 5", { wanted: 5, held: false }],
 ];
 

@@ -1,4 +1,7 @@
-/** The check of a running cluster: `node start --verify`, and `verify --follow`, which records what it finds. */
+/**
+ * The check of a running cluster: the permanent one, `node start --verify`, and `verify --follow`, which records what
+ * it finds.
+ */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,10 +9,13 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
+import { checkpointFiles } from "../../src/trace/checkpoint-files.ts";
+import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";
-import { programFile, programUnderTest, succeeded } from "./program.ts";
+import { type Json, programFile, programUnderTest, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 /** The daemon's check has a low priority: beside ten busy processes it gets a fiftieth of a processor. */
@@ -88,3 +94,70 @@ test("a daemon shows the state of its trace check, and a violation becomes an ev
     'blixard_verify_state{state="following"} 1',
   );
 });
+
+/** Returns the content of the checkpoints of a node, the oldest first. */
+function checkpointsOf({ dataDir }: TestNode): readonly Json[] {
+  const directory = join(dataDir, "checkpoints");
+  return checkpointFiles(directory).map((name) => JSON.parse(readFileSync(join(directory, name), "utf8")) as Json);
+}
+
+/** Returns the ids of the processes that check for a node. */
+function checksOf({ dataDir }: TestNode): readonly string[] {
+  return readdirSync("/proc").filter((pid) => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(join(dataDir, "checkpoints"));
+    } catch {
+      return false;
+    }
+  });
+}
+
+test(
+  "one member checks without a flag, and another one continues at its checkpoint",
+  { timeout: 900_000 },
+  async () => {
+    const cluster = await run.cluster(3, { ...steadyLeader, environment: { BLIXARD_CHECK_AFTER: "500ms" } });
+    const leader = await cluster.leader();
+    const [checker, next] = (await cluster.followers()).toSorted((a, b) => (a.id < b.id ? -1 : 1)) as [
+      TestNode,
+      TestNode,
+    ];
+    const checking = async (): Promise<string> =>
+      (await leader.json(["cluster", "verify"])).checks.map(({ member, state }: Json) => `${member} ${state}`).join();
+    await eventually(
+      async () => (await checking()) === `${checker.name} following`,
+      lowPriorityMs,
+      "one member checks",
+    );
+    // This causes enough lines for a checkpoint.
+    const write = async (): Promise<void> => {
+      for (let at = 0; at < 30; at++) await leader.json(["kv", "put", "/a", String(at)]);
+    };
+    await write();
+    const isShared = (): boolean => [next, leader].every((node) => checkpointsOf(node).length > 0);
+    await eventually(isShared, lowPriorityMs, "the others have the checkpoint");
+
+    await checker.kill9();
+    await eventually(() => checksOf(checker).length === 0, lowPriorityMs, "the check ends with its daemon");
+    await eventually(async () => (await checking()) === `${next.name} following`, lowPriorityMs, "the next one checks");
+    // Its last lines are needed. It does not take its turn again within this test.
+    checker.launchOptions = steadyLeader;
+    await checker.start();
+    const ofChecker = checkpointsOf(checker).map(({ hash }) => hash);
+    await write();
+    const own = await eventually(
+      () => checkpointsOf(next).find(({ hash }) => !ofChecker.includes(hash)),
+      lowPriorityMs,
+      "the next one writes a checkpoint",
+    );
+    expect(ofChecker).toContain(own.body.previous);
+
+    expect(await leader.json(["cluster", "verify", "--off"])).toEqual({ on: false, changed: true });
+    await eventually(() => checksOf(next).length === 0, lowPriorityMs, "the check ends");
+    expect(await leader.json(["cluster", "verify"])).toEqual({ on: false, checks: [] });
+    await leader.json(["cluster", "verify", "--on"]);
+    await eventually(() => checksOf(next).length > 0, lowPriorityMs, "the check begins again");
+    await next.stop();
+    expect(checksOf(next)).toEqual([]);
+  },
+);

@@ -1,11 +1,12 @@
 /**
  * Three machines with systemd, the Debian package and addresses of their own. They become a cluster by the commands of
  * docs/setup.md, exactly as they are printed there. Then one of them fails and returns, and all are upgraded, while
- * a VM and a client go on.
+ * a VM and a client go on. All the time one of them checks the traces, and at last it finds a changed one.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { appendFileSync, closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -89,6 +90,9 @@ beforeAll(async () => {
   const [{ old }] = await Promise.all([packages(), ...booted]);
   const settings = furtherSettings();
   for (const name of names) {
+    const unit = machines[name].path("/etc/systemd/system/blixard.service.d");
+    mkdirSync(unit, { recursive: true });
+    writeFileSync(join(unit, "check.conf"), "[Service]\nEnvironment=BLIXARD_CHECK_AFTER=5s\n");
     install(name, old);
     appendFileSync(machines[name].path("/etc/blixard/node.yaml"), settings);
   }
@@ -157,3 +161,83 @@ test.skipIf(reason !== null)("all machines are upgraded while a VM and a client 
   const traces = names.map((name) => join(machines[name].directory, "var/lib/blixard/traces"));
   expect(succeeded(await blixard(["verify", ...traces])).stdout).toMatch(/^Accepted: /);
 });
+
+/** The check has a low priority, so on a busy machine it gets little time. */
+const checkMs = 300_000;
+
+/** Cuts the cable of a machine, or connects it again. */
+const setCable = (name: Name, state: "up" | "down"): void =>
+  void execFileSync("ip", ["-n", `${prefix}-n1-bridge`, "link", "set", `port${names.indexOf(name)}`, state]);
+
+/** Returns the state of the check on a machine from its metrics, which cost less than a command. */
+function checkOn(name: Name): string | undefined {
+  const script = `exec 3<>/dev/tcp/192.0.2.${name.slice(1)}/7100; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
+  return /blixard_verify_state\{state="(\w+)"\} 1/.exec(machines[name].do("bash", "-c", script))?.[1];
+}
+
+/** Returns the path of the trace file that a machine writes. */
+function openTraceOf(name: Name): string {
+  const traces = machines[name].path("/var/lib/blixard/traces");
+  return join(
+    traces,
+    readdirSync(traces)
+      .filter((file) => file.endsWith(".jsonl"))
+      .sort()
+      .at(-1) ?? "",
+  );
+}
+
+/** Changes a field of the first line after `offset` in which a node seeks votes. Returns the number of that line. */
+function changeTrace(path: string, offset: number): number | false {
+  const text = readFileSync(path, "latin1").slice(offset);
+  const found = /"seq":(\d+),.*"BecomePreCandidate".*"lastLogIndex":\d*(\d)\D/d.exec(text);
+  if (found === null) return false;
+  const descriptor = openSync(path, "r+");
+  writeSync(descriptor, String(Number(found[2]) ^ 1), offset + found.indices![2]![0]);
+  closeSync(descriptor);
+  return Number(found[1]);
+}
+
+/** Returns the only member that checks, and the other one that does not lead. */
+function followers(): { readonly checker: Name; readonly cutOff: Name } | false {
+  const states = names.map(checkOn);
+  if (states.filter(Boolean).join() !== "following") return false;
+  const checker = names[states.indexOf("following")]!;
+  const { leaderId, members } = json(checker, "node", "status").groups[0];
+  const others = names.filter((name) => members.some((one: Json) => one.name === name && one.id !== leaderId));
+  return (
+    others.length === 2 && others.includes(checker) && { checker, cutOff: others.find((name) => name !== checker)! }
+  );
+}
+
+test.skipIf(reason !== null)(
+  "a member checks all traces: a machine that is cut off is no violation, a changed field is one",
+  { timeout: 2 * checkMs },
+  async () => {
+    const { checker, cutOff } = await eventually(followers, checkMs, "one member checks, and it does not lead");
+    setCable(cutOff, "down");
+    const trace = openTraceOf(cutOff);
+    const { size } = statSync(trace);
+    const seq = await eventually(() => changeTrace(trace, size), waitMs, "the machine seeks votes");
+    json(checker, "kv", "put", "/meanwhile", "1");
+    const status = (): Json => json(checker, "node", "status").traceCheck;
+    await eventually(() => status().detail.includes(`no answer from ${cutOff}`), checkMs, "the machine is missed");
+    expect(checkOn(checker)).toBe("following");
+    setCable(cutOff, "up");
+    await eventually(() => checkOn(checker) === "violation", checkMs, "the metrics show the violation");
+
+    const address = ["--addr", `192.0.2.${checker.slice(1)}:7100`];
+    const health = machines[checker].run("blixard", "cluster", "health", ...address);
+    expect(health).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining(`BecomePreCandidate of node ${cutOff}`),
+    });
+    const events = (): string => machines[checker].do("blixard", "events", "--kind", "trace", ...address);
+    expect(await eventually(events, waitMs, "an event names the line")).toContain(`line ${seq} of its trace`);
+    const fromOutside = await blixard(
+      ["verify", "--json", "--context", "prod", "--copies", join(directory, "copies")],
+      outside,
+    );
+    expect(fromOutside).toMatchObject({ status: 8, json: { code: "TRACE_REFUSED", event: { seq } } });
+  },
+);

@@ -110,7 +110,8 @@ export class TestNode {
     const file = programFileIn(program);
     // Started through its executable file like by an operator, because this file sets options for Node.
     const [command = file, ...rest] = [...under, file, ...args, ...flags];
-    const env = { ...process.env, ...environment };
+    // The traces of all tests are checked at the end. A further process would disturb those that measure or count.
+    const env = { ...process.env, BLIXARD_CHECK_AFTER: "1h", ...environment };
     const child = spawn(command, rest, { cwd: this.#directory, stdio: ["ignore", "pipe", log], env });
     closeSync(log);
     let stdout = "";

@@ -279,6 +279,7 @@ const draws: Readonly<Record<CommandKind, Draw>> = {
     admin: chance.pick(["active", "active", "draining", "drained"]),
   }),
   "voters-set": (_, chance) => ({ kind: "voters-set", count: chance.pick([3, 5]), isHeld: chance.happens(0.2) }),
+  "check-set": (_, chance) => ({ kind: "check-set", isOn: chance.happens(0.5) }),
   "trace-use": (_, chance) => {
     const node = chance.pick(nodes);
     return { kind: "trace-use", node, name: node as Name, percent: chance.pick([50, 80, 100]) };

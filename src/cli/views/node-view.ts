@@ -3,6 +3,7 @@
 import { buildText } from "../../build-info.ts";
 import type { NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
+import { checkText } from "./check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
@@ -105,16 +106,10 @@ function nodeJson({ id, name, address, memberRole, status, failure }: ReachedNod
   };
 }
 
-function traceCheckText({ state, lines, behindMs, detail }: TraceCheck): Cell {
-  const checked = `${lines} lines checked`;
-  switch (state) {
-    case "following":
-      return { text: `${checked}, ${formatDuration(behindMs)} behind`, tone: "good" };
-    case "violation":
-      return { text: `violation: ${detail}`, tone: "bad" };
-    default:
-      return `${state}${detail && `: ${detail}`}`;
-  }
+function traceCheckText(check: TraceCheck): Cell {
+  const text = checkText(check);
+  if (check.state === "violation") return { text, tone: "bad" };
+  return check.state === "following" ? { text, tone: check.detail === "" ? "good" : "warning" } : text;
 }
 
 function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell])[] {

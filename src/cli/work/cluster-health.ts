@@ -3,11 +3,12 @@
 import { UserError, exitStatus } from "../../errors.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
+import { checksOf, type MemberCheck, memberCheckText } from "../views/check-view.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import { type ClusterSurvey, type PeerState, peerState } from "./cluster-wait.ts";
 import { type Cell, renderTable } from "../views/table.ts";
 
-/** From best to worst. `degraded`: the cluster works, but a member does not. */
+/** From best to worst. `degraded`: the cluster works, but a member does not, or a trace violates the specification. */
 export type Health = "healthy" | "degraded" | "no leader" | "no quorum";
 
 const exits: Readonly<Record<Health, number>> = {
@@ -39,10 +40,12 @@ export function clusterHealth(
     });
   const groups = asked.groups.map((group) => groupHealth(group, survey));
   const peers = asked.groups.flatMap((group) => nodes.map((node) => peerState(node, group, wantedVoters)));
+  const checks = checksOf(nodes);
+  const ofTraces: Health = checks.some(({ state }) => state === "violation") ? "degraded" : "healthy";
   const health = groups
     .map((one) => one.health)
-    .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), "healthy");
-  return { answer: healthAnswer({ health, groups, peers, warnings }, asked), exit: exits[health] };
+    .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), ofTraces);
+  return { answer: healthAnswer({ health, groups, peers, checks, warnings }, asked), exit: exits[health] };
 }
 
 function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey): GroupHealth {
@@ -64,12 +67,13 @@ interface ClusterState {
   readonly health: Health;
   readonly groups: readonly GroupHealth[];
   readonly peers: readonly PeerState[];
+  readonly checks: readonly MemberCheck[];
   /** They do not change the exit status. */
   readonly warnings: readonly string[];
 }
 
 function healthAnswer(
-  { health, groups, peers, warnings }: ClusterState,
+  { health, groups, peers, checks, warnings }: ClusterState,
   { program, nextLevel }: NodeStatusResponse,
 ): Answer {
   const level = program?.level ?? 1;
@@ -85,6 +89,7 @@ function healthAnswer(
         answering: one.answering,
       })),
       peers,
+      checks,
       warnings,
     },
     notes: [
@@ -93,6 +98,7 @@ function healthAnswer(
         (one) =>
           `group ${one.group.group} is ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
       ),
+      ...checks.map(memberCheckText),
       `the cluster is at level ${level}${nextLevel === "" ? "" : `; \`blixard cluster upgrade\` says what level ${level + 1} waits for`}`,
     ],
     text: (paint) =>

@@ -139,7 +139,7 @@ export default class NodeStart extends LocalCommand {
     }),
     verify: Flags.boolean({
       description:
-        "Check the traces of all nodes while the cluster runs, in a process of its own. `node status` shows the result.",
+        "Check the traces of all nodes on this one, whichever member the cluster has chosen for that. `node status` shows the result.",
       allowNo: true,
     }),
     daemon: Flags.boolean({ description: "Run in the background. The command returns when the daemon answers." }),
@@ -184,8 +184,9 @@ export default class NodeStart extends LocalCommand {
     const { id: name, listen, advertise, "log-level": logLevel } = flags;
     if (name === undefined) throw missingSetting("id", file);
     if (flags["data-dir"] === undefined) throw missingSetting("data-dir", file);
+    const checkCommand = [...thisProgram(), "verify", "--follow", "--json", "--of-daemon"];
     const options: DaemonOptions = {
-      ...levelOptions(process.env),
+      ...timesForTests(process.env),
       name,
       listen,
       dataDir: resolve(flags["data-dir"]),
@@ -196,7 +197,8 @@ export default class NodeStart extends LocalCommand {
       open: flags.open,
       isolateGuests: flags["isolate-guests"],
       ...(advertise === undefined ? {} : { advertise }),
-      ...(flags.verify ? { traceCheck: [...thisProgram(), "verify", "--follow", "--json"] } : {}),
+      checkCommand,
+      ...(flags.verify ? { traceCheck: checkCommand } : {}),
       ...givenOptions(flags),
     };
     return { flags, file, options };
@@ -208,9 +210,13 @@ function thisProgram(): readonly string[] {
   return [process.execPath, ...process.execArgv, process.argv[1] ?? ""];
 }
 
-/** Only for tests, which cannot wait a day for a new level. */
-function levelOptions({ BLIXARD_RAISE_LEVEL_AFTER: after }: NodeJS.ProcessEnv): Partial<DaemonOptions> {
-  return after === undefined ? {} : { raiseLevelAfterMs: parseDuration(after) };
+/** Only for tests, which cannot wait a day for a new level, or a minute for the check of traces. */
+function timesForTests(environment: NodeJS.ProcessEnv): Partial<DaemonOptions> {
+  const { BLIXARD_RAISE_LEVEL_AFTER: raise, BLIXARD_CHECK_AFTER: check } = environment;
+  return {
+    ...(raise === undefined ? {} : { raiseLevelAfterMs: parseDuration(raise) }),
+    ...(check === undefined ? {} : { checkAfterMs: parseDuration(check) }),
+  };
 }
 
 interface GivenFlags {

@@ -1,20 +1,12 @@
 /** Decisions about the identity of the cluster (row P2), its level, and join tokens (row O6). */
 
 import { present } from "../../assert.ts";
-import type {
-  ClusterAnswered,
-  ClusterCommand,
-  LevelAnswered,
-  TokenCreated,
-  TraceCommand,
-  VoterCommand,
-} from "../model/commands.ts";
+import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated, VoterCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";
-import { levelOf } from "../model/level.ts";
+import { checkLevel, levelOf } from "../model/level.ts";
 import type { TokenRecord } from "../model/records.ts";
 import { type CredentialCommand, nodeSubject } from "../model/credential-record.ts";
-import { decideTrace } from "./trace.ts";
 import { clusterKey, type MachineState } from "../state/state.ts";
 import { decideCredential, keyWrite } from "./credential.ts";
 import type { Moment } from "../model/moment.ts";
@@ -27,7 +19,7 @@ const keptAfterExpiryMs = 3_600_000;
 
 export function decideCluster(
   state: MachineState,
-  command: ClusterCommand | CredentialCommand | TraceCommand,
+  command: ClusterCommand | CredentialCommand,
   moment: Moment,
   newest: number,
 ): Decision {
@@ -40,9 +32,6 @@ export function decideCluster(
       return decideTokenCreate(state, command, moment);
     case "token-use":
       return decideTokenUse(state, command, moment);
-    case "trace-use":
-    case "trace-checkpoint":
-      return decideTrace(state, command, moment.index);
     default:
       return decideCredential(state, command, moment.index);
   }
@@ -75,6 +64,8 @@ function decideLevel(state: MachineState, { level }: Command<"cluster-level">, n
   return accept(
     { level, changed: true } satisfies LevelAnswered,
     { table: "mark", key: "level", record: level },
+    // An upgrade starts no check: the nodes would then remove old traces, which they have kept so far.
+    ...(level === checkLevel ? [{ table: "mark", key: "checkOff", record: 1 } as const] : []),
     event,
   );
 }

@@ -226,6 +226,8 @@ export type VolumeCommand =
 export type TraceCommand =
   /** Reports that the traces of a node use this percentage of their budget; at 100 it has removed unchecked lines. */
   | { readonly kind: "trace-use"; readonly node: NodeId; readonly name: Name; readonly percent: number }
+  /** Switches the permanent check of the traces on or off. */
+  | { readonly kind: "check-set"; readonly isOn: boolean }
   /** Records a checkpoint of the traces. */
   | { readonly kind: "trace-checkpoint"; readonly hash: string; readonly nodes: readonly CheckedTrace[] };
 /**

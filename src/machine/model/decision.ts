@@ -42,6 +42,8 @@ export type Write =
   | { readonly table: "cluster"; readonly key: string; readonly record: ClusterRecord }
   /** Position of the next worker for round-robin, in the order of names. */
   | { readonly table: "mark"; readonly key: "turn" | "voters" | "votersHeld"; readonly record: number }
+  /** 1: the permanent check of the traces is off. */
+  | { readonly table: "mark"; readonly key: "checkOff"; readonly record: number }
   /** The level of the cluster; see `level.ts`. */
   | { readonly table: "mark"; readonly key: "level"; readonly record: number }
   /** An event that does not follow from the other rows. Made by `recordEvent`. */

@@ -98,7 +98,15 @@ export const levels: Readonly<Record<number, Level>> = {
   5: {
     summary:
       "disks can have a second copy, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
-    commands: ["worker-report", "lease-off", "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"],
+    commands: [
+      "worker-report",
+      "lease-off",
+      "survivor-report",
+      "volume-place",
+      "volume-in-sync",
+      "volume-exclude",
+      "check-set",
+    ],
     fields: [
       "vm-report.interrupted",
       "vm-create.spec.cpu",
@@ -152,6 +160,9 @@ export const bondLevel = 5;
 
 /** From this level on, traces contain the steps of volumes. */
 export const volumeTraceLevel = 5;
+
+/** From this level on, a member checks the traces of the cluster, unless that is switched off. */
+export const checkLevel = 5;
 
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;

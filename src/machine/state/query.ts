@@ -2,6 +2,7 @@
  * Queries for lists and lookups. They are pure functions of the applied state, and their results have a fixed order.
  */
 
+import { checkLevel, levelOf } from "../model/level.ts";
 import { present } from "../../assert.ts";
 import { type AuthorityRecord, type UserRecord, userSubject } from "../model/credential-record.ts";
 import type { CheckpointRecord } from "../model/checkpoint-record.ts";
@@ -56,6 +57,11 @@ export function voterSettingOf(state: MachineState): VoterSetting | null {
 
 export function wantedVoters(state: MachineState): VoterSetting {
   return voterSettingOf(state) ?? { count: defaultVoters, isHeld: false };
+}
+
+/** Returns whether the members should check the traces of the cluster. */
+export function isCheckOn(state: MachineState): boolean {
+  return levelOf(state) >= checkLevel && state.marks.peek("checkOff") !== 1;
 }
 
 /** An authority with its pin. */

@@ -15,6 +15,7 @@ import { hasDatabase, openSqliteStorage } from "../../storage/sqlite.ts";
 import { firstFormat } from "../../storage/schema.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
 import { defaultShare, type TraceSizes, traceSizes } from "../../trace/budget.ts";
+import { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import { EpochTrace } from "../../trace/epoch-trace.ts";
 import { PieceReader } from "../../trace/piece-reader.ts";
 import { storedBytes } from "../../trace/removal.ts";
@@ -146,6 +147,10 @@ function tracesOf(dataDir: string): string {
 /** Returns the reader that serves the trace of this node to other machines. */
 export function openPieceReader({ dataDir }: DaemonConfig): PieceReader {
   return new PieceReader(tracesOf(dataDir));
+}
+
+export function openCheckpointStore({ dataDir }: DaemonConfig): CheckpointStore {
+  return new CheckpointStore(join(dataDir, "checkpoints"));
 }
 
 /** Returns the size of all trace files of a node. */

@@ -70,8 +70,12 @@ export interface DaemonOptions {
   readonly newestLevel?: number;
   /** Time from the upgrade of the last member until the level of the cluster is raised. */
   readonly raiseLevelAfterMs?: number;
-  /** The command that checks the traces of the cluster while it runs. Default: no check. */
+  /** The command that checks the traces of the cluster all the time, whichever member has the turn. Default: none. */
   readonly traceCheck?: readonly string[];
+  /** The command that does so while this node has the turn. Default: it never has. */
+  readonly checkCommand?: readonly string[];
+  /** Time after the start before the node takes that turn. */
+  readonly checkAfterMs?: number;
   /** Size in MiB at which a trace file is closed and the next one begun. */
   readonly traceFileMib?: number;
   /** Size in MiB of all trace files at which the oldest are removed. Default: a tenth of the file system. */
@@ -112,6 +116,8 @@ export interface DaemonConfig {
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;
   readonly traceCheck: readonly string[] | null;
+  readonly checkCommand: readonly string[] | null;
+  readonly checkAfterMs: number;
   readonly traceRotateBytes: number;
   /** Null: a tenth of the file system. */
   readonly traceBudgetBytes: number | null;
@@ -154,6 +160,8 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     bootDeadlineMs: 90_000,
     stopGraceMs: 10_000,
     traceCheck: options.traceCheck ?? null,
+    checkCommand: options.checkCommand ?? null,
+    checkAfterMs: options.checkAfterMs ?? 60_000,
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,
     traceFull: options.traceFull ?? "remove",

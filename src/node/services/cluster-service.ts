@@ -4,6 +4,7 @@ import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
 import { isBound } from "../../machine/model/bond.ts";
 import { listVms } from "../../machine/state/query.ts";
 import { UserError } from "../../errors.ts";
+import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
   ClusterStatusResponse,
   MachineUse,
@@ -19,14 +20,14 @@ import type { Levels } from "../membership/levels.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
-import { listCheckpoints, wantedVoters } from "../../machine/state/query.ts";
+import { isCheckOn, listCheckpoints, wantedVoters } from "../../machine/state/query.ts";
 import { recordAccess } from "./access-record.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import { backUp } from "./backup-service.ts";
 import type { BackupParts } from "./backup-service.ts";
 import { StopNotice } from "./stop-notice.ts";
 import type { TraceReading } from "./trace-reading.ts";
-import { recordCheckpoint } from "./trace-service.ts";
+import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./watch-service.ts";
@@ -39,6 +40,7 @@ export interface ClusterServiceParts extends BackupParts {
   readonly certificates: Certificates;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
+  readonly checkpointStore: CheckpointStore;
   readonly nodeStatus: () => Init<NodeStatusResponse>;
   readonly machineUse: () => Promise<MachineUse>;
   readonly reload: Reload;
@@ -100,15 +102,27 @@ export function clusterService(parts: ClusterServiceParts): Omit<ServiceHandlers
         level: parts.levels.program().level,
         ...votersOf(parts),
         checkpoints: listCheckpoints(replica.machine),
+        checkOn: isCheckOn(replica.machine),
       };
     },
-    recordCheckpoint: (request, context) => recordCheckpoint(parts, request, context),
-    reportViolation: (request, context) => reportViolation(parts, request, context),
+    ...traceChecks(parts),
     ...clusterStreams(parts),
   };
 }
 
-function clusterStreams(parts: ClusterServiceParts): Pick<ServiceHandlers["cluster"], "events" | "trace" | "backup"> {
+function traceChecks(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "recordCheckpoint" | "setCheck" | "reportViolation"> {
+  return {
+    recordCheckpoint: (request, context) => recordCheckpoint(parts, request, context),
+    setCheck: (request, context) => setCheck(parts, request, context),
+    reportViolation: (request, context) => reportViolation(parts, request, context),
+  };
+}
+
+function clusterStreams(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "events" | "trace" | "readCheckpoint" | "backup"> {
   const { self, traceReading } = parts;
   return {
     async *trace(request, { signal }) {
@@ -118,6 +132,7 @@ function clusterStreams(parts: ClusterServiceParts): Pick<ServiceHandlers["clust
         signal,
       );
     },
+    readCheckpoint: ({ hash }) => readCheckpoint(parts.checkpointStore, hash),
     events: (request, context) => readEvents(parts, request, context),
     async *backup(request, context) {
       await recordAccess(parts, context, "cluster-backup", parts.self.name);

@@ -14,7 +14,7 @@ import type { Probe } from "../../vm/driver.ts";
 import { build } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
-import type { TraceCheck } from "../host/trace-check.ts";
+import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
@@ -30,7 +30,7 @@ export interface StatusParts {
   readonly transport: Pick<PeerTransport, "contact">;
   readonly storage: Storage;
   readonly probes: ReadonlyMap<DriverName, Probe>;
-  readonly traceCheck: TraceCheck | null;
+  readonly checkDuty: Pick<CheckDuty, "status">;
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly certificates: Pick<Certificates, "canSign">;
 }
@@ -59,7 +59,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     walBytes,
     writeP50Ms,
     writeP99Ms,
-    traceCheck: parts.traceCheck?.status ?? null,
+    traceCheck: parts.checkDuty.status,
     certificates: certificatesOf(parts.keys),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     canSign: parts.certificates.canSign,

@@ -2,6 +2,7 @@
 
 import type { Duplex } from "node:stream";
 import type { DriverName, NodeId, VmRecord } from "../../machine/model/records.ts";
+import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
   MachineUse,
   NodeStatusResponse,
@@ -53,6 +54,7 @@ export interface DaemonParts extends BackupParts {
   readonly stopSoon: (reason: string, exit?: number) => void;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
+  readonly checkpointStore: CheckpointStore;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;

@@ -17,7 +17,7 @@ import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { kindOf } from "../../workload-name.ts";
 import { build, traceBytes } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
-import type { TraceCheck } from "../host/trace-check.ts";
+import type { CheckDuty } from "../membership/check-duty.ts";
 import { stateInWords } from "./views.ts";
 import type { WaitingVms } from "./waiting-vms.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
@@ -27,7 +27,7 @@ export interface ReportParts {
   readonly replica: Replica;
   readonly storage: Storage;
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
-  readonly traceCheck: TraceCheck | null;
+  readonly checkDuty: Pick<CheckDuty, "status">;
   readonly server: Pick<RunningServer, "statistics">;
   /** Health of a worker, as the leader assesses it. */
   readonly health: (node: string) => { readonly health: string; readonly silentMs: number };
@@ -37,12 +37,12 @@ export interface ReportParts {
 const mib = 2 ** 20;
 
 export function reportState(parts: ReportParts, report: Report): void {
-  const { config, replica, traceCheck } = parts;
+  const { config, replica, checkDuty } = parts;
   report("blixard_build_info", { node: config.name, version: build.version, commit: build.commit ?? "" }, 1);
   report("blixard_program_level", {}, config.newestLevel);
   reportDisk(parts, report);
   reportConnections(parts, report);
-  if (traceCheck !== null) reportCheck(traceCheck.status, report);
+  if (checkDuty.status !== null) reportCheck(checkDuty.status, report);
   // A node that belongs to no cluster has no leader, and that is no failure.
   if (committedConfiguration(replica.raft).configuration.voters.length === 0) return;
   reportGroup(replica, report);

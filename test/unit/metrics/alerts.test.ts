@@ -114,6 +114,12 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     at: "90s",
     labels: { state: "violation" },
   },
+  BlixardTracesUnchecked: {
+    interval: "5m",
+    series: { 'blixard_verify_behind_seconds{instance="a"}': "0+300x12" },
+    at: "50m",
+    labels: {},
+  },
 };
 
 /** What happens in a healthy cluster. */

@@ -27,6 +27,7 @@ const promised = {
     "token",
     "transfer",
     "upgrade",
+    "verify",
     "voters",
     "wait",
   ],

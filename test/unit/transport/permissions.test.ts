@@ -41,10 +41,11 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [everybody]: "Identify AddMember Login",
     [`node ${users}`]: "ClusterStatus NodeStatus",
     [`node ${operators}`]: "Trace",
+    "node open": "ReadCheckpoint",
     [users]: "Events Contacts NodeSettings ListUsers",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation",
     [admins]:
-      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser",
+      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters SetCheck RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

@@ -1,9 +1,9 @@
 /** Checkpoints of traces, and reports about their budget, in the replicated state (row T4). */
 
 import { expect, test } from "vitest";
-import { traceLevel } from "../../../../src/machine/model/level.ts";
+import { checkLevel, traceLevel } from "../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../src/machine/state/events.ts";
-import { listCheckpoints } from "../../../../src/machine/state/query.ts";
+import { isCheckOn, listCheckpoints } from "../../../../src/machine/state/query.ts";
 import { MachineLog, name } from "../machine-log.ts";
 
 const hashOf = (digit: string): string => digit.repeat(64);
@@ -29,4 +29,19 @@ test("events say how full the budget of a node is, and that unchecked lines were
     "n1 traces-filling: the traces use 80% of their budget",
     "n1 traces-removed: the oldest lines were removed before they were checked",
   ]);
+});
+
+test("the permanent check is on in a new cluster, and off after an upgrade, until it is switched", () => {
+  expect(isCheckOn(MachineLog.started(checkLevel).state)).toBe(true);
+  const log = MachineLog.started(checkLevel - 1);
+  expect(log.refuse({ kind: "check-set", isOn: true })).toContain("INVALID_ARGUMENT");
+  log.accept({ kind: "cluster-level", level: checkLevel });
+  expect(isCheckOn(log.state)).toBe(false);
+  const answers = [true, true, false, true].map((isOn) => log.accept({ kind: "check-set", isOn }));
+  expect(answers).toEqual([true, false, true, true].map((changed) => ({ changed })));
+  expect(isCheckOn(MachineLog.restarted(log).state)).toBe(true);
+  expect(eventsAfter(log.state, 1, 10).events.at(-1)).toMatchObject({
+    subject: "check of traces",
+    what: "switched-on",
+  });
 });

@@ -22,6 +22,12 @@ const following = { kind: "following", steps: 7, behindMs: 90 };
 test.each([
   ["following", [following], 0, { state: "following", lines: 7, behindMs: 90 }],
   [
+    "waiting",
+    [{ ...following, waitingFor: ["n3"], silent: [{ name: "n3" }], gaps: ["a gap"] }],
+    0,
+    { state: "following", detail: "waiting for n3; no answer from n3; a gap" },
+  ],
+  [
     "a violation",
     [following, { kind: "rejected", code: "TRACE_REFUSED", steps: 9, error: { message: "n1 leads" } }],
     8,

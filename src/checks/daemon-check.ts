@@ -1,0 +1,29 @@
+/** What a check does differently when a daemon has started it: it is modest, and ends with the daemon. */
+
+import { writeFileSync } from "node:fs";
+import { exitStatus } from "../errors.ts";
+import type { Checkpoint } from "../verify/checkpoint.ts";
+import type { ClusterCopies } from "./cluster-copies.ts";
+
+/** A round costs as much as the check of some hundred lines. A member that is slow is asked again soon. */
+export const daemonTimes = { roundMs: 2_000, silenceMs: 5_000 };
+/** The largest part of a processor that it takes to catch up. */
+export const daemonWorkShare = 0.25;
+/** Size of all copies above which those of checked lines are removed. */
+const copiesBytes = 512 * 2 ** 20;
+
+/** The daemon holds the other end of stdin, which is closed however it ends. */
+export function attachToDaemon(): void {
+  process.stdin.once("close", () => process.exit(exitStatus.ok)).resume();
+  try {
+    // If memory runs out, the kernel ends this process before a VM or the daemon.
+    writeFileSync("/proc/self/oom_score_adj", "1000");
+  } catch {
+    // This system has no such setting.
+  }
+}
+
+/** Removes old copies with lines before `checked`, if they take too much room. */
+export function shrinkCopies({ copies }: ClusterCopies, checked: Checkpoint): void {
+  for (const { node, seq } of checked.nodes) copies.get(node)?.shrink(copiesBytes / copies.size, seq);
+}

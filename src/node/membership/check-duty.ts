@@ -1,0 +1,167 @@
+/**
+ * Runs the check of the traces on this node while it has the turn (`check-turn.ts`), or always with `--verify`. While
+ * another member checks, it keeps a copy of the recorded checkpoint, to continue there.
+ */
+
+import { isCheckOn, listCheckpoints } from "../../machine/state/query.ts";
+import { allVoters, isVoter } from "../../raft/configuration.ts";
+import type { NodeId } from "../../raft/message.ts";
+import { committedConfiguration } from "../../raft/state.ts";
+import type { Replica } from "../../replica/replica.ts";
+import type { Clock } from "../../shell/ports.ts";
+import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
+import type { Connection } from "../../transport/client.ts";
+import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
+import type { DialNode } from "../host/concrete.ts";
+import type { DaemonConfig } from "../host/config.ts";
+import type { Log } from "../host/log.ts";
+import { TraceCheck } from "../host/trace-check.ts";
+import { checkCandidates, checkTurn } from "./check-turn.ts";
+
+export interface CheckDutyOptions {
+  readonly self: NodeId;
+  readonly config: Pick<DaemonConfig, "traceCheck" | "checkCommand" | "checkAfterMs">;
+  readonly replica: Replica;
+  readonly checkpointStore: CheckpointStore;
+  readonly dialNode: DialNode;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const longestPauseMs = 10_000;
+const askMs = 3_000;
+const transferMs = 60_000;
+/** The time between checkpoints, as a multiple of `checkAfterMs`. */
+const checkpointFactor = 10;
+
+export class CheckDuty {
+  readonly #options: CheckDutyOptions;
+  #address = "";
+  #check: TraceCheck | null = null;
+  /** The process of the last check, while it ends. */
+  #ending: Promise<void> = Promise.resolve();
+  #isLooking = false;
+  #nextLookMs = Infinity;
+  #misses = 0;
+  /** Hash of the last recorded checkpoint that was looked for. */
+  #soughtHash = "";
+  readonly #stopped = new AbortController();
+
+  constructor(options: CheckDutyOptions) {
+    this.#options = options;
+  }
+
+  /** Null: this node does not check. */
+  get status(): TraceCheckStatus | null {
+    return this.#check?.status ?? null;
+  }
+
+  /**
+   * `address` is that at which the daemon listens. A daemon that has just started has more urgent work than a check.
+   */
+  start(address: string): void {
+    const { config, clock } = this.#options;
+    this.#address = address;
+    if (config.traceCheck !== null) this.#run(config.traceCheck);
+    else if (config.checkCommand !== null) this.#nextLookMs = clock() + config.checkAfterMs;
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    const { config, replica, clock, log } = this.#options;
+    if (config.traceCheck !== null || this.#stopped.signal.aborted) return;
+    if (!isCheckOn(replica.machine)) return this.#end();
+    if (this.#isLooking || clock() < this.#nextLookMs) return;
+    this.#isLooking = true;
+    void this.#look()
+      .catch((error: unknown) => log.warn("it is not known who checks the traces", { error: String(error) }))
+      .finally(() => {
+        this.#isLooking = false;
+        this.#nextLookMs = clock() + Math.min(longestPauseMs, config.checkAfterMs);
+      });
+  }
+
+  /** Resolves when the process of the check has ended. */
+  stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#end();
+    return this.#ending;
+  }
+
+  async #look(): Promise<void> {
+    const { self, config, replica } = this.#options;
+    const { leader } = replica.raft;
+    // A violation stays in sight. Without a leader nothing is chosen: this node may be cut off.
+    if (leader === null || this.status?.state === "violation") return;
+    const { configuration } = committedConfiguration(replica.raft);
+    const candidates = checkCandidates(configuration, leader);
+    const rank = candidates.indexOf(self);
+    const turn = checkTurn({
+      rank,
+      before: await this.#statesOf(candidates.slice(0, Math.max(0, rank))),
+      misses: this.#misses,
+    });
+    this.#misses = turn === "run" || turn === "wait" ? this.#misses + 1 : 0;
+    if (turn === "stop") this.#end();
+    if (this.#check !== null || (rank < 0 && !isVoter(configuration, self))) return;
+    await this.#ending;
+    if (turn === "run") this.#soughtHash = "";
+    await this.#fetchCheckpoint([...candidates, ...allVoters(configuration).map(({ id }) => id)]);
+    if (turn === "run" && config.checkCommand !== null && isCheckOn(replica.machine)) this.#run(config.checkCommand);
+  }
+
+  /** Asks one after the other, until one of them checks. */
+  async #statesOf(nodes: readonly NodeId[]): Promise<readonly (string | null)[]> {
+    const states: (string | null)[] = [];
+    for (const node of nodes) {
+      const status = await this.#ask(node, (member) => member.cluster.nodeStatus({}));
+      states.push(status?.traceCheck?.state ?? null);
+      if (states.at(-1) === "following") break;
+    }
+    return states;
+  }
+
+  /** If no member has the checkpoint, as when a command of a user has recorded it, the one before it stays. */
+  async #fetchCheckpoint(holders: readonly NodeId[]): Promise<void> {
+    const { self, replica, checkpointStore } = this.#options;
+    const hash = listCheckpoints(replica.machine).at(-1)?.hash;
+    if (hash === undefined || hash === this.#soughtHash) return;
+    this.#soughtHash = hash;
+    const { signal } = this.#stopped;
+    for (const node of new Set(holders.filter((id) => id !== self))) {
+      if ((await checkpointStore.find(hash)) !== undefined) return;
+      await this.#ask(node, (member) =>
+        checkpointStore.store(hash, member.cluster.readCheckpoint({ hash }, { timeoutMs: transferMs, signal })),
+      );
+    }
+  }
+
+  /** Returns undefined after a failure. */
+  async #ask<T>(node: NodeId, request: (member: Connection) => Promise<T>): Promise<T | undefined> {
+    const { dialNode, log } = this.#options;
+    const member = this.#stopped.signal.aborted ? null : dialNode(node, askMs);
+    try {
+      return member === null ? undefined : await request(member);
+    } catch (error) {
+      log.debug("no answer about the check of traces", { member: node, error: String(error) });
+      return undefined;
+    } finally {
+      member?.close();
+    }
+  }
+
+  #run(command: readonly string[]): void {
+    const { config, checkpointStore, log } = this.#options;
+    if (this.#stopped.signal.aborted) return;
+    log.info("this node checks the traces of the cluster");
+    const every = ["--checkpoint-every", `${Math.ceil(config.checkAfterMs * checkpointFactor)}ms`];
+    this.#check = new TraceCheck([...command, ...every], log);
+    this.#check.start(this.#address, checkpointStore.directory);
+  }
+
+  #end(): void {
+    if (this.#check === null) return;
+    this.#ending = this.#check.stop();
+    this.#check = null;
+  }
+}
