@@ -20,6 +20,7 @@ export type PlainType =
   | { readonly kind: "count"; readonly most: number; readonly what: string }
   | { readonly kind: "duration"; readonly mostMs: number }
   | { readonly kind: "switch" }
+  | { readonly kind: "name" }
   | { readonly kind: "choice"; readonly options: readonly string[] }
   | { readonly kind: "text"; readonly mostBytes: number };
 
@@ -125,6 +126,10 @@ const table = {
   "start-within": {
     ...{ fields: ["startWithinMs"], needs: "nothing", type: duration },
     help: "If the worker has not confirmed the start after this time, the VM is started on another worker. [default: 5m]",
+  },
+  project: {
+    ...{ fields: ["project"], needs: "nothing", isKept: true, type: { kind: "name" } },
+    help: "Project against whose limits it counts.",
   },
   label: { fields: ["labels"], needs: "nothing", value: ({ labels = [] }) => labels },
   placement: {

@@ -19,6 +19,7 @@ const kinds = [
   "task",
   "trace",
   "user",
+  "project",
 ];
 
 export default class Events extends DaemonCommand {

@@ -50,6 +50,8 @@ import {
 } from "./state/write.ts";
 import type { Moment } from "./model/moment.ts";
 import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
+import { decideProject, withinLimits } from "./decisions/project.ts";
+import type { ProjectCommand } from "./model/project-record.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -226,6 +228,10 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
 }
 
 function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
+  return withinLimits(state, command, decideByKind(state, command, moment, newest));
+}
+
+function decideByKind(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
   const { index } = moment;
   if (state.cluster.size === 0 && command.kind !== "cluster-init") {
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
@@ -289,6 +295,7 @@ function decideOther(
   command:
     | AccessCommand
     | AddressReport
+    | ProjectCommand
     | TraceCommand
     | TraceViolation
     | UserCommand
@@ -321,6 +328,10 @@ function decideOther(
       return decideVoters(command);
     case "access":
       return accept({}, recordEvent({ ...command, kind: "access", text: "" }));
+    case "project-create":
+    case "project-set":
+    case "project-delete":
+      return decideProject(state, command);
     case "user-add":
     case "user-token":
     case "user-login":

@@ -52,6 +52,7 @@ import {
   specProblem,
   specShape,
 } from "./decisions/vm-spec.ts";
+import { projectShapes } from "./model/project-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -85,6 +86,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...operationShapes,
   ...imageShapes,
   ...credentialShapes,
+  ...projectShapes,
   ["kv-batch", shape({ kind: isKind, operations: operationsProblem })],
   [
     "vm-create",

@@ -873,6 +873,204 @@ export function readRemoveUserResponse(reader: Reader, end: number): RemoveUserR
   return { index };
 }
 
+export interface ProjectRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+  readonly limits: readonly ProjectResource[];
+}
+
+export function writeProjectRequest(writer: Writer, message: Init<ProjectRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+  for (const item of message.limits ?? []) writer.nested(26, writeProjectResource, item);
+}
+
+export function readProjectRequest(reader: Reader, end: number): ProjectRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  let limits: ProjectResource[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        (limits ??= []).push(reader.nested(readProjectResource));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name, limits: limits ?? none };
+}
+
+export interface ProjectResource {
+  readonly resource: string;
+  readonly isLimited: boolean;
+  readonly limit: number;
+  readonly used: number;
+}
+
+export function writeProjectResource(writer: Writer, message: Init<ProjectResource>): void {
+  if (message.resource) writer.string(10, message.resource);
+  if (message.isLimited) writer.bool(16, message.isLimited);
+  if (message.limit) writer.uint(24, message.limit);
+  if (message.used) writer.uint(32, message.used);
+}
+
+export function readProjectResource(reader: Reader, end: number): ProjectResource {
+  let resource: string = "";
+  let isLimited: boolean = false;
+  let limit: number = 0;
+  let used: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        resource = reader.string("resource");
+        break;
+      case 16:
+        isLimited = reader.bool();
+        break;
+      case 24:
+        limit = reader.uint();
+        break;
+      case 32:
+        used = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { resource, isLimited, limit, used };
+}
+
+export interface ProjectResponse {
+  readonly index: number;
+  readonly changed: boolean;
+  readonly project: ProjectView | null;
+}
+
+export function writeProjectResponse(writer: Writer, message: Init<ProjectResponse>): void {
+  if (message.index) writer.uint(8, message.index);
+  if (message.changed) writer.bool(16, message.changed);
+  if (message.project !== undefined && message.project !== null) writer.nested(26, writeProjectView, message.project);
+}
+
+export function readProjectResponse(reader: Reader, end: number): ProjectResponse {
+  let index: number = 0;
+  let changed: boolean = false;
+  let project: ProjectView | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        index = reader.uint();
+        break;
+      case 16:
+        changed = reader.bool();
+        break;
+      case 26:
+        project = reader.nested(readProjectView);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { index, changed, project };
+}
+
+export interface ProjectView {
+  readonly name: string;
+  readonly resources: readonly ProjectResource[];
+}
+
+export function writeProjectView(writer: Writer, message: Init<ProjectView>): void {
+  if (message.name) writer.string(10, message.name);
+  for (const item of message.resources ?? []) writer.nested(18, writeProjectResource, item);
+}
+
+export function readProjectView(reader: Reader, end: number): ProjectView {
+  let name: string = "";
+  let resources: ProjectResource[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        (resources ??= []).push(reader.nested(readProjectResource));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, resources: resources ?? none };
+}
+
+export interface ListProjectsRequest {
+  readonly read: Read | null;
+}
+
+export function writeListProjectsRequest(writer: Writer, message: Init<ListProjectsRequest>): void {
+  if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+}
+
+export function readListProjectsRequest(reader: Reader, end: number): ListProjectsRequest {
+  let read: Read | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        read = reader.nested(readRead);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { read };
+}
+
+export interface ListProjectsResponse {
+  readonly freshness: Freshness | null;
+  readonly projects: readonly ProjectView[];
+}
+
+export function writeListProjectsResponse(writer: Writer, message: Init<ListProjectsResponse>): void {
+  if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
+  for (const item of message.projects ?? []) writer.nested(18, writeProjectView, item);
+}
+
+export function readListProjectsResponse(reader: Reader, end: number): ListProjectsResponse {
+  let freshness: Freshness | null = null;
+  let projects: ProjectView[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        freshness = reader.nested(readFreshness);
+        break;
+      case 18:
+        (projects ??= []).push(reader.nested(readProjectView));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { freshness, projects: projects ?? none };
+}
+
 export interface LoginRequest {
   readonly name: string;
   readonly secret: string;
@@ -4460,6 +4658,7 @@ export interface VmCreateRequest {
   readonly failover: string;
   readonly bindsDisk: boolean;
   readonly replicas: number;
+  readonly project: string;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -4497,6 +4696,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.failover) writer.string(442, message.failover);
   if (message.bindsDisk) writer.bool(448, message.bindsDisk);
   if (message.replicas) writer.uint(456, message.replicas);
+  if (message.project) writer.string(466, message.project);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -4534,6 +4734,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let failover: string = "";
   let bindsDisk: boolean = false;
   let replicas: number = 0;
+  let project: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4639,12 +4840,15 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 456:
         replicas = reader.uint();
         break;
+      case 466:
+        project = reader.string("project");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, project };
 }
 
 export interface SharedFolder {
@@ -8681,6 +8885,34 @@ export const clusterMethods = {
     [false, false] as const,
     [writeRemoveUserRequest, readRemoveUserRequest],
     [writeRemoveUserResponse, readRemoveUserResponse],
+  ),
+  createProject: method(
+    "/blixard.v1.Cluster/CreateProject",
+    ["admin"],
+    [false, false] as const,
+    [writeProjectRequest, readProjectRequest],
+    [writeProjectResponse, readProjectResponse],
+  ),
+  setProject: method(
+    "/blixard.v1.Cluster/SetProject",
+    ["admin"],
+    [false, false] as const,
+    [writeProjectRequest, readProjectRequest],
+    [writeProjectResponse, readProjectResponse],
+  ),
+  deleteProject: method(
+    "/blixard.v1.Cluster/DeleteProject",
+    ["admin"],
+    [false, false] as const,
+    [writeProjectRequest, readProjectRequest],
+    [writeProjectResponse, readProjectResponse],
+  ),
+  listProjects: method(
+    "/blixard.v1.Cluster/ListProjects",
+    ["viewer"],
+    [false, false] as const,
+    [writeListProjectsRequest, readListProjectsRequest],
+    [writeListProjectsResponse, readListProjectsResponse],
   ),
   login: method(
     "/blixard.v1.Cluster/Login",

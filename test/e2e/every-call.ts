@@ -125,6 +125,11 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Vm.List", () => command("vm", "list", "--context", name));
   await row("Cluster.SetUserRole", () => cluster.setUserRole({ ...newId(), name, role: "operator" }));
   await row("Cluster.ListUsers", () => cluster.listUsers({ read }));
+  await row("Cluster.CreateProject", () => cluster.createProject({ ...newId(), name }));
+  const limits = [{ resource: "vms", isLimited: true, limit: 1 }];
+  await row("Cluster.SetProject", () => cluster.setProject({ ...newId(), name, limits }));
+  await row("Cluster.ListProjects", () => cluster.listProjects({ read }));
+  await row("Cluster.DeleteProject", () => cluster.deleteProject({ ...newId(), name }));
   await row("Cluster.RemoveUser", () => cluster.removeUser({ ...newId(), name }));
 }
 

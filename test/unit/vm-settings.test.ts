@@ -77,6 +77,8 @@ function plainSample(type: PlainType): string {
       return "=7h";
     case "switch":
       return "";
+    case "name":
+      return "=shop";
     case "choice":
       return `=${type.options.at(-1)}`;
     case "text":
@@ -104,6 +106,7 @@ class Stage {
       ...worker("n1", { drivers: ["qemu"], cpus: 8, memoryMib: 4_096, diskMib: 999 }),
       bridges: ["br0"],
     } as never);
+    this.log.accept({ kind: "project-create", name: name("shop"), limits: {} });
     // It has room for a second copy, but not for the VM.
     this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
     for (const [at, image] of ["first", "second"].entries()) {

@@ -25,7 +25,7 @@ import type { At, Step } from "./golden-log.ts";
 /** The commands of the first release, whose program applies these steps. */
 type LaterCommand =
   | AccessCommand
-  | Extract<Command, { kind: "worker-report" | "lease-off" | "survivor-report" }>
+  | Extract<Command, { kind: "worker-report" | "lease-off" | "survivor-report" | `project-${string}` }>
   | VolumeCommand
   | CredentialCommand
   | UserCommand

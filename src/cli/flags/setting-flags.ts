@@ -12,7 +12,7 @@ import { cloudInitFlags, cloudInitOf } from "./cloud-init-flags.ts";
 import { completes } from "./completes.ts";
 import { type ImageReference, parseImage } from "./image-reference.ts";
 import { lifeFlags, lifeOf, restartFlag } from "./life-flags.ts";
-import { parseWholeNumber } from "./name.ts";
+import { parseWholeNumber, parseName } from "./name.ts";
 import { networkFields, parseNic } from "./network.ts";
 import { parseNewDisk } from "./new-disk.ts";
 import { pairFlag } from "./pair.ts";
@@ -22,7 +22,7 @@ import { diskBounds, memoryBounds, parseMebibytes } from "./size.ts";
 
 type PlainFlags = { readonly [Name in PlainName]: Interfaces.OptionFlag<VmSpec[FieldOf<Name>]> };
 
-function plainFlag({ type, help: description }: PlainSetting): object {
+function plainFlag({ name, type, help: description }: PlainSetting): object {
   switch (type.kind) {
     case "count": {
       const parse = async (text: string): Promise<number> => parseWholeNumber(text, type.what, 0, type.most);
@@ -32,6 +32,10 @@ function plainFlag({ type, help: description }: PlainSetting): object {
       return durationFlag({ description });
     case "switch":
       return Flags.boolean({ description });
+    case "name": {
+      const parse = async (text: string): Promise<string> => text && parseName(text, name);
+      return Flags.custom<string>({ parse })({ description, helpValue: "NAME" });
+    }
     case "choice":
       return Flags.string({ description, options: [...type.options] });
     case "text":

@@ -7,6 +7,7 @@ import { serviceChanged } from "../../cli/views/service-view.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { changeVm } from "../../cli/work/vm-wait.ts";
+import { projectFlag } from "../../cli/flags/project-flags.ts";
 
 /** The flags that describe a service. */
 export const serviceFlags = {
@@ -15,15 +16,16 @@ export const serviceFlags = {
   restart: restartFlag({ description: "Restart policy.", default: "on-failure" }),
   ...lifeFlags,
   ...placementFlags,
+  project: projectFlag,
 };
 
 export type ServiceFlags = Interfaces.InferredFlags<typeof serviceFlags>;
 
 /** Builds the request from the flags. Without a program, an existing service starts. */
 export function serviceSpecOf(name: string, flags: ServiceFlags, argv: readonly string[]): Init<VmCreateRequest> {
-  const { env, cwd = "", cpus, memory: memoryMib, node = "" } = flags;
+  const { env, cwd = "", cpus, memory: memoryMib, node = "", project = "" } = flags;
   const run = argv.length === 0 ? null : { argv, env, cwd };
-  return { name, run, cpus, memoryMib, node, ...lifeOf(flags), ...placementOf(flags) };
+  return { name, run, cpus, memoryMib, node, project, ...lifeOf(flags), ...placementOf(flags) };
 }
 
 export default class ServiceStart extends DaemonCommand {

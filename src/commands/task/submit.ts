@@ -7,6 +7,7 @@ import { placementFlags, placementOf } from "../../cli/flags/placement-flags.ts"
 import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
 import { awaitTask } from "../../cli/work/task-wait.ts";
 import { UserError } from "../../errors.ts";
+import { projectFlag } from "../../cli/flags/project-flags.ts";
 
 export default class TaskSubmit extends DaemonCommand {
   static override summary = "Submit a task: a program that a worker runs to its end.";
@@ -41,6 +42,7 @@ export default class TaskSubmit extends DaemonCommand {
     }),
     node: nodeFlag({ description: "Worker to run it on first, by name or id." }),
     ...placementFlags,
+    project: projectFlag,
     wait: Flags.boolean({ description: "Wait until the task has ended, with progress on stderr.", allowNo: true }),
   };
 
@@ -75,6 +77,7 @@ export default class TaskSubmit extends DaemonCommand {
       memoryMib,
       node,
       taskTimeoutMs,
+      project: flags.project ?? "",
       ...retries,
       ...placementOf(flags),
     };

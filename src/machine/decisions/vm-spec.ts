@@ -57,6 +57,8 @@ function checkOf(type: PlainType): Check {
       return isCount(1, type.mostMs);
     case "switch":
       return isBoolean;
+    case "name":
+      return isName;
     case "choice":
       return isOneOf(...type.options);
     case "text":

@@ -10,6 +10,7 @@ import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
 import type { ImageCommand } from "./image-record.ts";
 import type { DriverName, HealthFound, Name, NodeId, SpecPatch, VmExit, VmObserved, VmSpec } from "./records.ts";
+import type { ProjectCommand } from "./project-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -355,6 +356,7 @@ export type Command =
   | VoterCommand
   | ImageCommand
   | CredentialCommand
+  | ProjectCommand
   | UserCommand;
 
 /** A command with the id of its request. */

@@ -22,6 +22,7 @@ import type {
 } from "./records.ts";
 import type { CheckpointRecord } from "./checkpoint-record.ts";
 import type { ValuesOf, WordingName } from "../texts/wording.ts";
+import type { ProjectRecord } from "./project-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =
@@ -32,6 +33,7 @@ export type Write =
   | { readonly table: "worker"; readonly key: NodeId; readonly record: WorkerRecord | null }
   | { readonly table: "image"; readonly key: string; readonly record: ImageRecord | null }
   | { readonly table: "copy"; readonly key: string; readonly record: CopyRecord | null }
+  | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }
   | { readonly table: "credential"; readonly key: string; readonly record: CredentialRecord | null }
   | { readonly table: "authority"; readonly key: string; readonly record: AuthorityRecord | null }
   | { readonly table: "checkpoint"; readonly key: string; readonly record: CheckpointRecord | null }

@@ -97,7 +97,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a second copy, projects have limits, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -106,18 +106,22 @@ export const levels: Readonly<Record<number, Level>> = {
       "volume-in-sync",
       "volume-exclude",
       "check-set",
+      "project-create",
+      "project-set",
+      "project-delete",
     ],
     fields: [
       "vm-report.interrupted",
       "vm-create.spec.cpu",
       "vm-create.spec.failover",
+      "vm-create.spec.project",
       "vm-create.spec.replicas",
       "vm-set.settings",
       "vm-set.volumes",
       "vm-carry.guest",
       "worker-register.qemu",
     ],
-    tables: [],
+    tables: ["project"],
     entryKinds: [],
   },
 };
@@ -163,6 +167,9 @@ export const volumeTraceLevel = 5;
 
 /** From this level on, a member checks the traces of the cluster, unless that is switched off. */
 export const checkLevel = 5;
+
+/** From this level on, workloads can belong to projects (`project-record.ts`). */
+export const projectLevel = 5;
 
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;

@@ -59,6 +59,8 @@ export interface VmSpec {
   readonly failover?: "never" | "lease";
   /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
   readonly replicas?: number;
+  /** The project against whose limits it counts. */
+  readonly project?: string;
   /** What the guest sets up at its first boot, if its image has cloud-init. */
   readonly cloudInit?: CloudInit;
   /** The VM has no image: it boots from its own disk. `image` is `default`, and means nothing. */
@@ -366,6 +368,7 @@ export type EventKind =
   | "task"
   | "trace"
   | "user"
+  | "project"
   | "access"
   | "key";
 

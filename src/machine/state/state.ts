@@ -34,6 +34,7 @@ import { SortedKeys } from "../tables/sorted-keys.ts";
 import { SplitMap } from "../tables/split-map.ts";
 import { Table, type ReadableTable, type RowCodec } from "../tables/table.ts";
 import { viewCopy, viewReservation, viewVm, type Usage } from "./views.ts";
+import type { ProjectRecord } from "../model/project-record.ts";
 
 export type Mark =
   | "timeMs"
@@ -61,6 +62,7 @@ export interface MachineState {
   readonly images: ReadableTable<ImageRecord>;
   /** Copies of volumes other than the primary ones, by `copyKey`. */
   readonly copies: ReadableTable<CopyRecord>;
+  readonly projects: ReadableTable<ProjectRecord>;
   /** By subject, such as `node/UUID`. */
   readonly credentials: ReadableTable<CredentialRecord>;
   /** By the SHA-256 of the public key. */
@@ -84,6 +86,8 @@ export interface MachineState {
   readonly userSessions: ReadonlyMap<string, readonly Session[]>;
   /** View: resources in use on each worker. */
   readonly usage: ReadonlyMap<NodeId, Usage>;
+  /** View: what the workloads of each project take of its limits. */
+  readonly projectUsage: ReadonlyMap<string, Usage>;
   /** View: names of the VMs for which a node must take an action. */
   readonly needingAction: ReadonlyMap<NodeId, ReadonlySet<string>>;
   /** View: for each worker, the names of its VMs that are not at rest. It need not look at the others. */
@@ -124,6 +128,7 @@ export interface Store extends MachineState {
   readonly tokens: Table<TokenRecord>;
   readonly images: Table<ImageRecord>;
   readonly copies: Table<CopyRecord>;
+  readonly projects: Table<ProjectRecord>;
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
   readonly checkpoints: Table<CheckpointRecord>;
@@ -134,6 +139,7 @@ export interface Store extends MachineState {
   readonly singleUse: Map<string, Session>;
   readonly userSessions: Map<string, readonly Session[]>;
   readonly usage: Map<NodeId, Usage>;
+  readonly projectUsage: Map<string, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly active: Map<NodeId, Set<string>>;
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
@@ -253,6 +259,7 @@ export function* rowsOf(state: MachineState): Generator<RowText> {
     store.kv,
     store.leases,
     store.marks,
+    store.projects,
     store.reservations,
   ])
     yield* table.stored();
@@ -282,6 +289,7 @@ function emptyStore(): Store {
     tokens: new Table("token", json<TokenRecord>(), sum),
     images: new Table("image", json<ImageRecord>(), sum),
     copies: new Table("copy", json<CopyRecord>(), sum),
+    projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),
     checkpoints: new Table("checkpoint", json<CheckpointRecord>(), sum),
@@ -292,6 +300,7 @@ function emptyStore(): Store {
     singleUse: new Map(),
     userSessions: new Map(),
     usage: new Map(),
+    projectUsage: new Map(),
     needingAction: new Map(),
     active: new Map(),
     vmsByMark: new Map(),
@@ -343,6 +352,9 @@ function loadRow(store: Store, table: string, key: string, text: string): void {
       return;
     case "copy":
       return viewCopy(store, undefined, store.copies.load(key, text));
+    case "project":
+      store.projects.load(key, text);
+      return;
     case "credential":
       store.credentials.load(key, text);
       return;

@@ -13,6 +13,7 @@ import type { ReservationRecord } from "../model/reservation.ts";
 import { type CopyRecord, hasVolume } from "../model/volume-record.ts";
 import { holdsPlace, isOver } from "../model/task-state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
+import { shareOf } from "../model/project-record.ts";
 
 /** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
 export interface Usage {
@@ -25,6 +26,7 @@ export interface Usage {
 export const noUsage: Usage = { cpus: 0, memoryMib: 0, diskMib: 0, vms: 0 };
 
 interface VmViews {
+  readonly projectUsage: Map<string, Usage>;
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly active: Map<NodeId, Set<string>>;
@@ -79,10 +81,18 @@ function viewArrival({ usage }: VmViews, { migration, spec }: VmRecord, sign: 1 
     addUsage(usage, migration.disk.to, { ...noUsage, diskMib: sign * usedMib(spec) });
 }
 
+function viewProject({ projectUsage }: VmViews, vm: VmRecord, sign: 1 | -1): void {
+  if (vm.spec.project === undefined) return;
+  const { cpus, memoryMib, diskMib, vms } = shareOf(vm);
+  const share = { cpus: sign * cpus, memoryMib: sign * memoryMib, diskMib: sign * diskMib, vms: sign * vms };
+  addUsage(projectUsage, vm.spec.project, share);
+}
+
 /** Updates the views after a change of a VM from `before` to `after`. Undefined means that there is no record. */
 export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRecord | undefined): void {
   if (before !== undefined) {
     viewArrival(views, before, -1);
+    viewProject(views, before, -1);
     if (holdsPlace(before)) for (const node of holders(before)) countVm(views, before, node, -1);
     views.waiting.delete(before.spec.name);
     views.finished.delete(before.spec.name);
@@ -95,6 +105,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   }
   if (after !== undefined) {
     viewArrival(views, after, 1);
+    viewProject(views, after, 1);
     if (holdsPlace(after)) for (const node of holders(after)) countVm(views, after, node, 1);
     if (isOver(after)) views.finished.add(after.spec.name);
     if (after.owner === "" && after.desired === "running" && after.observed === "pending")

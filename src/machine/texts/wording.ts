@@ -22,6 +22,7 @@ import { traceWordings } from "./trace-wording.ts";
 import { networkWordings } from "./network-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
+import { projectWordings } from "./project-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -33,6 +34,7 @@ const wordings = {
   ...settingsWordings,
   ...traceWordings,
   ...processorWordings,
+  ...projectWordings,
 };
 
 /** Wordings of the first release that differ from the present ones, for clusters at level 1. Never change them. */

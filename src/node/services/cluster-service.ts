@@ -32,6 +32,7 @@ import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./watch-service.ts";
 import { groupStatus } from "./views.ts";
+import type { ProjectHandlers } from "./project-service.ts";
 
 export interface ClusterServiceParts extends BackupParts {
   readonly membership: () => Membership;
@@ -50,7 +51,9 @@ export interface ClusterServiceParts extends BackupParts {
   readonly stopSoon: (reason: string) => void;
 }
 
-export function clusterService(parts: ClusterServiceParts): Omit<ServiceHandlers["cluster"], keyof UserHandlers> {
+type ClusterHandlers = Omit<ServiceHandlers["cluster"], keyof UserHandlers | keyof ProjectHandlers>;
+
+export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
   const { replica, self, clusterId, epoch } = parts;
   return {
     ...daemonItself(parts),

@@ -17,7 +17,7 @@ import type { VmServiceParts } from "./vm-service-parts.ts";
 import { readAs } from "./service-parts.ts";
 import { consoleOf } from "./console-stream.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
-import { programOf, programSpecOf } from "./requested-spec.ts";
+import { programOf, programSpecOf, requireLevelOfSettings } from "./requested-spec.ts";
 import { planOf } from "./vm-plan.ts";
 
 export function serviceService(parts: VmServiceParts): ServiceHandlers["service"] {
@@ -106,5 +106,6 @@ function createProgram(
 ): Extract<VmCommand, { kind: "vm-create" }> {
   const { node } = request;
   const spec = programSpecOf(kind, request, run);
+  requireLevelOfSettings(parts, spec);
   return { kind: "vm-create", spec, uuid: uuidOf(request.request), start: true, ...placeAskedFor(parts, "node", node) };
 }

@@ -50,7 +50,7 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
 }
 
 /** Throws if the cluster is below the level that has introduced a plain setting of the specification. */
-function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
+export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
   for (let level = lastLevel; level > levelOf(parts.replica.machine); level -= 1) {
     const added = laterFields(level - 1, "vm-create");
     const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));

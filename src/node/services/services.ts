@@ -35,6 +35,7 @@ import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
 import type { CopyLinks } from "../worker/copy-links.ts";
+import { projectHandlers } from "./project-service.ts";
 
 export interface DaemonParts extends BackupParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -84,7 +85,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     localPid: (uuid: string) => parts.handleOf(uuid)?.identity.pid ?? 0,
   };
   return {
-    cluster: { ...clusterService(parts), ...userHandlers(parts) },
+    cluster: { ...clusterService(parts), ...userHandlers(parts), ...projectHandlers(parts) },
     kv: kvService(parts),
     vm: vmService(vm),
     service: serviceService(vm),

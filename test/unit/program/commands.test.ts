@@ -35,6 +35,7 @@ const promised = {
   image: ["import", "inspect", "list", "pull", "remove"],
   kv: ["batch", "cas", "delete", "get", "ls", "put", "put-if-absent", "watch"],
   node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
+  project: ["create", "set", "list", "delete"],
   raft: ["status"],
   reservation: ["list"],
   service: ["list", "logs", "migrate", "remove", "restart", "start", "status", "stop"],

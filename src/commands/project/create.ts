@@ -1,0 +1,21 @@
+import { limitFlags, limitsOf, projectArgument } from "../../cli/flags/project-flags.ts";
+import { DaemonCommand } from "../../cli/session/command.ts";
+import { projectChanged } from "../../cli/views/project-view.ts";
+
+export default class ProjectCreate extends DaemonCommand {
+  static override summary = "Create a project: VMs, services and tasks that share limits.";
+  static override description =
+    "Workloads join it with --project. Stopped VMs count, too, so a limit never refuses a start or a failover.";
+  static override examples = ["<%= config.bin %> project create web --cpus 32 --memory 64GiB --vms 50"];
+  static override args = { name: projectArgument };
+  static override flags = limitFlags;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parse(ProjectCreate);
+    const asked = { name: args.name, limits: limitsOf(flags) };
+    const answer = await this.daemon(flags).write((daemon, request, options) =>
+      daemon.cluster.createProject({ request, ...asked }, options),
+    );
+    await this.print(flags, projectChanged(args.name, "created", answer));
+  }
+}
