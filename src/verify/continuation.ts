@@ -21,7 +21,7 @@ export class Continuation {
   /** The checkpoint at which the check begins, or undefined if it begins with the first line. */
   readonly from: Checkpoint | undefined;
   #previous: string;
-  readonly #nodes: ReadonlyMap<string, CheckpointNode>;
+  readonly #nodes: Map<string, CheckpointNode>;
   /** The next checkpoint, if there were new lines and all were accepted. */
   next: CheckpointContent | undefined;
   readonly #chains = new Map<string, { readonly name: string; readonly chain: LineChain }>();
@@ -59,6 +59,18 @@ export class Continuation {
   /** Returns whether `add` would say that the line was checked before. */
   wasChecked({ node, seq }: TraceLine): boolean {
     return seq <= this.readUpTo(node);
+  }
+
+  /**
+   * Returns true if a node has restarted without lines that were checked before, so that this line has the number of
+   * one of them. It and the later ones then count as new.
+   */
+  rewind({ node, seq, incarnation }: TraceLine): boolean {
+    const start = this.#nodes.get(node);
+    if (start === undefined || seq > start.seq || incarnation <= (start.incarnation ?? Infinity)) return false;
+    this.#nodes.set(node, { ...start, seq: seq - 1 });
+    this.#chains.set(node, { name: start.name, chain: new LineChain() });
+    return true;
   }
 
   addNode(node: string, name: string): void {

@@ -9,6 +9,8 @@ export interface TracePosition {
   /** Number of the last line before this place. */
   readonly seq: number;
   readonly clock: number;
+  /** Older checkpoints lack it. */
+  readonly incarnation?: number;
   /** SHA-256 of the previous hash and this line; for the first line the previous hash is empty. */
   readonly hash: string;
   /** The file that contains the line: the number of its first line, and the hash before it. */
@@ -22,6 +24,7 @@ export class LineChain {
   readonly #start: TracePosition;
   #seq = 0;
   #clock = 0;
+  #incarnation = 0;
   #hash = "";
   #file = beginning.file;
 
@@ -31,7 +34,7 @@ export class LineChain {
 
   get position(): TracePosition {
     if (this.#seq < this.#start.seq) return this.#start;
-    return { seq: this.#seq, clock: this.#clock, hash: this.#hash, file: this.#file };
+    return { seq: this.#seq, clock: this.#clock, incarnation: this.#incarnation, hash: this.#hash, file: this.#file };
   }
 
   /** Adds the next line. Returns true if it was checked before. Throws `TraceFault` if it differs from what was. */
@@ -41,6 +44,7 @@ export class LineChain {
     this.#hash = createHash("sha256").update(this.#hash).update(text).digest("hex");
     this.#seq = line.seq;
     this.#clock = line.clock;
+    this.#incarnation = line.incarnation;
     if (line.seq === seq && this.#hash !== hash) {
       const what = "the file does not contain the lines that were checked before the checkpoint";
       throw new TraceFault(

@@ -15,6 +15,7 @@ import { traceFileName } from "../../src/trace/trace-file-name.ts";
 import { type Followed, type FollowState, followTraces } from "../../src/verify/follow/follow.ts";
 import type { MemberCopy } from "../../src/verify/follow/trace-source.ts";
 import { specDirectory } from "./specification.ts";
+import { Continuation } from "../../src/verify/continuation.ts";
 
 /** The lines of a node, each with the round before which it was written. */
 type Timed = readonly { readonly round: number; readonly line: TraceLine }[];
@@ -35,7 +36,11 @@ function simulated(seed: number, faults: "swarm" | readonly ["crash"]): Run {
 type Presence = (node: string, round: number) => "answers" | "silent" | "removed";
 
 /** Follows a run until a verdict, or until nothing changes after its last round. */
-async function follow(run: Run, presence: Presence): Promise<Followed & { readonly states: readonly FollowState[] }> {
+async function follow(
+  run: Run,
+  presence: Presence,
+  more: { continuation?: Continuation } = {},
+): Promise<Followed & { readonly states: readonly FollowState[] }> {
   const directory = mkdtempSync(join(tmpdir(), "blixard-silent-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const lastRound = Math.max(...[...run.values()].map((lines) => lines.at(-1)?.round ?? 0));
@@ -65,7 +70,7 @@ async function follow(run: Run, presence: Presence): Promise<Followed & { readon
   };
   const followed = await followTraces({
     ...{ paths: [directory], source: { roundMs: 0, fetch }, specDirectory, signal: stop.signal },
-    ...{ patienceMs: 0 },
+    ...{ patienceMs: 0, ...more },
     onState: (state) => {
       states.push(state);
       if (round > lastRound + 50 && state.lines === states.at(-10)?.lines) stop.abort();
@@ -139,6 +144,25 @@ test.each(seeds(1).flatMap((seed) => ["removed", "lost", "lost by the node only"
     expect(followed.verdict).toMatchObject({ lines: linesOf(changed), warnings: [expect.stringContaining("gap")] });
   },
 );
+
+test("a node has lost lines that a checkpoint includes: the gap is named, and the check goes on", async () => {
+  const run = simulated(1, ["crash"]);
+  const { node, at } = restartIn(run);
+  const lines = run.get(node)!;
+  const first = new Continuation();
+  const before = [...run].map(
+    ([id, own]) => [id, own.filter(({ line }) => line.clock < lines[at]!.line.clock)] as const,
+  );
+  expect(reasonOf(await follow(new Map(before), () => "answers", { continuation: first }))).toBe("");
+  const later = lines.slice(at).map(({ line }) => ({ round: 0, line: { ...line, seq: line.seq - 60 } }));
+  const all = new Map(
+    [...run].map(([id, own]) => [id, id === node ? later : own.map(({ line }) => ({ round: 0, line }))]),
+  );
+  const continuation = new Continuation({ ...first.next!, number: 1, hash: "" });
+  const followed = await follow(all, () => "answers", { continuation });
+  expect(reasonOf(followed)).toBe("");
+  expect(followed.verdict).toMatchObject({ warnings: [expect.stringContaining("as after a power cut")] });
+});
 
 test("a wrong line is found while another node is silent", async () => {
   const run = simulated(1, ["crash"]);

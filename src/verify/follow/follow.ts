@@ -258,6 +258,8 @@ class Follower {
   #take(placed: PlacedLine): Refusal | undefined {
     const { continuation, source } = this.#options;
     const { line } = placed;
+    if (source !== undefined && continuation?.rewind(line) === true)
+      this.#checker.loseTrack(line.node, `the node has lost its lines from ${line.seq} on, as after a power cut`);
     if (continuation?.wasChecked(line) !== true) {
       const gap = line.event === "Header" ? this.#traces.of(line.node)?.gapBefore(placed) : undefined;
       if (gap !== undefined) this.#checker.loseTrack(line.node, gap);
