@@ -176,8 +176,10 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
   }
 }
 
+/** The request names only the VM. After the end of this process, it would unlink the next one. */
 function* unlink(worker: Worker, running: Process): Steps {
-  if (ownVm(worker, running) !== undefined) traceDisk(worker, running, { event: "UnlinkCopy" });
+  if (ownVm(worker, running) === undefined) return;
+  traceDisk(worker, running, { event: "UnlinkCopy" });
   yield* request(worker, { kind: "unlink-copy", uuid: running.uuid });
   running.mayBeLinked = false;
 }

@@ -73,6 +73,16 @@ test("the copy stays in sync when the process ends", () => {
   expect(copy().state).toBe("in-sync");
 });
 
+test("a late answer to an exclusion does not unlink a later process", () => {
+  run.succeed("link-copy");
+  run.held.add("submit");
+  run.succeed("watch-link", "it hangs");
+  run.held.delete("submit");
+  run.end("db", exited("crash"));
+  expect(ofCopy(run.ask({ kind: "vm-start", name: db }))).toEqual(["submit volume-exclude", "launch", "link-copy"]);
+  expect(ofCopy(run.succeed("submit", { ok: true, index: 1, value: {} }))).toEqual([]);
+});
+
 test("only the owner may fill the copy, and only while it is excluded", () => {
   const asked = { uuid, owner: "n1", since: copy().sinceIndex };
   const may = (self: string, change: object = {}): boolean => mayFill(run.log.state, self, { ...asked, ...change });
