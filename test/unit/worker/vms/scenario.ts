@@ -96,14 +96,14 @@ export class Scenario {
 
   /** Completes a held request. */
   succeed(kind: Kind, result?: Result): readonly string[] {
-    return this.handle({ kind: "done", id: this.#idOf(kind), result });
+    return this.handle({ kind: "done", id: this.idOf(kind), result });
   }
 
   fail(kind: Kind, reason: string): readonly string[] {
-    return this.handle({ kind: "failed", id: this.#idOf(kind), reason });
+    return this.handle({ kind: "failed", id: this.idOf(kind), reason });
   }
 
-  #idOf(kind: Kind): number {
+  idOf(kind: Kind): number {
     const id = this.#open.get(kind);
     if (id === undefined) throw new Error(`nothing waits for ${kind}`);
     return id;

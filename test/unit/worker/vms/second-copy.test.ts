@@ -77,10 +77,11 @@ test("a late answer to an exclusion does not unlink a later process", () => {
   run.succeed("link-copy");
   run.held.add("submit");
   run.succeed("watch-link", "it hangs");
+  const id = run.idOf("submit");
   run.held.delete("submit");
   run.end("db", exited("crash"));
   expect(ofCopy(run.ask({ kind: "vm-start", name: db }))).toEqual(["submit volume-exclude", "launch", "link-copy"]);
-  expect(ofCopy(run.succeed("submit", { ok: true, index: 1, value: {} }))).toEqual([]);
+  expect(ofCopy(run.handle({ kind: "done", id, result: { ok: true, index: 1, value: {} } }))).toEqual([]);
 });
 
 test("only the owner may fill the copy, and only while it is excluded", () => {
