@@ -69,15 +69,6 @@ async function longestGapMs(path: string, done: Promise<unknown>): Promise<numbe
   return longestMs;
 }
 
-/** Resolves when the guest has written after the exclusion of the copy, which removes the directory of its link. */
-async function writesAlone(volume: string): Promise<void> {
-  const link = join(volume, "../link/link.json");
-  const [first, end] = [statSync(link).mtimeMs, Date.now() + waitMs];
-  while (statSync(link, { throwIfNoEntry: false })?.mtimeMs === first && Date.now() < end) await delay(1);
-  for (const sinceMs = Date.now(); statSync(volume).mtimeMs < sinceMs && Date.now() < end;) await delay(1);
-  await delay(2);
-}
-
 async function failCopy(): Promise<void> {
   const { uuid, ownerName, secondCopy } = await cluster.vm("two");
   const volume = join(cluster.node(ownerName).dataDir, "vms", uuid, "disk.raw");
@@ -89,16 +80,15 @@ async function failCopy(): Promise<void> {
     ["the copy dies", "SIGKILL"],
     ["the copy hangs", "SIGSTOP"],
   ] as const) {
-    const [gaps, linkGaps]: [number[], number[]] = [[], []];
+    const gaps: number[] = [];
     for (let round = 0; round < rounds; round++) {
       // QEMU reports at most one failure of a copy in a second.
       await delay(2_000);
       if (signal !== undefined) for (const { pid } of servers()) killIfThere(pid, signal);
-      gaps.push(await longestGapMs(volume, signal === undefined ? delay(2_000) : writesAlone(volume)));
-      if (signal !== undefined) linkGaps.push(await longestGapMs(volume, copyIs("in-sync")));
+      const repaired = signal === undefined ? delay(2_000) : copyIs("behind").then(() => copyIs("in-sync"));
+      gaps.push(await longestGapMs(volume, repaired));
     }
-    const text = (all: number[]): string => `${Math.round(median(all))} ms, at most ${Math.round(Math.max(...all))} ms`;
-    log(`${title}: no write for ${text(gaps)}${linkGaps.length === 0 ? "" : `; in the repair ${text(linkGaps)}`}`);
+    log(`${title}: no write for ${Math.round(median(gaps))} ms, at most ${Math.round(Math.max(...gaps))} ms`);
   }
 }
 
