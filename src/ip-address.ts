@@ -55,3 +55,25 @@ export function isLocalOnly({ family, value }: IpAddress): boolean {
   if (family === 4) return value >> 16n === 0xa9fen || value >> 24n === 127n;
   return value >> 119n === 0x1fdn || value === 1n; // fe80::/10 and fec0::/10
 }
+
+/** Returns an address such as `10.0.0.5/24` without its prefix length. */
+export function hostOf(address: string): string {
+  return address.split("/")[0] as string;
+}
+
+/** The text must be an IPv4 address. */
+export function ipv4Number(text: string): number {
+  return text.split(".").reduce((sum, word) => sum * 256 + Number(word), 0);
+}
+
+export function ipv4Text(number: number): string {
+  return [24, 16, 8, 0].map((shift) => (number >>> shift) & 255).join(".");
+}
+
+/** Returns an IPv4 address with its prefix length, such as `10.0.0.5/24`, and the range in which it lies. */
+export function rangeOf(text: string): Readonly<Record<"address" | "bits" | "size" | "first" | "last", number>> {
+  const [address, bits] = [ipv4Number(hostOf(text)), Number(text.split("/")[1])];
+  const size = 2 ** (32 - bits);
+  const first = address - (address % size);
+  return { address, bits, size, first, last: first + size - 1 };
+}

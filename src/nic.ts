@@ -1,5 +1,6 @@
 /** Network interfaces of VMs, as all parts of the program see them. */
 
+import { hostOf } from "./ip-address.ts";
 import type { Nic, VmSpec } from "./machine/model/records.ts";
 
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
@@ -20,12 +21,31 @@ export function nicsOf({ driver, network, nics }: Pick<VmSpec, "driver" | "netwo
   ];
 }
 
+/** Returns whether the interface is in a private network, which workers carry between their machines. */
+export function isOverlay({ network, bridge }: Nic): boolean {
+  return network !== undefined && bridge === undefined;
+}
+
+export function isOnUserNetwork({ network, bridge }: Nic): boolean {
+  return network === undefined && bridge === undefined;
+}
+
+/** Returns the interface to which the published ports of every worker lead. Without one, only the owner has them. */
+export function portNic({ nics }: Pick<VmSpec, "nics">): Nic | undefined {
+  return nics?.find(isOverlay);
+}
+
 /**
  * Returns the MAC address of the interface at this place. By default it is derived from the uuid, so that a VM has the
- * same address on every worker.
+ * same address on every worker. In a private network it contains the IPv4 address, so it is as unique as that.
  */
-export function macOf({ mac }: Nic, place: number, uuid: string): string {
+export function macOf(nic: Nic, place: number, uuid: string): string {
+  const { mac, addresses: [address] = [] } = nic;
   if (mac !== undefined) return mac;
+  if (isOverlay(nic) && address !== undefined) {
+    const bytes = hostOf(address).split(".");
+    return `52:56:${bytes.map((byte) => Number(byte).toString(16).padStart(2, "0")).join(":")}`;
+  }
   const digits = uuid.replaceAll("-", "").slice(-6);
   return `52:54:0${place}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
 }

@@ -20,6 +20,7 @@ const kinds = [
   "trace",
   "user",
   "project",
+  "network",
 ];
 
 export default class Events extends DaemonCommand {

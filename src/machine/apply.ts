@@ -52,6 +52,8 @@ import type { Moment } from "./model/moment.ts";
 import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
 import { decideProject, withinLimits } from "./decisions/project.ts";
 import type { ProjectCommand } from "./model/project-record.ts";
+import { decideNetwork } from "./decisions/network.ts";
+import type { NetworkCommand } from "./model/network-record.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -296,6 +298,7 @@ function decideOther(
     | AccessCommand
     | AddressReport
     | ProjectCommand
+    | NetworkCommand
     | TraceCommand
     | TraceViolation
     | UserCommand
@@ -332,6 +335,9 @@ function decideOther(
     case "project-set":
     case "project-delete":
       return decideProject(state, command);
+    case "network-create":
+    case "network-delete":
+      return decideNetwork(state, command);
     case "user-add":
     case "user-token":
     case "user-login":

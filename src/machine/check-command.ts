@@ -33,7 +33,7 @@ import {
 import { credentialShapes } from "./model/credential-record.ts";
 import { imageShapes, manifestProblem } from "./model/image-record.ts";
 import { isLabels } from "./model/labels.ts";
-import { isKnownAt, lastLevel, laterFields, patchLevel } from "./model/level.ts";
+import { isKnownAt, lastLevel, laterFields, overlayLevel, patchLevel } from "./model/level.ts";
 import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
 import { requestHashes } from "./tables/request-hash.ts";
@@ -49,10 +49,12 @@ import {
   mibLimit,
   patchShape,
   restartShape,
+  plainSpecShape,
   specProblem,
   specShape,
 } from "./decisions/vm-spec.ts";
 import { projectShapes } from "./model/project-record.ts";
+import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -87,6 +89,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...imageShapes,
   ...credentialShapes,
   ...projectShapes,
+  ...networkShapes,
   ["kv-batch", shape({ kind: isKind, operations: operationsProblem })],
   [
     "vm-create",
@@ -208,10 +211,10 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
         diskMib: isCount(0, mibLimit),
         drivers: isSetOf(isDriver),
       },
-      { labels: isLabels("key"), bridges: isSetOf(isDeviceName), qemu: isWorkerQemu },
+      { labels: isLabels("key"), bridges: isSetOf(isDeviceName), qemu: isWorkerQemu, overlay: isWorkerOverlay },
     ),
   ],
-  ["worker-report", shape({ kind: isKind, node: isIdentifier, qemu: isWorkerQemu })],
+  ["worker-report", shape({ kind: isKind, node: isIdentifier }, { qemu: isWorkerQemu, overlay: isWorkerOverlay })],
   ["volume-made", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier, made: isBoolean })],
   [
     "volume-copied",
@@ -270,7 +273,9 @@ const shapesByLevel: readonly ReadonlyMap<unknown, Shape>[] = Array.from({ lengt
 });
 
 function shapeAt(level: number, kind: string, fields: Shape): Shape {
-  const known = shapeWithout(laterFields(level, kind), fields);
+  const isPlain = (name: string): boolean => kind === "vm-create" && name === "spec" && level < overlayLevel;
+  const ofLevel = fields.map((field) => (isPlain(field.name) ? { ...field, check: isShape(plainSpecShape) } : field));
+  const known = shapeWithout(laterFields(level, kind), ofLevel);
   if (kind !== "vm-set") return known;
   if (level < patchLevel) return known.map((field) => (field.name === "name" ? { ...field, check: isName } : field));
   // A patch has the fields that a new VM can have at this level.

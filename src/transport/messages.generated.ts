@@ -1071,6 +1071,288 @@ export function readListProjectsResponse(reader: Reader, end: number): ListProje
   return { freshness, projects: projects ?? none };
 }
 
+export interface NetworkRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+  readonly settings: NetworkSettings | null;
+}
+
+export function writeNetworkRequest(writer: Writer, message: Init<NetworkRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+  if (message.settings !== undefined && message.settings !== null) writer.nested(26, writeNetworkSettings, message.settings);
+}
+
+export function readNetworkRequest(reader: Reader, end: number): NetworkRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  let settings: NetworkSettings | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        settings = reader.nested(readNetworkSettings);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name, settings };
+}
+
+export interface NetworkSettings {
+  readonly range: string;
+  readonly internal: boolean;
+  readonly encrypted: boolean;
+  readonly project: string;
+  readonly bridge: string;
+  readonly vlan: number;
+  readonly poolFirst: string;
+  readonly poolLast: string;
+  readonly gateway: string;
+  readonly dns: readonly string[];
+}
+
+export function writeNetworkSettings(writer: Writer, message: Init<NetworkSettings>): void {
+  if (message.range) writer.string(10, message.range);
+  if (message.internal) writer.bool(16, message.internal);
+  if (message.encrypted) writer.bool(24, message.encrypted);
+  if (message.project) writer.string(34, message.project);
+  if (message.bridge) writer.string(42, message.bridge);
+  if (message.vlan) writer.uint(48, message.vlan);
+  if (message.poolFirst) writer.string(58, message.poolFirst);
+  if (message.poolLast) writer.string(66, message.poolLast);
+  if (message.gateway) writer.string(74, message.gateway);
+  for (const item of message.dns ?? []) writer.string(82, item);
+}
+
+export function readNetworkSettings(reader: Reader, end: number): NetworkSettings {
+  let range: string = "";
+  let internal: boolean = false;
+  let encrypted: boolean = false;
+  let project: string = "";
+  let bridge: string = "";
+  let vlan: number = 0;
+  let poolFirst: string = "";
+  let poolLast: string = "";
+  let gateway: string = "";
+  let dns: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        range = reader.string("range");
+        break;
+      case 16:
+        internal = reader.bool();
+        break;
+      case 24:
+        encrypted = reader.bool();
+        break;
+      case 34:
+        project = reader.string("project");
+        break;
+      case 42:
+        bridge = reader.string("bridge");
+        break;
+      case 48:
+        vlan = reader.uint();
+        break;
+      case 58:
+        poolFirst = reader.string("pool_first");
+        break;
+      case 66:
+        poolLast = reader.string("pool_last");
+        break;
+      case 74:
+        gateway = reader.string("gateway");
+        break;
+      case 82:
+        (dns ??= []).push(reader.string("dns"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { range, internal, encrypted, project, bridge, vlan, poolFirst, poolLast, gateway, dns: dns ?? none };
+}
+
+export interface NetworkResponse {
+  readonly index: number;
+  readonly network: NetworkView | null;
+}
+
+export function writeNetworkResponse(writer: Writer, message: Init<NetworkResponse>): void {
+  if (message.index) writer.uint(8, message.index);
+  if (message.network !== undefined && message.network !== null) writer.nested(18, writeNetworkView, message.network);
+}
+
+export function readNetworkResponse(reader: Reader, end: number): NetworkResponse {
+  let index: number = 0;
+  let network: NetworkView | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        index = reader.uint();
+        break;
+      case 18:
+        network = reader.nested(readNetworkView);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { index, network };
+}
+
+export interface NetworkView {
+  readonly name: string;
+  readonly number: number;
+  readonly settings: NetworkSettings | null;
+  readonly vms: number;
+  readonly addresses: number;
+  readonly absent: readonly AbsentWorker[];
+}
+
+export function writeNetworkView(writer: Writer, message: Init<NetworkView>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.number) writer.uint(16, message.number);
+  if (message.settings !== undefined && message.settings !== null) writer.nested(26, writeNetworkSettings, message.settings);
+  if (message.vms) writer.uint(32, message.vms);
+  if (message.addresses) writer.uint(40, message.addresses);
+  for (const item of message.absent ?? []) writer.nested(50, writeAbsentWorker, item);
+}
+
+export function readNetworkView(reader: Reader, end: number): NetworkView {
+  let name: string = "";
+  let number: number = 0;
+  let settings: NetworkSettings | null = null;
+  let vms: number = 0;
+  let addresses: number = 0;
+  let absent: AbsentWorker[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 16:
+        number = reader.uint();
+        break;
+      case 26:
+        settings = reader.nested(readNetworkSettings);
+        break;
+      case 32:
+        vms = reader.uint();
+        break;
+      case 40:
+        addresses = reader.uint();
+        break;
+      case 50:
+        (absent ??= []).push(reader.nested(readAbsentWorker));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, number, settings, vms, addresses, absent: absent ?? none };
+}
+
+export interface AbsentWorker {
+  readonly name: string;
+  readonly reason: string;
+}
+
+export function writeAbsentWorker(writer: Writer, message: Init<AbsentWorker>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.reason) writer.string(18, message.reason);
+}
+
+export function readAbsentWorker(reader: Reader, end: number): AbsentWorker {
+  let name: string = "";
+  let reason: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        reason = reader.string("reason");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, reason };
+}
+
+export interface ListNetworksRequest {
+  readonly read: Read | null;
+}
+
+export function writeListNetworksRequest(writer: Writer, message: Init<ListNetworksRequest>): void {
+  if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+}
+
+export function readListNetworksRequest(reader: Reader, end: number): ListNetworksRequest {
+  let read: Read | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        read = reader.nested(readRead);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { read };
+}
+
+export interface ListNetworksResponse {
+  readonly freshness: Freshness | null;
+  readonly networks: readonly NetworkView[];
+}
+
+export function writeListNetworksResponse(writer: Writer, message: Init<ListNetworksResponse>): void {
+  if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
+  for (const item of message.networks ?? []) writer.nested(18, writeNetworkView, item);
+}
+
+export function readListNetworksResponse(reader: Reader, end: number): ListNetworksResponse {
+  let freshness: Freshness | null = null;
+  let networks: NetworkView[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        freshness = reader.nested(readFreshness);
+        break;
+      case 18:
+        (networks ??= []).push(reader.nested(readNetworkView));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { freshness, networks: networks ?? none };
+}
+
 export interface LoginRequest {
   readonly name: string;
   readonly secret: string;
@@ -4972,6 +5254,7 @@ export interface Nic {
   readonly addresses: readonly string[];
   readonly gateways: readonly string[];
   readonly dns: readonly string[];
+  readonly network: string;
 }
 
 export function writeNic(writer: Writer, message: Init<Nic>): void {
@@ -4981,6 +5264,7 @@ export function writeNic(writer: Writer, message: Init<Nic>): void {
   for (const item of message.addresses ?? []) writer.string(34, item);
   for (const item of message.gateways ?? []) writer.string(42, item);
   for (const item of message.dns ?? []) writer.string(50, item);
+  if (message.network) writer.string(58, message.network);
 }
 
 export function readNic(reader: Reader, end: number): Nic {
@@ -4990,6 +5274,7 @@ export function readNic(reader: Reader, end: number): Nic {
   let addresses: string[] | undefined;
   let gateways: string[] | undefined;
   let dns: string[] | undefined;
+  let network: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5011,12 +5296,15 @@ export function readNic(reader: Reader, end: number): Nic {
       case 50:
         (dns ??= []).push(reader.string("dns"));
         break;
+      case 58:
+        network = reader.string("network");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { bridge, vlan, mac, addresses: addresses ?? none, gateways: gateways ?? none, dns: dns ?? none };
+  return { bridge, vlan, mac, addresses: addresses ?? none, gateways: gateways ?? none, dns: dns ?? none, network };
 }
 
 export interface VmNetwork {
@@ -8913,6 +9201,27 @@ export const clusterMethods = {
     [false, false] as const,
     [writeListProjectsRequest, readListProjectsRequest],
     [writeListProjectsResponse, readListProjectsResponse],
+  ),
+  createNetwork: method(
+    "/blixard.v1.Cluster/CreateNetwork",
+    ["admin"],
+    [false, false] as const,
+    [writeNetworkRequest, readNetworkRequest],
+    [writeNetworkResponse, readNetworkResponse],
+  ),
+  deleteNetwork: method(
+    "/blixard.v1.Cluster/DeleteNetwork",
+    ["admin"],
+    [false, false] as const,
+    [writeNetworkRequest, readNetworkRequest],
+    [writeNetworkResponse, readNetworkResponse],
+  ),
+  listNetworks: method(
+    "/blixard.v1.Cluster/ListNetworks",
+    ["viewer"],
+    [false, false] as const,
+    [writeListNetworksRequest, readListNetworksRequest],
+    [writeListNetworksResponse, readListNetworksResponse],
   ),
   login: method(
     "/blixard.v1.Cluster/Login",

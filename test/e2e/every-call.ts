@@ -130,6 +130,9 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.SetProject", () => cluster.setProject({ ...newId(), name, limits }));
   await row("Cluster.ListProjects", () => cluster.listProjects({ read }));
   await row("Cluster.DeleteProject", () => cluster.deleteProject({ ...newId(), name }));
+  await row("Cluster.CreateNetwork", () => cluster.createNetwork({ ...newId(), name }));
+  await row("Cluster.ListNetworks", () => cluster.listNetworks({ read }));
+  await row("Cluster.DeleteNetwork", () => cluster.deleteNetwork({ ...newId(), name }));
   await row("Cluster.RemoveUser", () => cluster.removeUser({ ...newId(), name }));
 }
 

@@ -136,6 +136,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
   ...row(notAboutVms, "authority-add", "authority-remove", "credential-set"),
   ...row(notAboutVms, "user-add", "user-token", "user-login", "user-role", "user-remove"),
+  ...row(notAboutVms, "network-create", "network-delete"),
   ...row(notAboutVms, "project-create", "project-set", "project-delete"),
   ...row(notAboutVms, "check-set", "trace-use", "trace-checkpoint", "trace-violation"),
 };

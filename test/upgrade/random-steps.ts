@@ -25,7 +25,10 @@ import type { At, Step } from "./golden-log.ts";
 /** The commands of the first release, whose program applies these steps. */
 type LaterCommand =
   | AccessCommand
-  | Extract<Command, { kind: "worker-report" | "lease-off" | "survivor-report" | `project-${string}` }>
+  | Extract<
+      Command,
+      { kind: "worker-report" | "lease-off" | "survivor-report" | `project-${string}` | `network-${string}` }
+    >
   | VolumeCommand
   | CredentialCommand
   | UserCommand

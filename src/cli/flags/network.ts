@@ -1,12 +1,14 @@
 /**
- * Network interfaces of VMs as users write them: `user`, `bridge=br0`,
+ * Network interfaces of VMs as users write them: `user`, `lan`, `lan,address=10.100.0.9`, `bridge=br0`,
  * `bridge=br0,vlan=7,address=10.0.0.5/24,address=fd00::5/64,gateway=10.0.0.1`.
  */
 
 import { UserError } from "../../errors.ts";
 import type { Nic, VmNetwork } from "../../machine/model/records.ts";
+import { isName } from "../../machine/model/check-value.ts";
 
-const form = "user[,mac=MAC] or bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]";
+const form =
+  "NETWORK[,address=ADDRESS][,mac=MAC], user[,mac=MAC] or bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]";
 /** Words that can be repeated, for IPv4 and IPv6. */
 const lists: Readonly<Record<string, "addresses" | "gateways" | "dns">> = {
   address: "addresses",
@@ -20,19 +22,23 @@ export function parseNic(text: string): Nic {
     Record<"addresses" | "gateways" | "dns", string[]>
   > = {};
   const [first = "", ...others] = text.split(",");
-  for (const pair of first === "user" ? others : [first, ...others]) {
+  const isNamed = !first.includes("=");
+  for (const pair of isNamed ? others : [first, ...others]) {
     const at = pair.indexOf("=");
     const [word, value] = [pair.slice(0, at), pair.slice(at + 1)];
-    const list = lists[word];
+    const list = Object.hasOwn(lists, word) ? lists[word] : undefined;
     if (at < 1 || value === "") throw notNetwork(text);
     if (list !== undefined) (nic[list] ??= []).push(value);
-    else if (word === "bridge" && nic.bridge === undefined && first !== "user") nic.bridge = value;
+    else if (word === "bridge" && nic.bridge === undefined && !isNamed) nic.bridge = value;
     else if (word === "mac" && nic.mac === undefined) nic.mac = value.toLowerCase().replaceAll("-", ":");
     else if (word === "vlan" && nic.vlan === undefined && /^\d{1,4}$/.test(value)) nic.vlan = Number(value);
     else throw notNetwork(text);
   }
-  if (first !== "user" && nic.bridge === undefined) throw notNetwork(text);
-  return nic;
+  if (!isNamed && nic.bridge === undefined) throw notNetwork(text);
+  if (!isNamed || first === "user") return nic;
+  const { mac: _, addresses = [], ...foreign } = nic;
+  if (isName(first) !== null || addresses.length > 1 || Object.keys(foreign).length > 0) throw notNetwork(text);
+  return { network: first, ...nic };
 }
 
 function notNetwork(text: string): UserError {
@@ -50,6 +56,7 @@ export function networkFields(nics: readonly Nic[]): { readonly network: VmNetwo
   const [address, gateway] = [addresses[0], gateways[0]];
   const isPlain =
     others.length === 0 &&
+    nics[0]?.network === undefined &&
     vlan === undefined &&
     mac === undefined &&
     dns === undefined &&

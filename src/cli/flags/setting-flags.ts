@@ -84,14 +84,18 @@ export const settingFlags = {
     multipleNonGreedy: true,
     default: [],
   }),
-  network: Flags.custom<Nic>({ parse: async (text) => parseNic(text) })({
-    description:
-      "Network interface of the VM: `user`, which can be reached only through published ports, or a bridge of the worker, with fixed addresses if they are given. Can be repeated. [default: user]",
-    helpValue: "user|bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
-  }),
+  network: completes(
+    "network",
+    Flags.custom<Nic>({ parse: async (text) => parseNic(text) })({
+      description:
+        "Network interface of the VM: the name of a network; `user`, which can be reached only through published ports; or a bridge of the worker, with fixed addresses if they are given. Can be repeated. [default: user]",
+      helpValue:
+        "NETWORK[,address=ADDRESS]|user|bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]",
+      multiple: true,
+      multipleNonGreedy: true,
+      default: [],
+    }),
+  ),
   share: pairFlag({
     description:
       "Folder of the worker that the guest can mount: `mount -t virtiofs NAME /mnt`. The VM then cannot move live. Can be repeated.",

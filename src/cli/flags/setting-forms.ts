@@ -14,6 +14,7 @@ import { type PlainName, plainSettings, type SettingName } from "../../vm-settin
 import { probeText } from "./health-check.ts";
 import { formatPublishedPort } from "./published-port.ts";
 import { hidden } from "../../hidden-secret.ts";
+import { hostOf } from "../../ip-address.ts";
 
 /** Values by the names of their flags, as a user would type them. */
 export type Words = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
@@ -116,7 +117,9 @@ function placementWords({ strategy, label, near, apart, preferNear, preferApart 
   };
 }
 
-function nicText({ bridge, vlan, mac, addresses = [], gateways = [], dns = [] }: Nic): string {
+function nicText({ network, bridge, vlan, mac, addresses = [], gateways = [], dns = [] }: Nic): string {
+  if (network !== undefined)
+    return [network, ...addresses.map((it) => `address=${hostOf(it)}`), ...(mac ? [`mac=${mac}`] : [])].join(",");
   return [
     bridge === undefined ? "user" : `bridge=${bridge}`,
     ...(vlan === undefined ? [] : [`vlan=${vlan}`]),

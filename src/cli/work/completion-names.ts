@@ -53,6 +53,8 @@ async function ask(daemon: Connection, kind: Exclude<NameKind, "context">, prefi
       return (await daemon.task.list(firstPage)).vms.map(({ name }) => name.split("/").at(-1) ?? "");
     case "image":
       return (await daemon.image.list(local)).images.map(({ name }) => name);
+    case "network":
+      return (await daemon.cluster.listNetworks(local)).networks.map(({ name }) => name);
     case "node":
       return ((await daemon.cluster.clusterStatus(local)).group?.members ?? []).map(({ name }) => name);
     case "key":

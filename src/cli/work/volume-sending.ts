@@ -57,7 +57,7 @@ export async function createVmWithVolume(
 /** What a new VM shares with the original, which may still exist. */
 export interface Kept {
   readonly publish: boolean;
-  /** Fixed addresses and MAC addresses on bridges. */
+  /** Fixed addresses and MAC addresses on bridges and in networks. */
   readonly address: boolean;
 }
 
@@ -75,6 +75,7 @@ export function renamed(original: VmSpec, name: string, kept: Kept): VmSpec {
   };
 }
 
-function withoutAddress({ bridge, vlan }: Nic): Nic {
+function withoutAddress({ network, bridge, vlan }: Nic): Nic {
+  if (network !== undefined) return { network };
   return { ...(bridge !== undefined && { bridge }), ...(vlan !== undefined && { vlan }) };
 }

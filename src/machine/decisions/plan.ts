@@ -3,13 +3,14 @@
 import type { Refusal } from "../model/commands.ts";
 import { refuse } from "../model/decision.ts";
 import { pinImage } from "./image.ts";
-import { connectionTaken } from "./vm-addresses.ts";
+import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, Victim, VmSpec } from "../model/records.ts";
 import { placeNew, evaluateWorkers } from "./schedule.ts";
 import type { MachineState } from "../state/state.ts";
 import { levelOf } from "../model/level.ts";
 import { phrase, textOf } from "../texts/wording.ts";
+import { withAddresses } from "./network-addresses.ts";
 
 export interface PlannedWorker {
   readonly node: NodeId;
@@ -41,11 +42,15 @@ export interface Plan {
 export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan {
   const level = levelOf(state);
   const pinned = pinImage(state, asked);
-  const spec = "accepted" in pinned ? asked : pinned;
+  const whole = "accepted" in pinned ? asked : pinned;
+  const connected = withAddresses(state, whole, state.vms.get(whole.name));
+  const spec = "accepted" in connected ? whole : connected;
   const strategy = node === undefined ? (spec.place?.strategy ?? "most-available") : "manual";
   const taken = state.vms.has(spec.name)
     ? refuse("ALREADY_EXISTS", "vm-exists", spec.name)
-    : connectionTaken(state, spec, "");
+    : "accepted" in connected
+      ? connected
+      : (connectionTaken(state, spec, "") ?? clusterPortTaken(state, spec));
   const placed = taken ?? ("accepted" in pinned ? pinned : placeNew(state, spec, node));
   const preemption =
     "accepted" in placed && placed.code === "NO_CAPACITY" ? placeByPreemption(state, spec, node) : null;

@@ -8,6 +8,7 @@ import { recordEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { noUsage } from "../state/views.ts";
 import { phrase } from "../texts/wording.ts";
+import { listNetworks } from "../state/query.ts";
 
 const projectLimit = 10_000;
 
@@ -19,6 +20,8 @@ export function decideProject(state: MachineState, command: ProjectCommand): Dec
     if (state.projects.size >= projectLimit) return refuse("OVERLOADED", "too-many-projects", projectLimit);
   } else if (before === undefined) return refuse("NOT_FOUND", "project-missing", name);
   if (command.kind === "project-delete") {
+    const network = listNetworks(state).find(({ project }) => project === name);
+    if (network !== undefined) return refuse("WRONG_STATE", "project-with-network", name, network.name);
     const count = state.projectUsage.get(name)?.vms ?? 0;
     return count > 0 ? refuse("WRONG_STATE", "project-in-use", name, count) : written(name, null, "deleted");
   }

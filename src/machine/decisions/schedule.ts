@@ -19,6 +19,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import { usedMib } from "../../volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyKey, type CopyRecord } from "../model/volume-record.ts";
+import { overlayMissing } from "./network-addresses.ts";
 
 /** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
 const explainedLimit = 64;
@@ -233,7 +234,8 @@ function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): P
   if (worker.admin !== "active") return phrase("not-active", worker.admin);
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
-  const missing = machineMissing(state, worker, spec) ?? bridgeMissing(worker, spec);
+  const missing =
+    machineMissing(state, worker, spec) ?? bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec);
   if (missing !== null) return missing;
   const taken = portsTaken(state, worker.node, spec);
   if (taken !== null) return taken;

@@ -10,6 +10,8 @@ import { connectionsFor } from "../model/vm-network.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { strayReport } from "./vm-report.ts";
+import { portNic } from "../../nic.ts";
+import { everyNode, portText, takenPort } from "../state/ports.ts";
 
 /** Decides a report of addresses. Only those of a running VM are accepted. */
 export function decideAddresses(state: MachineState, report: AddressReport, index: number): Decision {
@@ -25,14 +27,23 @@ export function decideAddresses(state: MachineState, report: AddressReport, inde
   return accept(answerFor(record, true), { table: "vm", key: report.name, record });
 }
 
-/** Refuses a VM whose address or MAC address another VM on the same bridge has, whether that one runs or not. */
+/** Refuses a VM whose address or MAC address another VM on the same link has, whether that one runs or not. */
 export function connectionTaken(state: MachineState, spec: VmSpec, uuid: string): Refused | null {
   if (levelOf(state) < networkLevel) return null;
-  for (const { key, bridge, address } of connectionsFor(spec, uuid)) {
+  for (const { key, nic, address } of connectionsFor(spec, uuid)) {
     const [other] = [...(state.connected.get(key) ?? [])].filter((name) => name !== spec.name).sort();
     if (other === undefined) continue;
     const { spec: taken } = present(state.vms.get(other), "a name of a view has a record");
-    return refuse("ALREADY_EXISTS", "address-taken", spec.name, address, taken.name, bridge);
+    return nic.bridge === undefined
+      ? refuse("ALREADY_EXISTS", "address-in-network-taken", spec.name, address, taken.name, nic.network ?? "")
+      : refuse("ALREADY_EXISTS", "address-taken", spec.name, address, taken.name, nic.bridge);
   }
   return null;
+}
+
+/** Refuses a VM in a private network if another VM has one of its ports on any node. */
+export function clusterPortTaken(state: MachineState, spec: VmSpec): Refused | null {
+  if (portNic(spec) === undefined || spec.publish === undefined) return null;
+  const taken = takenPort(state, [everyNode, ...state.workers.keys()], spec);
+  return taken && refuse("ALREADY_EXISTS", "port-in-cluster-taken", spec.name, portText(taken.port), taken.vm);
 }

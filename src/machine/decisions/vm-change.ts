@@ -21,6 +21,7 @@ import { levelOf, patchLevel } from "../model/level.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { differingSettings, type SettingName } from "../../vm-settings.ts";
 import { rootDisk } from "../../volume-layout.ts";
+import { addressWrites } from "./network-addresses.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -41,7 +42,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
-  return accept(answerFor(record, true), { table: "vm", key: name, record }, ...events);
+  const networks = addressWrites(state, withNextSettings(record).spec);
+  return accept(answerFor(record, true), { table: "vm", key: name, record }, ...networks, ...events);
 }
 
 /** Returns the VM with the requested settings, for its present process or for the next one. */

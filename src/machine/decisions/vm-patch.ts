@@ -13,8 +13,10 @@ import { withNextSettings } from "../model/vm-size.ts";
 import { portsTaken } from "../state/ports.ts";
 import type { MachineState } from "../state/state.ts";
 import { findImage, pinImage } from "./image.ts";
-import { connectionTaken } from "./vm-addresses.ts";
+import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
+import { portNic } from "../../nic.ts";
+import { overlayMissing, withAddresses } from "./network-addresses.ts";
 
 /** Returns whether the VM has ended, or was never started. */
 export function hasNoProcess({ observed, observedGeneration, generation, waiting }: VmRecord): boolean {
@@ -31,13 +33,23 @@ export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, p
   );
   const problem = specProblem(asked) ?? (concernsDeadlines(patch) ? deadlineProblem(asked) : null);
   if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, problem);
-  const spec = concernsImage(patch) ? withImage(state, before, asked) : asked;
+  const connected = withAddresses(state, asked, vm);
+  if ("accepted" in connected) return connected;
+  const spec = concernsImage(patch) ? withImage(state, before, connected) : connected;
   if ("accepted" in spec) return spec;
+  // The present process stays in its networks, also if the next one leaves them.
+  const staying = withAddresses(state, patched(vm.spec, patchOf(spec, ["project"])), vm);
+  if ("accepted" in staying && !hasNoProcess(vm)) return staying;
   const changed = differingSettings(before, spec);
   const worker = state.workers.get(vm.owner);
+  const hasOtherPorts =
+    changed.includes("publish") || (portNic(spec) === undefined) !== (portNic(before) === undefined);
+  const taken = hasOtherPorts ? clusterPortTaken(state, spec) : null;
+  if (taken !== null) return taken;
   const lacks =
-    (worker !== undefined && changed.includes("network") ? bridgeMissing(worker, spec) : null) ??
-    (changed.includes("publish") ? portsTaken(state, vm.owner, spec) : null);
+    (worker !== undefined && changed.includes("network")
+      ? (bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec))
+      : null) ?? (hasOtherPorts ? portsTaken(state, vm.owner, spec) : null);
   if (lacks !== null) return refuse("NO_CAPACITY", "settings-without-place", name, worker?.name ?? vm.owner, lacks);
   return (changed.includes("network") ? connectionTaken(state, spec, vm.uuid) : null) ?? spec;
 }

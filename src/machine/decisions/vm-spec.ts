@@ -26,7 +26,7 @@ import { copyOfPlacement, isPlacementPolicy, listed, placementProblem } from "..
 import { isProgram, kindProblem, programCopy } from "../model/program.ts";
 import type { VmSpec } from "../model/records.ts";
 import { copyOfDisk, disksProblem, isVmDisks } from "../model/vm-disks.ts";
-import { areNics, isNetwork, networkCopy, networkProblem, nicCopy } from "../model/vm-network.ts";
+import { areNics, arePlainNics, isNetwork, networkCopy, networkProblem, nicCopy } from "../model/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../model/worker-resources.ts";
 import { collidesWithin } from "../state/ports.ts";
 
@@ -96,6 +96,9 @@ const optionalChecks = inOrder(checkOrder, {
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
+
+/** For the levels at which no interface can name a network. */
+export const plainSpecShape: Shape = shape(requiredChecks, { ...optionalChecks, nics: arePlainNics });
 
 /** Fields that no patch has: they stay, or follow from other decisions. */
 const unpatched = new Set(["name", "driver", "diskMib", "disks", "boot", "timeoutMs"]);

@@ -16,12 +16,13 @@ import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
 import { placeNew, startProblem, type Placed } from "./schedule.ts";
-import { connectionTaken } from "./vm-addresses.ts";
+import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import type { MachineState } from "../state/state.ts";
 import { cancelOf, isForgettable, placeTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyOfSpec } from "./vm-spec.ts";
+import { addressWrites, withAddresses } from "./network-addresses.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -32,14 +33,16 @@ type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 export function decideCreate(state: MachineState, command: Command<"vm-create">, index: number): Decision {
   const { uuid, start, node } = command;
   const pinned = pinImage(state, copyOfSpec(command.spec));
-  const spec = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
-  if ("accepted" in spec) return spec;
-  const existing = state.vms.get(spec.name);
+  const asked = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
+  if ("accepted" in asked) return asked;
+  const existing = state.vms.get(asked.name);
   if (existing !== undefined) {
-    return refuse("ALREADY_EXISTS", existing.desired === "deleted" ? "vm-exists-in-deletion" : "vm-exists", spec.name);
+    return refuse("ALREADY_EXISTS", existing.desired === "deleted" ? "vm-exists-in-deletion" : "vm-exists", asked.name);
   }
   if (state.vmUuids.has(uuid)) return refuse("ALREADY_EXISTS", "vm-uuid-taken", uuid);
-  const taken = connectionTaken(state, spec, uuid);
+  const spec = withAddresses(state, asked);
+  if ("accepted" in spec) return spec;
+  const taken = connectionTaken(state, spec, uuid) ?? clusterPortTaken(state, spec);
   if (taken !== null) return taken;
   const placed =
     spec.timeoutMs === undefined ? placeOrPreempt(state, spec, start, node, index) : placeTask(state, spec, node);
@@ -63,7 +66,7 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
     changedIndex: index,
   };
   const value: VmCreated = { uuid, node: placement.node, score: placement.score, generation: 1 };
-  return accept(value, { table: "vm", key: spec.name, record }, ...writes);
+  return accept(value, { table: "vm", key: spec.name, record }, ...writes, ...addressWrites(state, spec));
 }
 
 /** Returns a place with room, or a place where the VM waits until VMs of lower priority have made room. */

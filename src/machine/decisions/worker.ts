@@ -15,6 +15,7 @@ import { kindOf, type WorkloadKind } from "../../workload-name.ts";
 import { copyKey } from "../model/volume-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { copyOfOverlay, isSameOverlay } from "../model/network-record.ts";
 
 export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
   switch (command.kind) {
@@ -61,21 +62,42 @@ function decideRegister(
     ...listed("bridges", command.bridges),
     ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     registeredIndex: before?.registeredIndex ?? index,
+    ...overlayFields(state, before, command.overlay),
   };
   if (before !== undefined && isSame(before, record)) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
 }
 
-/** Decides what a worker says about its QEMU. Unlike a registration, it changes nothing that an operator has set. */
+/** Decides what a worker says about its machine. Unlike a registration, it changes nothing that an operator has set. */
 function decideReport(
   state: MachineState,
-  { node, qemu }: Extract<WorkerCommand, { kind: "worker-report" }>,
+  { node, qemu, overlay }: Extract<WorkerCommand, { kind: "worker-report" }>,
 ): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
-  if (isSameQemu(worker.qemu, qemu)) return accept({ changed: false } satisfies WorkerAnswered);
-  const record: WorkerRecord = { ...worker, qemu: copyOfQemu(qemu) };
+  const record: WorkerRecord = {
+    ...worker,
+    ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
+    ...overlayFields(state, worker, overlay),
+  };
+  if (isSame(worker, record)) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
+}
+
+/** A worker gets its number with its first report, so it does not matter at which level it was registered. */
+function overlayFields(
+  state: MachineState,
+  before: WorkerRecord | undefined,
+  overlay = before?.overlay,
+): Pick<WorkerRecord, "overlay" | "number"> {
+  return overlay === undefined ? {} : { overlay: copyOfOverlay(overlay), number: before?.number ?? freeNumber(state) };
+}
+
+function freeNumber({ workers }: MachineState): number {
+  const taken = new Set(workers.keys().map((node) => workers.get(node)?.number));
+  let number = 1;
+  while (taken.has(number)) number += 1;
+  return number;
 }
 
 /** Decides whether a worker accepts VMs, is being drained, or is drained. */
@@ -119,6 +141,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
     one.drivers.join() === other.drivers.join() &&
     one.labels?.join() === other.labels?.join() &&
     one.bridges?.join() === other.bridges?.join() &&
+    isSameOverlay(one.overlay, other.overlay) &&
     isSameQemu(one.qemu, other.qemu)
   );
 }

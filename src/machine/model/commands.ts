@@ -9,8 +9,19 @@ import type { ErrorCode } from "../../errors.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
 import type { ImageCommand } from "./image-record.ts";
-import type { DriverName, HealthFound, Name, NodeId, SpecPatch, VmExit, VmObserved, VmSpec } from "./records.ts";
+import type {
+  DriverName,
+  HealthFound,
+  Name,
+  NodeId,
+  SpecPatch,
+  VmExit,
+  VmObserved,
+  VmSpec,
+  WorkerOverlay,
+} from "./records.ts";
 import type { ProjectCommand } from "./project-record.ts";
+import type { NetworkCommand } from "./network-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -266,9 +277,16 @@ export type WorkerCommand =
       readonly bridges?: readonly string[];
       /** If absent, it does not change. */
       readonly qemu?: WorkerQemu;
+      /** If absent, it does not change. */
+      readonly overlay?: WorkerOverlay;
     }
-  /** A worker says that its QEMU or its processor is not as its record has it. */
-  | { readonly kind: "worker-report"; readonly node: NodeId; readonly qemu: WorkerQemu }
+  /** A worker says that its QEMU, its processor or its part in networks is not as its record has it. */
+  | {
+      readonly kind: "worker-report";
+      readonly node: NodeId;
+      readonly qemu?: WorkerQemu;
+      readonly overlay?: WorkerOverlay;
+    }
   /** The leader sends `drained` when no VM is left on the worker. */
   | { readonly kind: "worker-admin"; readonly node: NodeId; readonly admin: "active" | "draining" | "drained" }
   | { readonly kind: "worker-remove"; readonly node: NodeId };
@@ -357,6 +375,7 @@ export type Command =
   | ImageCommand
   | CredentialCommand
   | ProjectCommand
+  | NetworkCommand
   | UserCommand;
 
 /** A command with the id of its request. */

@@ -23,6 +23,7 @@ import type {
 import type { CheckpointRecord } from "./checkpoint-record.ts";
 import type { ValuesOf, WordingName } from "../texts/wording.ts";
 import type { ProjectRecord } from "./project-record.ts";
+import type { NetworkRecord } from "./network-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =
@@ -34,6 +35,7 @@ export type Write =
   | { readonly table: "image"; readonly key: string; readonly record: ImageRecord | null }
   | { readonly table: "copy"; readonly key: string; readonly record: CopyRecord | null }
   | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }
+  | { readonly table: "network"; readonly key: string; readonly record: NetworkRecord | null }
   | { readonly table: "credential"; readonly key: string; readonly record: CredentialRecord | null }
   | { readonly table: "authority"; readonly key: string; readonly record: AuthorityRecord | null }
   | { readonly table: "checkpoint"; readonly key: string; readonly record: CheckpointRecord | null }
@@ -44,6 +46,8 @@ export type Write =
   | { readonly table: "cluster"; readonly key: string; readonly record: ClusterRecord }
   /** Position of the next worker for round-robin, in the order of names. */
   | { readonly table: "mark"; readonly key: "turn" | "voters" | "votersHeld"; readonly record: number }
+  /** The number of the network that was created last. */
+  | { readonly table: "mark"; readonly key: "network"; readonly record: number }
   /** 1: the permanent check of the traces is off. */
   | { readonly table: "mark"; readonly key: "checkOff"; readonly record: number }
   /** The level of the cluster; see `level.ts`. */

@@ -97,7 +97,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, projects have limits, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a second copy, projects have limits, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -109,6 +109,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "project-create",
       "project-set",
       "project-delete",
+      "network-create",
+      "network-delete",
     ],
     fields: [
       "vm-report.interrupted",
@@ -120,8 +122,9 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-set.volumes",
       "vm-carry.guest",
       "worker-register.qemu",
+      "worker-register.overlay",
     ],
-    tables: ["project"],
+    tables: ["project", "network"],
     entryKinds: [],
   },
 };
@@ -170,6 +173,9 @@ export const checkLevel = 5;
 
 /** From this level on, workloads can belong to projects (`project-record.ts`). */
 export const projectLevel = 5;
+
+/** From this level on, there are networks (`network-record.ts`), and interfaces of VMs can name one. */
+export const overlayLevel = 5;
 
 /** The last level in the table. It may be incomplete; see `newestLevel`. */
 export const lastLevel = Object.keys(levels).length;

@@ -161,7 +161,9 @@ export interface VmNetwork {
 
 /** A network interface of a VM. */
 export interface Nic {
-  /** Absent: QEMU's user-mode network. */
+  /** Name of a network. The log fills in the address, and for a pool the bridge and its other settings. */
+  readonly network?: string;
+  /** Without a bridge and a network: QEMU's user-mode network. */
   readonly bridge?: string;
   /** VLAN of the bridge. Default: the one that the bridge has for untagged packets. */
   readonly vlan?: number;
@@ -306,6 +308,20 @@ export interface WorkerRecord {
   /** Absent if the worker has no QEMU, or has not described it yet. */
   readonly qemu?: WorkerQemu;
   readonly registeredIndex: number;
+  /** Absent if the worker has not said yet whether it can take part in private networks. */
+  readonly overlay?: WorkerOverlay;
+  /** Decides its address in each private network. It gets the lowest free one, from 1, with its first `overlay`. */
+  readonly number?: number;
+}
+
+/** What a worker says about its part in private networks. It has an address or a problem. */
+export interface WorkerOverlay {
+  /** The address of its machine, to which other workers send the packets of guests. */
+  readonly address?: string;
+  /** For people: why it cannot take part. */
+  readonly problem?: string;
+  /** For people: why it cannot encrypt. */
+  readonly noEncryption?: string;
 }
 
 /** The permission of a worker to run VMs (row W6). */
@@ -369,6 +385,7 @@ export type EventKind =
   | "trace"
   | "user"
   | "project"
+  | "network"
   | "access"
   | "key";
 

@@ -1,11 +1,12 @@
 /**
- * Network interfaces of VMs. Each is connected to a bridge of the worker, which the operator creates, or to QEMU's user
- * network. Bridges with the same name are one network on all workers, so a VM keeps its addresses when it moves.
+ * Network interfaces of VMs. Each is connected to a bridge of the worker, which the operator creates, to a private network
+ * (`network-record.ts`), or to QEMU's user network. Bridges with the same name are one network on all workers, so a VM
+ * keeps its addresses when it moves.
  */
 
-import { isCount, isIpv4, isListOf, isShape, shape, type Check } from "./check-value.ts";
-import { type IpAddress, parseIp } from "../../ip-address.ts";
-import { macOf, nicsOf, userAddress } from "../../nic.ts";
+import { isCount, isIpv4, isListOf, isName, isObject, isShape, shape, type Check } from "./check-value.ts";
+import { hostOf, type IpAddress, parseIp } from "../../ip-address.ts";
+import { isOnUserNetwork, isOverlay, macOf, nicsOf, userAddress } from "../../nic.ts";
 import type { Nic, VmNetwork, VmRecord, VmSpec, WorkerRecord } from "./records.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -26,7 +27,7 @@ export const isDeviceName: Check = (value) =>
     : "must be the name of a network device: 1 to 15 letters, digits, '_', '.' and '-'";
 
 /** Accepts an address with its prefix length, such as `10.0.0.5/24`. */
-const isCidr: Check = (value) => {
+export const isCidr: Check = (value) => {
   const [address, bits = "", ...rest] = typeof value === "string" ? value.split("/") : [];
   return isIpv4(address) === null && /^([0-9]|[12][0-9]|3[0-2])$/.test(bits) && rest.length === 0
     ? null
@@ -36,7 +37,7 @@ const isCidr: Check = (value) => {
 /** Returns what is wrong with a value as a network, or null. */
 export const isNetwork: Check = isShape(shape({ bridge: isDeviceName }, { address: isCidr, gateway: isIpv4 }));
 
-const isIp: Check = (value) =>
+export const isIp: Check = (value) =>
   typeof value === "string" && parseIp(value) !== null ? null : "must be an IPv4 or IPv6 address";
 
 /** Accepts the addresses that a guest has reported. It may have none. */
@@ -61,35 +62,45 @@ const isMac: Check = (value) =>
     ? null
     : "must be the MAC address of one device, such as 52:54:00:12:34:56";
 
-const isNic = isShape(
-  shape(
-    {},
-    {
-      bridge: isDeviceName,
-      vlan: isCount(1, 4094),
-      mac: isMac,
-      addresses: isListOf(isHostAddress, addressLimit),
-      gateways: isListOf(isIp, 2),
-      dns: isListOf(isIp, addressLimit),
-    },
-  ),
-);
+const nicChecks = {
+  bridge: isDeviceName,
+  vlan: isCount(1, 4094),
+  mac: isMac,
+  addresses: isListOf(isHostAddress, addressLimit),
+  gateways: isListOf(isIp, 2),
+  dns: isListOf(isIp, addressLimit),
+};
+const isPlainNic = isShape(shape({}, nicChecks));
 
-export const areNics: Check = isListOf(isNic, nicLimit);
+/** The network knows the prefix length. */
+const isNetworkAddress: Check = (value) => (isCidr(value) === null ? null : isIpv4(value));
+const isNetworkNic = isShape(shape({ network: isName }, { ...nicChecks, addresses: isListOf(isNetworkAddress, 1) }));
+
+/** Accepts the interfaces of the levels that have no networks. */
+export const arePlainNics: Check = isListOf(isPlainNic, nicLimit);
+
+export const areNics: Check = isListOf(
+  (value) => (isObject(value) && Object.hasOwn(value, "network") ? isNetworkNic(value) : isPlainNic(value)),
+  nicLimit,
+);
 
 /** Checks the network together with the driver and the published ports. */
 export function networkProblem(spec: VmSpec): string | null {
   const { network, nics, driver, publish = [] } = spec;
   if (network === undefined && nics === undefined) return null;
-  if (driver !== "qemu") return `cannot put a VM of the driver ${driver} on a bridge`;
+  const networks = (nics ?? []).flatMap((nic) => nic.network ?? []);
+  if (driver !== "qemu")
+    return `cannot put a VM of the driver ${driver} ${networks.length > 0 ? "into a network" : "on a bridge"}`;
+  if (new Set(networks).size < networks.length) return "cannot be in a network twice";
   if (network !== undefined && nics !== undefined) return "cannot have both fields network and nics";
   const all = nicsOf(spec);
-  const onUser = all.filter(({ bridge }) => bridge === undefined);
-  if (publish.length > 0 && onUser.length === 0)
+  const onUser = all.filter(isOnUserNetwork);
+  if (all.length > nicLimit) return `cannot have more than ${nicLimit} interfaces, including its way out`;
+  if (publish.length > 0 && onUser.length === 0 && !all.some(isOverlay))
     return "cannot publish ports of a VM on a bridge, which has an address of its own there";
   if (onUser.length > 1) return "cannot be on the user network twice";
   for (const nic of nics ?? []) {
-    const problem = nicProblem(nic);
+    const problem = nic.network === undefined ? nicProblem(nic) : null;
     if (problem !== null) return problem;
   }
   const taken = connectionsFor(spec, "").map(({ key }) => key);
@@ -108,8 +119,9 @@ function nicProblem({ bridge, vlan, addresses = [], gateways = [], dns = [] }: N
   return dns.length > 0 && addresses.length === 0 ? "has a name server without an address" : null;
 }
 
-export function nicCopy({ bridge, vlan, mac, addresses, gateways, dns }: Nic): Nic {
+export function nicCopy({ network, bridge, vlan, mac, addresses, gateways, dns }: Nic): Nic {
   return {
+    ...(network === undefined ? {} : { network }),
     ...(bridge === undefined ? {} : { bridge }),
     ...(vlan === undefined ? {} : { vlan }),
     ...(mac === undefined ? {} : { mac }),
@@ -129,34 +141,48 @@ export function bridgeMissing(worker: WorkerRecord, spec: VmSpec): Phrase | null
   return missing?.bridge === undefined ? null : phrase("without-bridge", missing.bridge);
 }
 
-/** An address that only one VM on a bridge may have. */
+/** An address that only one VM on a bridge or in a private network may have. */
 export interface Connection {
-  /** Bridge, VLAN and address, in one spelling. */
+  /** The link and the address, in one spelling. */
   readonly key: string;
-  readonly bridge: string;
+  readonly nic: Nic;
   /** For people. */
   readonly address: string;
 }
 
-/** Returns the addresses of a VM on bridges: those that the user defined, and the MAC addresses. */
+/** Returns the addresses of a VM on bridges and in networks: the fixed ones, and the MAC addresses. */
 export function connectionsFor(spec: VmSpec, uuid: string): readonly Connection[] {
   return nicsOf(spec).flatMap((nic, place) => {
-    const { bridge } = nic;
-    if (bridge === undefined) return [];
+    if (isOnUserNetwork(nic)) return [];
     const mac = macOf(nic, place, uuid);
-    const network = `${bridge} ${nic.vlan ?? 0}`;
     return [
-      { key: `${network} ${mac}`, bridge, address: mac },
-      ...(nic.addresses ?? []).map((address) => {
-        const { family, value } = parseIp(hostOf(address)) as IpAddress;
-        return { key: `${network} ${family}:${value}`, bridge, address: hostOf(address) };
-      }),
+      { key: `${linkOf(nic)} ${mac}`, nic, address: mac },
+      ...(nic.addresses ?? [])
+        .map(hostOf)
+        .map((address) => ({ key: addressKey(nic, parseIp(address) as IpAddress), nic, address })),
     ];
   });
 }
 
-function hostOf(address: string): string {
-  return address.split("/")[0] as string;
+type Link = Pick<Nic, "network" | "bridge" | "vlan">;
+
+/** No name of a bridge contains a slash. */
+function linkOf({ network, bridge, vlan = 0 }: Link): string {
+  return bridge === undefined ? `network/${network}` : `${bridge} ${vlan}`;
+}
+
+export function addressKey(link: Link, { family, value }: IpAddress): string {
+  return `${linkOf(link)} ${family}:${value}`;
+}
+
+/**
+ * Returns the addresses to show. Those in networks come first and are always known. Beside them, that of the user
+ * network would only mislead.
+ */
+export function shownAddresses(vm: VmRecord): readonly string[] {
+  const assigned = nicsOf(vm.spec).flatMap(({ network, addresses = [] }) => (network === undefined ? [] : addresses));
+  if (assigned.length === 0) return addressesOf(vm);
+  return [...new Set([...assigned.map(hostOf), ...addressesOf(vm).filter((address) => address !== userAddress)])];
 }
 
 /** Returns the known addresses of a guest: those that it reported, or those that the user defined. */
@@ -164,7 +190,5 @@ export function addressesOf(vm: VmRecord): readonly string[] {
   const { spec, addresses } = vm;
   if (addresses !== undefined && addresses.generation === vm.generation && vm.observed === "running")
     return addresses.found;
-  return nicsOf(spec).flatMap(({ bridge, addresses: own = [] }) =>
-    bridge === undefined ? [userAddress] : own.map(hostOf),
-  );
+  return nicsOf(spec).flatMap((nic) => (isOnUserNetwork(nic) ? [userAddress] : (nic.addresses ?? []).map(hostOf)));
 }

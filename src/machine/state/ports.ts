@@ -1,4 +1,7 @@
-/** Published ports of workers. Two VMs on a worker cannot have the same port, whether they run or not. */
+/**
+ * Published ports of workers. Two VMs on a worker cannot have the same port, whether they run or not. A VM in a private
+ * network has its ports on every node.
+ */
 
 import { present } from "../../assert.ts";
 import type { NodeId, PublishedPort, VmSpec } from "../model/records.ts";
@@ -7,14 +10,26 @@ import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 
+/** Stands for a node in `portKey`. No id of a node has a space. */
+export const everyNode = "every node";
+
 /** Returns why the ports of `spec` are not available on `node`, or null. The text follows the name of the worker. */
-export function portsTaken(state: MachineState, node: NodeId, { name, publish = [] }: VmSpec): Phrase | null {
+export function portsTaken(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
+  const taken = takenPort(state, [node, everyNode], spec);
+  return taken && phrase("port-taken", taken.port.protocol, taken.port.address, taken.port.port, taken.vm);
+}
+
+/** Returns a port of `spec` that another VM has on one of these nodes, or null. */
+export function takenPort(
+  state: MachineState,
+  nodes: readonly NodeId[],
+  { name, publish = [] }: VmSpec,
+): { readonly port: PublishedPort; readonly vm: string } | null {
   for (const port of publish) {
-    for (const key of [...(state.publishing.get(portKey(node, port)) ?? [])].sort()) {
-      if (key === name) continue;
-      const specs = reservedSpecs(present(state.vms.get(key), "a name of a view has a record"));
-      if (specs.some((spec) => spec.publish?.some((other) => collide(port, other))))
-        return phrase("port-taken", port.protocol, port.address, port.port, key);
+    for (const vm of nodes.flatMap((node) => [...(state.publishing.get(portKey(node, port)) ?? [])]).sort()) {
+      if (vm === name) continue;
+      const specs = reservedSpecs(present(state.vms.get(vm), "a name of a view has a record"));
+      if (specs.some((spec) => spec.publish?.some((other) => collide(port, other)))) return { port, vm };
     }
   }
   return null;

@@ -21,6 +21,7 @@ import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 import { clusterKey, type MachineState } from "./state.ts";
 import { noUsage, type Usage } from "./views.ts";
 import type { ReadableTable } from "../tables/table.ts";
+import type { NetworkRecord } from "../model/network-record.ts";
 
 /** A worker and the resources that its VMs use. */
 export interface WorkerView {
@@ -213,4 +214,9 @@ export function countSessions(state: MachineState): number {
 
 function recordsOf<R>(table: ReadableTable<R>): readonly R[] {
   return table.keys().map((key) => present(table.get(key), "a key of a table has a record"));
+}
+
+/** Returns all networks, ordered by name. */
+export function listNetworks({ networks }: MachineState): readonly NetworkRecord[] {
+  return networks.keys().flatMap((name) => networks.get(name) ?? []);
 }

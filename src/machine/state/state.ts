@@ -35,6 +35,7 @@ import { SplitMap } from "../tables/split-map.ts";
 import { Table, type ReadableTable, type RowCodec } from "../tables/table.ts";
 import { viewCopy, viewReservation, viewVm, type Usage } from "./views.ts";
 import type { ProjectRecord } from "../model/project-record.ts";
+import type { NetworkRecord } from "../model/network-record.ts";
 
 export type Mark =
   | "timeMs"
@@ -44,6 +45,7 @@ export type Mark =
   | "eventFloor"
   | "turn"
   | "level"
+  | "network"
   | "voters"
   | "votersHeld";
 
@@ -63,6 +65,7 @@ export interface MachineState {
   /** Copies of volumes other than the primary ones, by `copyKey`. */
   readonly copies: ReadableTable<CopyRecord>;
   readonly projects: ReadableTable<ProjectRecord>;
+  readonly networks: ReadableTable<NetworkRecord>;
   /** By subject, such as `node/UUID`. */
   readonly credentials: ReadableTable<CredentialRecord>;
   /** By the SHA-256 of the public key. */
@@ -98,6 +101,8 @@ export interface MachineState {
   readonly publishing: ReadonlyMap<string, ReadonlySet<string>>;
   /** Names of the VMs that have an address on a bridge; see `connectionsFor`. */
   readonly connected: ReadonlyMap<string, ReadonlySet<string>>;
+  /** View: names of the VMs in each network, also of those that join or leave it with their next start. */
+  readonly networkVms: ReadonlyMap<string, ReadonlySet<string>>;
   /** The worker that has the second copy of a volume, by uuid of the VM. */
   readonly secondCopies: ReadonlyMap<string, NodeId>;
   /** View: names of the VMs with a move in progress. */
@@ -129,6 +134,7 @@ export interface Store extends MachineState {
   readonly images: Table<ImageRecord>;
   readonly copies: Table<CopyRecord>;
   readonly projects: Table<ProjectRecord>;
+  readonly networks: Table<NetworkRecord>;
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
   readonly checkpoints: Table<CheckpointRecord>;
@@ -145,6 +151,7 @@ export interface Store extends MachineState {
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
+  readonly networkVms: Map<string, Set<string>>;
   readonly secondCopies: Map<string, NodeId>;
   readonly migrating: Set<string>;
   readonly waiting: Set<string>;
@@ -259,6 +266,7 @@ export function* rowsOf(state: MachineState): Generator<RowText> {
     store.kv,
     store.leases,
     store.marks,
+    store.networks,
     store.projects,
     store.reservations,
   ])
@@ -289,6 +297,7 @@ function emptyStore(): Store {
     tokens: new Table("token", json<TokenRecord>(), sum),
     images: new Table("image", json<ImageRecord>(), sum),
     copies: new Table("copy", json<CopyRecord>(), sum),
+    networks: new Table("network", json<NetworkRecord>(), sum),
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),
@@ -306,6 +315,7 @@ function emptyStore(): Store {
     vmsByMark: new Map(),
     publishing: new Map(),
     connected: new Map(),
+    networkVms: new Map(),
     secondCopies: new Map(),
     migrating: new Set(),
     waiting: new Set(),
@@ -352,6 +362,9 @@ function loadRow(store: Store, table: string, key: string, text: string): void {
       return;
     case "copy":
       return viewCopy(store, undefined, store.copies.load(key, text));
+    case "network":
+      store.networks.load(key, text);
+      return;
     case "project":
       store.projects.load(key, text);
       return;

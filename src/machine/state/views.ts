@@ -8,12 +8,13 @@ import { marksOf } from "../model/labels.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { connectionsFor } from "../model/vm-network.ts";
 import { requiredAction } from "./required-actions.ts";
-import { portKey } from "./ports.ts";
+import { everyNode, portKey } from "./ports.ts";
 import type { ReservationRecord } from "../model/reservation.ts";
 import { type CopyRecord, hasVolume } from "../model/volume-record.ts";
 import { holdsPlace, isOver } from "../model/task-state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 import { shareOf } from "../model/project-record.ts";
+import { portNic } from "../../nic.ts";
 
 /** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
 export interface Usage {
@@ -33,6 +34,7 @@ interface VmViews {
   readonly vmsByMark: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
+  readonly networkVms: Map<string, Set<string>>;
   readonly migrating: Set<string>;
   readonly waiting: Set<string>;
   readonly finished: Set<string>;
@@ -120,9 +122,10 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
 }
 
 /** Enters or removes the ports and addresses that no other VM may have. */
-function viewClaims({ publishing, connected }: VmViews, vm: VmRecord, change: typeof put): void {
+function viewClaims({ publishing, connected, networkVms }: VmViews, vm: VmRecord, change: typeof put): void {
   for (const spec of reservedSpecs(vm)) {
-    for (const node of holders(vm))
+    for (const { network } of spec.nics ?? []) if (network !== undefined) change(networkVms, network, spec.name);
+    for (const node of portNic(spec) === undefined ? holders(vm) : [everyNode])
       for (const port of spec.publish ?? []) change(publishing, portKey(node, port), spec.name);
     for (const { key } of connectionsFor(spec, vm.uuid)) change(connected, key, spec.name);
   }

@@ -86,6 +86,9 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
       viewCopy(store, store.copies.get(key), write.record ?? undefined);
       changes.push(write.record === null ? store.copies.delete(key) : store.copies.set(key, write.record));
       return;
+    case "network":
+      changes.push(write.record === null ? store.networks.delete(key) : store.networks.set(key, write.record));
+      return;
     case "project":
       changes.push(write.record === null ? store.projects.delete(key) : store.projects.set(key, write.record));
       return;

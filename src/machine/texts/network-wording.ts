@@ -1,4 +1,4 @@
-/** Texts about network addresses of VMs; see `wording.ts`. */
+/** Texts about networks and addresses of VMs; see `wording.ts`. */
 
 import { titleOf } from "../../workload-name.ts";
 import type { Wording } from "./phrase.ts";
@@ -8,4 +8,49 @@ export const networkWordings = {
     `${titleOf(vm)} is ${observed}, wanted ${desired}, and has no addresses now`,
   "address-taken": (vm: string, address: string, other: string, bridge: string) =>
     `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it on the bridge ${bridge}, which is one network on all workers`,
+  "address-in-network-taken": (vm: string, address: string, other: string, network: string) =>
+    `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it in network ${network}; leave the address out to get a free one`,
+  "address-outside": (address: string, network: string, range: string, first: string, last: string) =>
+    `${address} is no address for VMs in network ${network} (${range}); choose one from ${first} to ${last}, or leave it out`,
+  "port-in-cluster-taken": (vm: string, port: string, other: string) =>
+    `${titleOf(vm)} cannot publish ${port}: a VM in a network has its ports on every node, and ${titleOf(other)} has this one; choose another port`,
+  "network-exists": (name: string) => `network ${name} exists; choose another name`,
+  "network-name-reserved": () => "`user` is the name of QEMU's user network; choose another name",
+  "network-missing": (name: string) => `there is no network ${name}; \`blixard network list\` shows all`,
+  "too-many-networks": (most: number, ever: number) =>
+    `a cluster has at most ${most} networks at a time, and ${ever} in its life`,
+  "network-in-use": (name: string, count: number, ...vms: readonly string[]) =>
+    `network ${name} is in use by ${count} ${count === 1 ? "VM" : "VMs"} (${vms.join(", ")}${count > vms.length ? ", …" : ""}); give them another network with \`blixard vm set\`, and restart those that run`,
+  "network-full": (name: string, count: number) =>
+    `network ${name} is full: VMs have all of its ${count} addresses; create a network with a larger range`,
+  "network-of-project": (vm: string, name: string, project: string) =>
+    `network ${name} is only for VMs of project ${project}; give ${titleOf(vm)} this project, or another network`,
+  "project-with-network": (project: string, network: string) =>
+    `project ${project} has the network ${network}; delete the network first`,
+  "network-unencryptable": (name: string, worker: string, reason: string) =>
+    `network ${name} cannot be encrypted: on worker ${worker}, ${reason}`,
+  "network-range": (range: string) => `range ${range}`,
+  "no-free-range": (name: string) => `no default range is free for network ${name}; give one with --range`,
+  "range-overlaps": (range: string, other: string, otherRange: string) =>
+    `the range ${range} overlaps ${otherRange} of network ${other}; choose another one`,
+  "range-size": (range: string, least: number, most: number) =>
+    `the range ${range} must have a prefix length from ${least} to ${most}`,
+  "range-misaligned": (range: string, aligned: string) =>
+    `${range} is not the beginning of a range; the range around it is ${aligned}`,
+  "range-reserved": (range: string, reserved: string) =>
+    `the range ${range} overlaps ${reserved}, in which hosts have no addresses; choose one such as 10.100.0.0/16`,
+  "range-of-user-network": (range: string, user: string) =>
+    `the range ${range} overlaps ${user}, which is the way out of every guest; choose another one`,
+  "only-for-pools": (flag: string) => `--${flag} is only for a pool on a bridge; add --bridge, or leave it out`,
+  "not-for-pools": (flag: string) => `--${flag} is only for private networks; leave it out, or --bridge`,
+  "pool-incomplete": () =>
+    "a network on a bridge needs --range, and in --pool the addresses that no other machine uses",
+  "not-a-host": (address: string, range: string) => `${address} is not the address of a host in the range ${range}`,
+  "pool-reversed": (first: string, last: string) => `the pool ends before it begins; write ${last}-${first}`,
+  "gateway-in-pool": (gateway: string) => `the pool contains the gateway ${gateway}; choose a pool without it`,
+  "overlay-unknown": () => "has not reported yet whether it can take part in networks",
+  "without-overlay": (reason: string) => `cannot take part in networks: ${reason}`,
+  "without-encryption": (reason: string) => `cannot take part in encrypted networks: ${reason}`,
+  "without-own-address": (network: string, range: string) =>
+    `gets no address in network ${network}: the range ${range} is too small for so many workers`,
 } as const satisfies Readonly<Record<string, Wording>>;

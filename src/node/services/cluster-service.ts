@@ -33,6 +33,7 @@ import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./watch-service.ts";
 import { groupStatus } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
+import type { NetworkHandlers } from "./network-service.ts";
 
 export interface ClusterServiceParts extends BackupParts {
   readonly membership: () => Membership;
@@ -51,7 +52,10 @@ export interface ClusterServiceParts extends BackupParts {
   readonly stopSoon: (reason: string) => void;
 }
 
-type ClusterHandlers = Omit<ServiceHandlers["cluster"], keyof UserHandlers | keyof ProjectHandlers>;
+type ClusterHandlers = Omit<
+  ServiceHandlers["cluster"],
+  keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers
+>;
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
   const { replica, self, clusterId, epoch } = parts;

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
-import { levelOf, laterFields, lastLevel } from "../../machine/model/level.ts";
+import { levelOf, laterFields, lastLevel, overlayLevel } from "../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../machine/model/names.ts";
 import type {
   HealthCheck,
@@ -49,8 +49,9 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
   return spec;
 }
 
-/** Throws if the cluster is below the level that has introduced a plain setting of the specification. */
+/** Throws if the cluster is below the level that has introduced a setting of the specification. */
 export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
+  if (spec.nics?.some(({ network }) => network !== undefined)) requireLevel(parts, overlayLevel, "there are networks");
   for (let level = lastLevel; level > levelOf(parts.replica.machine); level -= 1) {
     const added = laterFields(level - 1, "vm-create");
     const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));
@@ -113,8 +114,17 @@ function networkOf({ bridge, address, gateway }: AskedNetwork): VmNetwork {
   return { bridge, ...(address === "" ? {} : { address }), ...(gateway === "" ? {} : { gateway }) };
 }
 
-function nicOf({ bridge, vlan, mac, addresses, gateways, dns }: AskedNic): Nic {
+function nicOf({ network, bridge, vlan, mac, addresses, gateways, dns }: AskedNic): Nic {
+  if (network !== "" && (bridge !== "" || vlan !== 0 || gateways.length + dns.length > 0))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "a network decides the bridge, the VLAN, the gateway and the name servers",
+      {
+        next: "Give an interface in a network only an address and a MAC address.",
+      },
+    );
   return {
+    ...(network === "" ? {} : { network }),
     ...(bridge === "" ? {} : { bridge }),
     ...(vlan === 0 ? {} : { vlan }),
     ...(mac === "" ? {} : { mac }),

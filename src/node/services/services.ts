@@ -36,6 +36,7 @@ import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
 import type { CopyLinks } from "../worker/copy-links.ts";
 import { projectHandlers } from "./project-service.ts";
+import { networkHandlers } from "./network-service.ts";
 
 export interface DaemonParts extends BackupParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -85,7 +86,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     localPid: (uuid: string) => parts.handleOf(uuid)?.identity.pid ?? 0,
   };
   return {
-    cluster: { ...clusterService(parts), ...userHandlers(parts), ...projectHandlers(parts) },
+    cluster: { ...clusterService(parts), ...userHandlers(parts), ...projectHandlers(parts), ...networkHandlers(parts) },
     kv: kvService(parts),
     vm: vmService(vm),
     service: serviceService(vm),

@@ -10,7 +10,7 @@ import { volumeWait } from "../../machine/decisions/local-volume.ts";
 import { serviceState } from "../../machine/model/service-state.ts";
 import { taskState } from "../../machine/model/task-state.ts";
 import { listWorkers } from "../../machine/state/query.ts";
-import { addressesOf } from "../../machine/model/vm-network.ts";
+import { shownAddresses } from "../../machine/model/vm-network.ts";
 import type { VmHere } from "../peers.ts";
 import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -185,7 +185,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unk
           health: healthOf(vm),
           healthDetail: healthOf(vm) === "unhealthy" ? vm.health?.detail : undefined,
         };
-  const addresses = addressesOf(vm);
+  const addresses = shownAddresses(vm);
   return {
     state: stateOf(vm),
     ...settingDetails(vm),

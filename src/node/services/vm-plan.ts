@@ -18,6 +18,7 @@ import { keptDigest } from "./default-memory.ts";
 import { requireLevel, type ServiceParts } from "./service-parts.ts";
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
+import { withAddresses } from "../../machine/decisions/network-addresses.ts";
 
 export interface PlannedCreate extends Plan {
   /** Null: there is no such VM. It has only the settings that `apply` of level 4 compares. */
@@ -57,7 +58,8 @@ export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: 
   const [named, wanted] = [asked, whole].map((one) =>
     volumes.reduce(withNewDisk, { ...one, diskMib: asked.diskMib }),
   ) as [VmSpec, VmSpec];
-  const all = differencesOf(vm, wanted, asked.imageDigest);
+  const connected = withAddresses(machine, wanted, vm);
+  const all = differencesOf(vm, "accepted" in connected ? wanted : connected, asked.imageDigest);
   const isFurther = ({ setting, needs }: Difference): boolean => setting === "description" || needs === "first-boot";
   return {
     ...plan,
