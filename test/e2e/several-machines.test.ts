@@ -8,6 +8,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { blocksIn, commandsIn } from "../manual.ts";
@@ -165,6 +166,9 @@ test.skipIf(reason !== null)("all machines are upgraded while a VM and a client 
 /** The check has a low priority, so on a busy machine it gets little time. */
 const checkMs = 300_000;
 
+/** Longer than any time limit of a lease, a connection or a round of the check. */
+const partitionMs = 150_000;
+
 /** Cuts the cable of a machine, or connects it again. */
 const setCable = (name: Name, state: "up" | "down"): void =>
   void execFileSync("ip", ["-n", `${prefix}-n1-bridge`, "link", "set", `port${names.indexOf(name)}`, state]);
@@ -211,18 +215,21 @@ function followers(): { readonly checker: Name; readonly cutOff: Name } | false 
 }
 
 test.skipIf(reason !== null)(
-  "a member checks all traces: a machine that is cut off is no violation, a changed field is one",
-  { timeout: 2 * checkMs },
+  "a member checks all traces: a machine that is cut off for minutes is no violation, a changed field is one",
+  { timeout: 3 * checkMs },
   async () => {
     const { checker, cutOff } = await eventually(followers, checkMs, "one member checks, and it does not lead");
     setCable(cutOff, "down");
+    const cutMs = performance.now();
     const trace = openTraceOf(cutOff);
     const { size } = statSync(trace);
     const seq = await eventually(() => changeTrace(trace, size), waitMs, "the machine seeks votes");
     json(checker, "kv", "put", "/meanwhile", "1");
     const status = (): Json => json(checker, "node", "status").traceCheck;
     await eventually(() => status().detail.includes(`no answer from ${cutOff}`), checkMs, "the machine is missed");
-    expect(checkOn(checker)).toBe("following");
+    for (; performance.now() < cutMs + partitionMs; await delay(10_000)) expect(checkOn(checker)).toBe("following");
+    await expectWrites();
+    expect(status().detail).toContain(`no answer from ${cutOff}`);
     setCable(cutOff, "up");
     await eventually(() => checkOn(checker) === "violation", checkMs, "the metrics show the violation");
 
