@@ -123,7 +123,7 @@ export function vmChanged(name: string, done: string, { vm, index }: VmResponse)
     json: { name, index, vm: vm === null ? null : vmJson(vm) },
     text: () => {
       if (vm === null) return `VM ${name} ${done}`;
-      return `VM ${name} ${done} on ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
+      return `VM ${name} ${done} ${done === "has moved" ? "to" : "on"} ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
     },
   };
 }
