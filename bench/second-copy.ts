@@ -3,7 +3,7 @@
  * them with a copy, do the same work in turn. Then the copy fails, and at last the machine of the VM.
  */
 
-import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -69,9 +69,23 @@ async function longestGapMs(path: string, done: Promise<unknown>): Promise<numbe
   return longestMs;
 }
 
+/** Returns for how long the guest stood still each time, by the events that QEMU has recorded after `offset`. */
+function stopsMs(path: string, offset: number): number[] {
+  const events = readFileSync(path, "utf8").slice(offset).trim().split("\n").filter(Boolean);
+  const stops: number[] = [];
+  let stoppedMs = 0;
+  for (const { event, timestamp } of events.map((line) => JSON.parse(line))) {
+    const ms = timestamp.seconds * 1_000 + timestamp.microseconds / 1_000;
+    if (event === "STOP") stoppedMs = ms;
+    if (event === "RESUME") stops.push(ms - stoppedMs);
+  }
+  return stops;
+}
+
 async function failCopy(): Promise<void> {
   const { uuid, ownerName, secondCopy } = await cluster.vm("two");
   const volume = join(cluster.node(ownerName).dataDir, "vms", uuid, "disk.raw");
+  const events = join(volume, "../events.out");
   await inGuest("two", `while ${write} bs=4k count=4000; do :; done >/dev/null 2>&1 &`);
   const servers = () =>
     processesIn(cluster.node(secondCopy.worker).dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
@@ -80,15 +94,19 @@ async function failCopy(): Promise<void> {
     ["the copy dies", "SIGKILL"],
     ["the copy hangs", "SIGSTOP"],
   ] as const) {
-    const gaps: number[] = [];
+    const [gaps, stops]: [number[], number[][]] = [[], []];
     for (let round = 0; round < rounds; round++) {
       // QEMU reports at most one failure of a copy in a second.
       await delay(2_000);
+      const offset = statSync(events).size;
       if (signal !== undefined) for (const { pid } of servers()) killIfThere(pid, signal);
       const repaired = signal === undefined ? delay(2_000) : copyIs("behind").then(() => copyIs("in-sync"));
       gaps.push(await longestGapMs(volume, repaired));
+      stops.push(stopsMs(events, offset));
     }
     log(`${title}: no write for ${Math.round(median(gaps))} ms, at most ${Math.round(Math.max(...gaps))} ms`);
+    const [failed, linked] = [0, -1].map((place) => Math.round(median(stops.map((ms) => ms.at(place) ?? 0))));
+    if (signal !== undefined) log(`  the guest is stopped for ${failed} ms by the failure, ${linked} ms by linking`);
   }
 }
 

@@ -277,10 +277,12 @@ TaskAction(i, e) ==
       [] e.event = "ReportVm"    -> ReportTask(e.uuid, e.generation, "timedOut" \in DOMAIN e /\ ~MayBeFromBefore(i, e.uuid))
       [] OTHER                   -> UNCHANGED taskVars
 
-(* What such a step is to a disk.  No guest starts while a copy is in sync. *)
+LinkedIn(e) == IF "linkedSince" \in DOMAIN e THEN e.linkedSince ELSE 0
+
+(* What such a step is to a disk.  A guest writes every copy in sync.      *)
 ClusterDiskAction(i, e) ==
     CASE e.event = "Apply"    -> ApplyToDisks(i, e.index, ToldIn(e, "diskChanges"), e.vmChanges)
-      [] e.event = "LaunchVm" -> UnlinkCopy(i, e.uuid)
+      [] e.event = "LaunchVm" -> RunGuest(i, e.uuid, LinkedIn(e))
       [] OTHER                -> UNCHANGED fileVars
 
 DiskAction(i, e) ==
@@ -288,7 +290,7 @@ DiskAction(i, e) ==
     /\ CASE e.event = "MakeDisk"    -> MakeDisk(i, e.uuid, e.since)
          [] e.event = "ReceiveDisk" -> ReceiveDisk(i, e.uuid, e.since)
          [] e.event = "SyncCopy"    -> SyncCopy(i, e.uuid, e.to, e.since)
-         [] e.event = "OpenDisk"    -> OpenDisk(i, e.uuid)
+         [] e.event = "OpenDisk"    -> OpenDisk(i, e.uuid, LinkedIn(e))
          [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
          [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
 

@@ -239,13 +239,20 @@ MayWriteAlone(i, uuid) ==
         /\ c.state # "in-sync"
         /\ Has(filled, <<uuid, c.node>>) => filled[<<uuid, c.node>>] # c.since
 
-UnlinkCopy(i, uuid) ==
-    /\ Knows(i, uuid) /\ View(i, uuid).home = i => MayWriteAlone(i, uuid)
+(* The guest waits for its link with the copy of entry `since`, if not 0.  *)
+MayWrite(i, uuid, since) ==
+    IF since = 0 THEN MayWriteAlone(i, uuid)
+    ELSE \E c \in SecondOf(View(i, uuid)) : c.state = "in-sync" /\ c.since = since
+
+RunGuest(i, uuid, since) ==
+    /\ Knows(i, uuid) /\ View(i, uuid).home = i => MayWrite(i, uuid, since)
     /\ UNCHANGED fileVars
 
+UnlinkCopy(i, uuid) == RunGuest(i, uuid, 0)
+
 (* A guest is about to write the disk at i.                                *)
-OpenDisk(i, uuid) ==
-    /\ Knows(i, uuid) => View(i, uuid).home = i /\ View(i, uuid).state # "absent" /\ MayWriteAlone(i, uuid)
+OpenDisk(i, uuid, since) ==
+    /\ Knows(i, uuid) => View(i, uuid).home = i /\ View(i, uuid).state # "absent" /\ MayWrite(i, uuid, since)
     /\ UNCHANGED fileVars
 
 DeleteDisk(i, vm, uuid) ==

@@ -40,12 +40,13 @@ Works(n) == \A m \in linked[n] : <<n, m>> \in open
 Reached(n) == {n} \cup {m \in linked[n] : <<n, m>> \in open}
 Excluded(n) == [disk EXCEPT !.inSync = {n}, !.since = disk.since + 1]
 
-ProcessEnds(n) ==
+ProcessLeaves(n) ==
     /\ runs' = runs \ {n}
     /\ linked' = [linked EXCEPT ![n] = {}]
     /\ claimed' = [claimed EXCEPT ![n] = {}]
     /\ issued' = [issued EXCEPT ![n] = {}]
-    /\ marked' = [marked EXCEPT ![n] = Unknown]
+
+ProcessEnds(n) == ProcessLeaves(n) /\ marked' = IF n \in runs THEN [marked EXCEPT ![n] = Unknown] ELSE marked
 
 -----------------------------------------------------------------------------
 (* Entries of the log.                                                     *)
@@ -102,7 +103,21 @@ Start(n) ==
     /\ disk' = Excluded(n) /\ runs' = runs \cup {n}
     /\ view' = [view EXCEPT ![n] = disk']
     /\ gone' = gone \cup (All \ file[n])
-    /\ UNCHANGED <<leased, linked, asked, claimed, issued, file, durable, acked, marked>>
+    /\ marked' = [marked EXCEPT ![n] = Unknown]
+    /\ UNCHANGED <<leased, linked, asked, claimed, issued, file, durable, acked>>
+
+(* After an orderly end the copy stays in sync, and the guest needs it     *)
+(* from its first write on.  If m refuses, the link begins broken.         *)
+StartLinked(n, m) ==
+    /\ n \in leased /\ n \notin runs /\ n = view[n].home /\ (LeasesHold => n = disk.home)
+    /\ m # n /\ m \in view[n].inSync /\ marked[n].of = {m}
+    /\ open' = IF view[m] = view[n] /\ m \notin runs THEN {c \in open : c[2] \notin {n, m}} \cup {<<n, m>>}
+                                                 ELSE {c \in open : c[2] # n}
+    /\ runs' = runs \cup {n}
+    /\ linked' = [linked EXCEPT ![n] = {m}]
+    /\ claimed' = [claimed EXCEPT ![n] = {m}]
+    /\ gone' = IF n = disk.home THEN gone \cup (All \ file[n]) ELSE gone
+    /\ UNCHANGED <<disk, view, leased, asked, issued, file, durable, acked, marked>>
 
 (* QEMU gives the write to all copies.  Each may get it or not.            *)
 Issue(n, w) ==
@@ -181,12 +196,24 @@ End(n) ==
     /\ open' = {c \in open : c[1] # n}
     /\ UNCHANGED <<disk, view, leased, asked, file, durable, acked, gone>>
 
+(* The guest ends QEMU, which flushes both files without an error.  The    *)
+(* mark that the copy lacks nothing outlives the process.                  *)
+ShutDown(n) ==
+    /\ n \in runs /\ linked[n] # {} /\ Works(n)
+    /\ ProcessLeaves(n)
+    /\ file'    = [x \in Node |-> IF x \in Reached(n) THEN file[x] \cup issued[n] ELSE file[x]]
+    /\ durable' = [x \in Node |-> IF x \in Reached(n) THEN file'[x] ELSE durable[x]]
+    /\ marked' = [marked EXCEPT ![n] = [of |-> linked[n], writes |-> {}]]
+    /\ open' = {c \in open : c[1] # n}
+    /\ UNCHANGED <<disk, view, leased, asked, acked, gone>>
+
 ReplicasNext ==
     \/ \E n \in Node :
           \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
-          \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n)
+          \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n) \/ ShutDown(n)
           \/ \E w \in Write : Issue(n, w)
           \/ \E m \in Node : Link(n, m) \/ Repair(n, m) \/ Report(n, m) \/ Forget(n, m) \/ Unlink(n, m)
+          \/ \E m \in Node : StartLinked(n, m)
     \/ \E c \in open : Break(c)
 
 -----------------------------------------------------------------------------

@@ -319,6 +319,8 @@ export type TracedClusterStep =
       readonly atMs?: number;
       /** No other process is started for this generation. From level 5 on, except for tasks. */
       readonly once?: true;
+      /** The guest runs only together with the second copy that this entry has placed or last excluded. */
+      readonly linkedSince?: number;
     }
   /**
    * An attempt of a task has exceeded its time limit and is about to be stopped. `atMs` is measured by the same clock.

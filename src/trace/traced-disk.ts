@@ -39,6 +39,8 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
     | { readonly event: "MakeDisk" | "ReceiveDisk"; readonly since: number }
     /** The second copy on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
     | { readonly event: "SyncCopy"; readonly to: string; readonly since: number }
-    /** The worker is about to let a guest use the disk; to let it write without the second copy; to delete its file. */
-    | { readonly event: "OpenDisk" | "UnlinkCopy" | "DeleteDisk" }
+    /** The worker is about to let a guest use the disk; with `linkedSince`, only together with that copy in sync. */
+    | { readonly event: "OpenDisk"; readonly linkedSince?: number }
+    /** The worker is about to let the guest write without the second copy; to delete its file. */
+    | { readonly event: "UnlinkCopy" | "DeleteDisk" }
   );

@@ -6,12 +6,14 @@ import type { BrokenLaw } from "./verdict.ts";
 /** `conjunct` is the false conjunct before which the most others were true. */
 export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
   if (line.event === "Apply") return line.diskChanges?.map(lostByChange).find((law) => law !== undefined);
-  if (!("vm" in line) || !/View\(|MayWriteAlone|c\.state|c\.since/.test(conjunct)) return undefined;
+  if (!("vm" in line) || !/View\(|MayWrite|c\.state|c\.since/.test(conjunct)) return undefined;
   const { node } = line;
   const disk = `the disk of \`${line.vm}\``;
   switch (line.event) {
     case "OpenDisk":
     case "LaunchVm":
+      if (line.linkedSince !== undefined)
+        return { law: "InSyncHasFlushed", facts: `${node} links ${disk} with a copy that is not in sync` };
       return { law: "NoStaleStart", facts: `${node} opens ${disk}, which is elsewhere, or has a copy in sync` };
     case "UnlinkCopy":
       return { law: "InSyncHasFlushed", facts: `${node} writes ${disk} alone before the log has excluded its copy` };

@@ -92,6 +92,10 @@ export interface CopyTarget {
   readonly bytes: number;
   /** That of `VmLink.base` if the file lacks only its changes; "" if it is empty. */
   readonly base: string;
+  /** The `sinceIndex` of the copy's row. */
+  readonly since: number;
+  /** Whether the file is equal to the volume, which the guest has not used yet. */
+  readonly isEqual?: boolean;
 }
 
 /** The link over which a guest writes a second copy of its volume. It outlives the daemon. */
@@ -101,6 +105,8 @@ export interface VmLink {
   /** Whether a request to the copy has failed. The guest then waits for `detach`. */
   readonly hasFailed: boolean;
   onFailure: () => void;
+  /** Whether the guest waits at its start for the copy of this row, and no `attach` has begun. */
+  isAwaited(since: number): Promise<boolean>;
   /** Returns the name of the link if the guest writes the copy; otherwise null. */
   name(): Promise<string | null>;
   /** Returns the name of the latest link without asking QEMU, or null. */
@@ -241,7 +247,7 @@ export interface VmDriver {
   /**
    * Starts a VM. Resolves when the process exists and its identity is on disk. A second call returns the same process.
    * With `leaseUntilMs`, the lease is enforced from the first moment. With `waits`, the guest does not run until the VM
-   * has received its memory.
+   * has received its memory. With `linkedSince`, it does not run until `link.attach` or `link.detach`.
    */
   start(
     spec: VmSpec,
@@ -250,6 +256,7 @@ export interface VmDriver {
     dir: RunDir,
     leaseUntilMs?: number,
     waits?: boolean,
+    linkedSince?: number,
   ): Promise<VmHandle>;
   /** Creates the volume of a VM, with the content of its image, and syncs it. An existing volume is not changed. */
   makeVolume(spec: VmSpec, dir: RunDir): Promise<void>;

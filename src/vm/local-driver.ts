@@ -68,10 +68,11 @@ class LocalDriver implements VmDriver {
     dir: RunDir,
     leaseUntilMs?: number,
     waits?: boolean,
+    linkedSince?: number,
   ): Promise<VmHandle> {
     const going = this.#starting.get(uuid);
     if (going !== undefined) return going;
-    const start = this.#start({ spec, uuid, generation, dir, leaseUntilMs, waits })
+    const start = this.#start({ spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince })
       .catch((error: unknown) => {
         throw explain(error, spec.name);
       })
@@ -80,7 +81,7 @@ class LocalDriver implements VmDriver {
     return start;
   }
 
-  async #start({ spec, uuid, generation, dir, leaseUntilMs, waits }: Launch): Promise<VmHandle> {
+  async #start({ spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince }: Launch): Promise<VmHandle> {
     checkSpec(spec, uuid);
     assert(spec.driver === this.name, "a VM is started by the driver that its specification names");
     assert(uuidOf(dir) === uuid, "a VM is started in its own run directory");
@@ -89,7 +90,10 @@ class LocalDriver implements VmDriver {
 
     if (waits !== true) await requireVolume(dir, spec, false);
     await clearRunDirectory(dir);
-    const command = await this.#mechanism.prepare(spec, uuid, dir, waits);
+    const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);
+    const command =
+      linkedSince === undefined ? prepared : await this.#mechanism.awaitingLink?.(prepared, dir, linkedSince);
+    assert(command !== undefined, "a VM with a second copy has a driver that can link it");
     if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
     else await ensureVolume(dir, spec);
     const boot = presentBoot();
@@ -216,6 +220,7 @@ interface Launch {
   readonly dir: RunDir;
   readonly leaseUntilMs: number | undefined;
   readonly waits: boolean | undefined;
+  readonly linkedSince: number | undefined;
 }
 
 /** Starts the process of the VM: under a guard if it has a lease, otherwise as a child of the daemon. */

@@ -65,6 +65,8 @@ export interface Mechanism {
    * VM waits for its memory.
    */
   prepare(spec: VmSpec, uuid: string, dir: RunDir, waits?: boolean): Promise<VmCommand>;
+  /** Changes the command so that the guest waits for the link with its second copy. See `VmLink.isAwaited`. */
+  awaitingLink?(command: VmCommand, dir: RunDir, since: number): Promise<VmCommand>;
   /** Copies the disk of the image, if the VM has none yet. */
   copyImageDisk?(spec: VmSpec, dir: RunDir): Promise<void>;
   /** Connects to a running VM. `hint` is called when the connection breaks, because the VM may have ended. */

@@ -16,6 +16,7 @@
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse
  *     link/                 key and name of the link to the second copy, on the owner
+ *     equal.json            the volume is equal to its second copy, while the VM is stopped
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     tap.json              the tap device on a bridge of this machine
@@ -81,6 +82,7 @@ const staleFiles = [
   "watchdog.log",
   "guard",
   "link",
+  "equal.json",
 ] as const;
 
 const lastingFiles = ["console.log", "console.previous.log", "tap.json"] as const;

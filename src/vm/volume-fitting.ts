@@ -1,7 +1,7 @@
 /** Changes the file of a volume so that it has the disks of its VM (`volume-layout.ts`). */
 
 import { execFile } from "node:child_process";
-import type { FileHandle } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { promisify } from "node:util";
 
 import { holesOfFile } from "../holes.ts";
@@ -47,9 +47,15 @@ async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocatio
   }
 }
 
-/** Frees the room of ranges that no disk uses any more. Some file systems cannot do that. */
+/**
+ * Frees the room of ranges that no disk uses any more. Some file systems cannot do that. A range that is free is left
+ * alone, because the time of the file would change (`equal-mark.ts`).
+ */
 export async function freeGaps(path: string, volume: Volume): Promise<void> {
   for (const { offsetMib, diskMib } of gapsOf(volume)) {
+    const file = await open(path, "r");
+    const isFree = holesOfFile(() => file).cover(offsetMib * mebibyte, diskMib * mebibyte);
+    if (await isFree.finally(() => file.close())) continue;
     const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
     await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]).catch(() => undefined);
   }

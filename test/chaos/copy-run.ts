@@ -104,6 +104,13 @@ const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> =
   },
   "qemu-nbd": ({ keeper }) => killAll(serversOf(keeper), "SIGKILL"),
   "qemu-nbd hangs": ({ keeper }) => killAll(serversOf(keeper), "SIGSTOP"),
+  /** The guest ends in order, and the next one is linked before it runs. Something dies meanwhile. */
+  "in a restart": async (scene) => {
+    const { cluster, chance } = scene;
+    await eventually(() => cluster.any.json(["vm", "restart", name]), waitMs, "it restarts");
+    await pass(chance.between(0, 4_000));
+    await deaths[chance.pick(["owner's daemon", "owner's machine", "qemu-nbd"])]?.(scene);
+  },
 };
 
 export async function runWithCopy(cluster: Cluster, seed: number, count: number, log: (line: string) => void) {

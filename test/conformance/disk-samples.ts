@@ -77,6 +77,11 @@ await damage(keep("second-copy", result, "the copy of a disk is excluded, comes 
     change: (files) => rename(files, "UnlinkCopy", "DeleteDisk"),
   },
   {
+    name: "start-links-a-copy-that-is-behind",
+    about: "a guest starts with a copy that was not compared, and is not in sync",
+    change: (files) => void (find(files, (line) => line.event === "OpenDisk").line["linkedSince"] = 1),
+  },
+  {
     name: "older-copy-is-opened",
     about: "a worker opens a copy that it may only delete",
     change: (files) => rename(files, "DeleteDisk", "OpenDisk"),

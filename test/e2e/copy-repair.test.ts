@@ -5,6 +5,7 @@
 
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +18,10 @@ import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { missingRoot, otherQemu } from "./other-qemu.ts";
 import { readSection, type SectionRequest } from "../../src/vm/volume-transfer.ts";
+import { takeEqualMark } from "../../src/vm/equal-mark.ts";
+import { presentBoot } from "../../src/vm/present-boot.ts";
+import { endLink } from "../../src/vm/qemu/link-end.ts";
+import { writeJson } from "../../src/vm/run-directory.ts";
 
 const mib = 2 ** 20;
 const bytes = 32 * mib;
@@ -38,7 +43,12 @@ async function pair(other?: "owner" | "copy") {
     vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
   }
   const [program = "", ...argv] = other === "owner" ? otherQemu() : ["qemu-system-x86_64"];
-  const machine = "-M none -nodefaults -display none -qmp unix:qmp.sock,server=on,wait=off -blockdev".split(" ");
+  const machine = [
+    "-M none -S -nodefaults -display none -qmp unix:qmp.sock,server=on,wait=off",
+    "-chardev pipe,id=events,path=events -mon events,mode=control -blockdev",
+  ].flatMap((words) => words.split(" "));
+  writeFileSync(join(home, "events.in"), '{"execute":"qmp_capabilities"}\n');
+  writeFileSync(join(home, "events.out"), "");
   const qemu = spawn(program, [...argv, ...machine, JSON.stringify(volumeBlockdev("top", "disk.raw"))], {
     cwd: home,
     stdio: "ignore",
@@ -76,6 +86,23 @@ async function pair(other?: "owner" | "copy") {
     /** Fills the MiB at `at` with `value`. */
     write: (at: number, value: number) =>
       run("human-monitor-command", { "command-line": `qemu-io top "write -q -P ${value} ${at}M 1M"` }, waitMs),
+    breakLink: () => server.breakLink(name).then(() => server.end()),
+    /** Ends QEMU as a guest does. Returns whether the next start may link the copy as it is. */
+    async end(change: { readonly boot?: string; readonly since?: number; readonly after?: () => void } = {}) {
+      void run("quit", {}, waitMs).catch(() => undefined);
+      const [code] = await once(qemu, "exit");
+      const [dir, events] = [{ path: home }, join(home, "events.out")];
+      writeFileSync(events, readFileSync(events, "utf8").replace("host-qmp-quit", "guest-shutdown"));
+      await writeJson(dir, "exit.json", { how: "guest-shutdown", code, signal: null });
+      const identity = { driver: "qemu", name: "db", uuid: randomUUID(), generation: 1, pid: null, startTime: null };
+      await writeJson(dir, "identity.json", { ...identity, boot: change.boot ?? presentBoot() });
+      await endLink(dir);
+      change.after?.();
+      await endLink(dir);
+      const isEqual = await takeEqualMark(dir, change.since ?? 7);
+      expect(await takeEqualMark(dir, 7)).toBe(false);
+      return isEqual;
+    },
     age: () => link.forgetDurable(() => server.sync(name)),
     /** Links the copy. Returns the MiB that a repair has sent, or "all". */
     async connect(): Promise<number | "all"> {
@@ -85,7 +112,7 @@ async function pair(other?: "owner" | "copy") {
       const ports = { first: 7300, last: 7999 };
       const target = await server.start({ ...place, base, compare: isNew ? compare : undefined, usedBytes: 0, ports });
       let sent = 0;
-      await link.attach({ ...place, ...target }, ({ total }) => (sent = total / mib));
+      await link.attach({ ...place, ...target, since: 7 }, ({ total }) => (sent = total / mib));
       await server.complete(name, target.base);
       expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
       return target.base === "" ? "all" : sent;
@@ -187,6 +214,36 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
     await change(both);
     expect(await both.connect()).toBe("all");
   });
+
+  const ends = [undefined, ...releases].flatMap((other) => [true, false].map((isWhole) => [isWhole, other] as const));
+
+  test.for(ends)(
+    "is not needed after an end whose last flush works: %s (other release: %s)",
+    async ([isWhole, other]) => {
+      const { write, connect, breakLink, end } = await pair(other);
+      await connect();
+      await write(0, 2);
+      if (!isWhole) await breakLink();
+      expect(await end()).toBe(isWhole);
+    },
+  );
+
+  test.for(["is unlinked", "has another row", "was changed", "has lost power"])(
+    "is needed if the disk %s",
+    async (how) => {
+      const { volume, connect, link, end } = await pair();
+      await connect();
+      if (how === "is unlinked") await link().detach();
+      const after = () => void (how === "was changed" && writeFileSync(volume, "x", { flag: "r+" }));
+      expect(
+        await end({
+          after,
+          ...(how === "has another row" && { since: 8 }),
+          ...(how === "has lost power" && { boot: "x" }),
+        }),
+      ).toBe(false);
+    },
+  );
 
   test("is refused before anything is sent if QEMU has no driver `quorum`", async () => {
     const { run, connect, link } = await pair();

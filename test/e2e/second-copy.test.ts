@@ -111,6 +111,20 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect(node.log.slice(before)).toMatch(/"from":"comparison"/);
   });
 
+  test("keeps its copy in sync through a restart, without a comparison", async () => {
+    const restart = async () => {
+      const { node, server } = await expectAllInCopy();
+      const [logged, seen] = [node.log.length, (await events()).length];
+      await cluster.any.json(["vm", "restart", "db", "--wait"]);
+      await expectAllInCopy(server);
+      return [(await events()).slice(seen).includes("falls behind"), node.log.slice(logged).includes("being filled")];
+    };
+    // The writes of this process have failed before, so its end does not count as orderly.
+    expect(await restart()).toEqual([true, true]);
+    // On a busy machine, a link may be cut at any time.
+    await eventually(async () => !(await restart()).includes(true), waitMs, "a restart without an exclusion");
+  });
+
   test("writes its copy during and after a snapshot, and gets a larger disk at its next start", async () => {
     await cluster.any.json(["snapshot", "create", "db", "first"]);
     await expectAllInCopy();
@@ -211,11 +225,16 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
   });
 
-  test("compares its copy at the next start", async () => {
+  test("boots without a copy that is lost while it is stopped, and compares it after a forced stop", async () => {
     const node = cluster.node((await cluster.vm("db")).secondCopy.worker);
+    rmSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"));
+    await cluster.any.json(["vm", "start", "db", "--wait"]);
+    expect(await events()).toMatch(/falls behind: it cannot be linked at the start: .*its file is missing/);
+    const { server } = await inSync();
+    await cluster.any.json(["vm", "stop", "db", "--force", "--wait"]);
     const logged = node.log.length;
     await cluster.any.json(["vm", "start", "db"]);
-    await inSync();
+    await inSync(server);
     expect(node.log.slice(logged)).toMatch(/"from":"comparison"/);
     expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
   });

@@ -60,6 +60,8 @@ export const copyMistakes: Record<string, Mistake & { readonly rejectedAt?: stri
   "QEMU connects again": { links: "reconnected" },
   "the bitmap begins with the exclusion": { links: "marked-from-exclusion" },
   "the worker of the copy does not end the former link": { links: "not-ended" },
+  "the copy stays in sync after any end": { links: "any-end-is-orderly" },
+  "a guest runs before it is linked": { links: "runs-before-link" },
 };
 
 export function endangersData(problems: readonly string[]): boolean {

@@ -112,6 +112,22 @@ test("a copy that has no other place does not hold up a drain", () => {
   }, 2);
 });
 
+test("a copy stays in sync through a stop and a start, and then takes over", async () => {
+  const result = play(function* (ops) {
+    const [owner, before] = [ops.ownerOf(name)!, copyInSync(ops.machine!, { uuid })!];
+    yield* stop(ops);
+    ops.give({ kind: "vm-start", name });
+    yield 3_000;
+    expect([ops.vm(name)?.observed, copyInSync(ops.machine!, { uuid })]).toEqual(["running", before]);
+    owner.crash("lost");
+    owner.host.losePower();
+    yield awayMs;
+    expect([ops.ownerOf(name)?.id, ops.vm(name)?.observed]).toEqual([before.node, "running"]);
+    owner.start();
+  });
+  await expectValidResult(result);
+});
+
 test("a VM moves to its copy in sync, and nothing is copied", async () => {
   const result = play(function* (ops) {
     const [owner, keeper] = [ops.ownerOf(name), ops.keeper];

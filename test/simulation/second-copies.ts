@@ -105,6 +105,15 @@ const episodes: readonly Episode[] = [
     yield* commands(operator, ms, { kind: "vm-start", name });
   },
   (operator, _node, ms) => commands(operator, ms, { kind: "vm-stop", name, force: false }, { kind: "vm-start", name }),
+  function* restartWhileDaemonDies(operator, node, ms) {
+    operator.give({ kind: "vm-stop", name, force: false });
+    yield 400;
+    operator.give({ kind: "vm-start", name });
+    yield Math.min(ms, 300);
+    node.crash("kept");
+    yield ms;
+    node.start();
+  },
   (operator, _node, ms) => commands(operator, ms, { kind: "vm-pause", name }, { kind: "vm-resume", name }),
   (operator, _node, ms) => commands(operator, ms, { kind: "vm-migrate", name }),
   (operator, _node, ms) => commands(operator, ms, replicas(1), replicas(2)),

@@ -245,6 +245,8 @@ export interface RunDirectories {
   };
   /** Receives the second copy of the volume of a VM that runs elsewhere. */
   readonly copyServer: (dir: RunDir) => CopyServer;
+  readonly markEqual: typeof markEqual;
+  readonly takeEqualMark: typeof takeEqualMark;
   /** Returns true if the guest of the latest process has reported that it is up. */
   readonly isUp: (dir: RunDir) => boolean;
   /** Returns true if the latest process has no deadline. */
@@ -272,6 +274,8 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     },
     arriving: { sync: syncArrivingVolume, place: placeArrivedVolume, remove: removeArrivingVolume },
     copyServer: (dir) => new CopyServer(dir),
+    markEqual,
+    takeEqualMark,
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,
@@ -350,6 +354,7 @@ export {
   nodeDays,
   uriOf,
 } from "../../transport/tls/certificate.ts";
+import { markEqual, takeEqualMark } from "../../vm/equal-mark.ts";
 export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";

@@ -10,7 +10,7 @@ import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { VmLink } from "../../vm/driver.ts";
+import type { CopyTarget, VmLink } from "../../vm/driver.ts";
 import type { Request } from "../../worker/vms/event.ts";
 import { knock, scrubChunks, isFileError, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -18,12 +18,14 @@ import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
 import type { SectionRequest } from "../../vm/volume-transfer.ts";
 import { volumePieces } from "./volume-pieces.ts";
-import { mayFill } from "../../worker/vms/second-copy.ts";
+import { mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
 import { keepUp } from "./link-upkeep.ts";
 
 /** Time for the other worker to start its server, or to make a copy durable. */
 const stepMs = 120_000;
 const checkMs = 3_000;
+/** A guest waits this long for its copy before it boots without it. */
+const reopenMs = 8_000;
 /** The other worker may need this much more time, to duplicate or compare the former copy. */
 const bytesPerMs = 20_000;
 
@@ -91,7 +93,8 @@ export class CopyLinks {
     const peer = dialNode(to, stepMs + Math.round((blocks * 512) / bytesPerMs));
     if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
-    await peer.vm.linkCopy({ step: "fill", uuid, owner, since }).finally(() => peer.close());
+    const fill = (): Promise<unknown> => peer.vm.linkCopy({ step: "fill", uuid, owner, since });
+    await runs.markEqual(runs.of(uuid), since, fill).finally(() => peer.close());
   }
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<void> {
@@ -116,6 +119,34 @@ export class CopyLinks {
     show("is being prepared");
     const timeoutMs = stepMs + Math.round(usedBytes / bytesPerMs);
     const { link: name, port, key, base } = await peer.vm.linkCopy(open, { timeoutMs });
+    await this.#attach(link, peer, uuid, { link: name, port, key, bytes, base, since }, signal, async (target) => {
+      await link.attach(target, ({ bytes: sent, total }) =>
+        show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
+      );
+      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
+    });
+  }
+
+  /** Links a guest that has not run yet with a copy that is equal to its volume. */
+  async #reopen(link: VmLink, peer: Connection, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
+    const { runs, self: owner } = this.#options;
+    const { size: bytes } = await stat(runs.volumeOf(runs.of(uuid)));
+    const reopen = { step: "reopen", uuid, owner, since, bytes };
+    const { link: name, port, key, base } = await peer.vm.linkCopy(reopen, { timeoutMs: reopenMs });
+    const server = { link: name, port, key, bytes, base, since, isEqual: true };
+    await this.#attach(link, peer, uuid, server, signal, (target) => link.attach(target, () => undefined));
+  }
+
+  /** Runs `attach`, and cuts the link if the copy hangs meanwhile. */
+  async #attach(
+    link: VmLink,
+    peer: Connection,
+    uuid: string,
+    server: Omit<CopyTarget, "host">,
+    signal: AbortSignal,
+    attach: (target: CopyTarget) => Promise<void>,
+  ): Promise<void> {
+    const { link: name, port } = server;
     const { host } = parseAddress(peer.address);
     // QEMU would stand still while it tries to connect.
     if ((await knock(host, port, checkMs)) !== "accepted")
@@ -125,10 +156,7 @@ export class CopyLinks {
     const over = new AbortController();
     const verdict = watchLink(link, this.#checkOf(peer, uuid, name), over.signal, signal);
     try {
-      await link.attach({ link: name, host, port, key, bytes, base }, ({ bytes: sent, total }) =>
-        show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
-      );
-      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
+      await attach({ ...server, host });
     } catch (error) {
       over.abort();
       const reason = await verdict;
@@ -140,7 +168,14 @@ export class CopyLinks {
   }
 
   /** Returns why the link has ended. Rejects if QEMU has, because the copy then stays in sync. */
-  async #watch(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal) {
+  async #watch(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal) {
+    const { uuid, since } = request;
+    try {
+      if (peer !== null && (await link.isAwaited(since))) await this.#reopen(link, peer, request, signal);
+    } catch (error) {
+      await link.progress();
+      return `it cannot be linked at the start: ${withAdvice(error)}`;
+    }
     const name = await link.name();
     if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
     const over = new AbortController();
@@ -176,12 +211,14 @@ export class CopyLinks {
     if (step === "hash" && request.places.length <= scrubChunks.running)
       return { hashes: Buffer.from(await server.hashes(request.link, request.places)) };
     return this.#vms.whileStopped(uuid, async () => {
-      if (!mayFill(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
+      const isAllowed = step === "reopen" ? mayReopen : mayFill;
+      if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
+      // A late request for an earlier attempt must not be taken for one of this attempt.
+      const link = `${since}-${randomUUID()}`;
+      if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyPlace })) };
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
       if (step === "fill") return server.fill((section) => this.#fetch(request, section, signal)).then(() => ({}));
       if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
-      // A late request for an earlier attempt must not be taken for one of this attempt.
-      const link = `${since}-${randomUUID()}`;
       const compare = request.isNew ? (section: SectionRequest) => this.#fetch(request, section, signal) : undefined;
       const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, signal);
       const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";

@@ -92,6 +92,8 @@ export class LocalVms {
         ));
       case "make-volume":
         return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
+      case "take-equal-mark":
+        return this.#afterOthers(request.uuid, () => runs.takeEqualMark(runs.of(request.uuid), request.since));
       case "find-volume":
         return runs.hadVolume(runs.of(request.uuid));
       case "delete-copy":
@@ -169,10 +171,11 @@ export class LocalVms {
   }
 
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
-    const { uuid, spec, generation, leaseUntilMs, waits } = request;
+    const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
     const dir = this.#options.runs.of(uuid);
     return this.#afterOthers(uuid, async () => {
-      const handle = await this.#driver(spec.driver).start(spec, uuid, generation, dir, leaseUntilMs, waits);
+      const driver = this.#driver(spec.driver);
+      const handle = await driver.start(spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince);
       return { launchedMs: this.#add(handle) };
     });
   }

@@ -1,7 +1,7 @@
 /** Links between simulated guests and the second copies of their volumes. They outlive daemons, as real ones do. */
 
 import type { Request } from "../../worker/vms/event.ts";
-import { mayFill, usingVolume } from "../../worker/vms/second-copy.ts";
+import { mayFill, mayReopen, usingVolume } from "../../worker/vms/second-copy.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { GuestVolume } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -11,13 +11,13 @@ const lookEveryMs = 20;
 /** So often the copy is made durable, and the oldest marked writes are forgotten. */
 const ageEveryMs = 1_500;
 
-type LinkRequest = Extract<Request, { kind: "link-copy" | "fill-copy" | "watch-link" | "unlink-copy" }>;
-
-type FillRequest = Extract<Request, { kind: "link-copy" | "fill-copy" }>;
+type FillRequest = Extract<Request, { kind: "link-copy" | "fill-copy" | "watch-link" }>;
+type LinkRequest = FillRequest | Extract<Request, { kind: "unlink-copy" | "take-equal-mark" }>;
+type Link = NonNullable<GuestVolume["link"]>;
 type FillStep = (other: SimulatedNode, volume: GuestVolume) => void;
 
 export function isAboutLink(request: Request): request is LinkRequest {
-  return ["link-copy", "fill-copy", "watch-link", "unlink-copy"].includes(request.kind);
+  return ["link-copy", "fill-copy", "watch-link", "unlink-copy", "take-equal-mark"].includes(request.kind);
 }
 
 export class CopyLinks {
@@ -32,7 +32,8 @@ export class CopyLinks {
   perform(request: LinkRequest, waiting: Waiting): void {
     if (request.kind === "link-copy") return this.#link(request, waiting);
     if (request.kind === "fill-copy") return this.#fill(request, waiting);
-    if (request.kind === "watch-link") return this.#watch(request.uuid, waiting);
+    if (request.kind === "watch-link") return this.#watch(request, waiting);
+    if (request.kind === "take-equal-mark") return waiting.done(this.#takeMark(request.uuid) === request.since);
     this.unlink(request.uuid);
     waiting.done();
   }
@@ -47,11 +48,32 @@ export class CopyLinks {
       volume.marked.after = volume.records;
   }
 
-  /** The marks of writes end with the process. */
-  endProcess(uuid: string): void {
-    this.unlink(uuid);
+  #takeMark(uuid: string): number | undefined {
     const volume = this.#node.host.volumes.fileOf(uuid);
-    if (volume !== undefined) volume.marked = undefined;
+    const since = volume?.equalSince;
+    if (volume !== undefined) volume.equalSince = undefined;
+    return since;
+  }
+
+  /** Holds a guest that has just started until it is linked or unlinked. */
+  awaitLink(uuid: string, since: number): void {
+    const volume = this.#node.host.volumes.fileOf(uuid);
+    if (volume === undefined) return;
+    const isBroken = this.#node.world.planted?.links !== "runs-before-link";
+    volume.link = { file: { records: -1, durable: 0, sinceMs: null }, since, isBroken, isAwaited: true };
+  }
+
+  /** The marks of writes end with the process. One that ends in order flushes both files. */
+  endProcess(uuid: string, isOrderly: boolean): void {
+    const volume = this.#node.host.volumes.fileOf(uuid);
+    const link = volume?.link;
+    this.unlink(uuid);
+    if (volume === undefined) return;
+    volume.marked = undefined;
+    if (link === undefined || link.isAwaited === true) return;
+    const isFlushed = isOrderly && !link.isBroken;
+    if (isFlushed) [volume.durable, link.file.durable] = [volume.records, link.file.records];
+    if (isFlushed || this.#node.world.planted?.links === "any-end-is-orderly") volume.equalSince = link.since;
   }
 
   /** Returns whether another host may still write the file here. */
@@ -82,7 +104,7 @@ export class CopyLinks {
     const process = host.processes.get(uuid);
     const step = (then: FillStep): void => this.#step(request, waiting, () => process?.exit === null, then);
     step((other, volume) => {
-      const link = this.#connect(uuid, volume, other);
+      const link = this.#connect(request, volume, other, this.#filled(uuid, volume, other));
       step(() => {
         if (link.isBroken) return waiting.failed("the link is broken");
         host.volumes.advance(uuid);
@@ -102,14 +124,20 @@ export class CopyLinks {
     step((other) => {
       other.host.links.endServer(uuid);
       const records = host.volumes.sync(uuid);
-      step(() => {
+      step((_, volume) => {
         other.host.volumes.place(uuid, { records, durable: records, sinceMs: null });
+        volume.equalSince = request.since;
         waiting.done();
       });
     });
   }
 
-  #step({ uuid, to, since }: FillRequest, { failed, isOpen }: Waiting, isAsBefore: () => boolean, then: FillStep) {
+  #step(
+    { kind, uuid, to, since }: FillRequest,
+    { failed, isOpen }: Waiting,
+    isAsBefore: () => boolean,
+    then: FillStep,
+  ) {
     const node = this.#node;
     const { network, nodes } = node.world;
     const other = nodes.get(to);
@@ -118,22 +146,26 @@ export class CopyLinks {
       const [machine, volume] = [other?.state === "up" && other.replica?.machine, node.host.volumes.fileOf(uuid)];
       if (!other || !machine || network.isCut(node.id, to)) return failed("no answer");
       if (!isAsBefore() || volume === undefined) return failed("it is gone");
-      return mayFill(machine, to, { uuid, owner: node.id, since }) ? then(other, volume) : failed("refused");
+      const isAllowed = kind === "watch-link" ? mayReopen : mayFill;
+      return isAllowed(machine, to, { uuid, owner: node.id, since }) ? then(other, volume) : failed("refused");
     });
   }
 
-  #connect(uuid: string, volume: GuestVolume, other: SimulatedNode): NonNullable<GuestVolume["link"]> {
-    const { host, world, id } = this.#node;
-    other.host.links.endServer(uuid);
-    host.volumes.advance(uuid);
+  /** Returns a new file for the copy. */
+  #filled(uuid: string, volume: GuestVolume, other: SimulatedNode): GuestVolume {
+    this.#node.host.volumes.advance(uuid);
     const { marked } = volume;
     // A repair sends only the marked records. If the former copy lacks earlier ones, it has a gap.
     const hasGap =
       marked !== undefined && marked.file === other.host.volumes.fileOf(uuid) && marked.file.records < marked.after;
-    const link = {
-      file: { records: hasGap ? marked.file.records : volume.records, durable: 0, sinceMs: null },
-      isBroken: false,
-    };
+    return { records: hasGap ? marked.file.records : volume.records, durable: 0, sinceMs: null };
+  }
+
+  #connect({ uuid, since }: FillRequest, volume: GuestVolume, other: SimulatedNode, file: GuestVolume): Link {
+    const { host, world, id } = this.#node;
+    other.host.links.endServer(uuid);
+    host.volumes.advance(uuid);
+    const link = { file, since, isBroken: false };
     volume.link = link;
     const breakLink = (): void => {
       host.volumes.advance(uuid);
@@ -154,11 +186,27 @@ export class CopyLinks {
     return link;
   }
 
-  #watch(uuid: string, waiting: Waiting): void {
+  #watch(request: FillRequest, waiting: Waiting): void {
     if (!waiting.isOpen()) return;
     const { host } = this.#node;
-    if (host.processes.get(uuid)?.exit !== null) return waiting.failed("it is gone");
-    if (host.volumes.fileOf(uuid)?.link?.isBroken !== false) return waiting.done("the link is broken");
-    this.#node.later(lookEveryMs, () => this.#watch(uuid, waiting));
+    if (host.processes.get(request.uuid)?.exit !== null) return waiting.failed("it is gone");
+    const link = host.volumes.fileOf(request.uuid)?.link;
+    if (link?.isAwaited === true && link.since === request.since) return this.#reopen(request, link, waiting);
+    if (link?.isBroken !== false) return waiting.done("the link is broken");
+    this.#node.later(lookEveryMs, () => this.#watch(request, waiting));
+  }
+
+  /** Links a guest that waits with the copy as it is. */
+  #reopen(request: FillRequest, awaited: Link, waiting: Waiting): void {
+    const { uuid } = request;
+    const isAwaited = (): boolean => this.#node.host.volumes.fileOf(uuid)?.link === awaited;
+    const failed = (reason: string): void => (isAwaited() ? waiting.done(reason) : waiting.failed(reason));
+    this.#step(request, { ...waiting, failed }, isAwaited, (other, volume) => {
+      const file = other.host.volumes.fileOf(uuid);
+      if (file === undefined) return failed("its file is missing");
+      this.#connect(request, volume, other, file);
+      volume.marked = { file, after: file.durable };
+      this.#watch(request, waiting);
+    });
   }
 }

@@ -16,7 +16,9 @@ export interface GuestVolume {
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
   /** The second copy, which gets every record. While the link is broken, the guest waits. */
-  link?: { readonly file: GuestVolume; isBroken: boolean } | undefined;
+  link?: { readonly file: GuestVolume; readonly since: number; isBroken: boolean; isAwaited?: boolean } | undefined;
+  /** The row of the second copy to which this file was equal when it came to rest. */
+  equalSince?: number | undefined;
   /** The guest's process knows that this copy lacks at most the records `after` this number. */
   marked?: { readonly file: GuestVolume; after: number } | undefined;
 }
@@ -82,6 +84,7 @@ export class GuestVolumes {
     const disk = this.#volumes.get(uuid) ?? { records: 0, durable: 0, sinceMs: null };
     this.#volumes.set(uuid, disk);
     disk.sinceMs = this.#world.scheduler.nowMs;
+    disk.equalSince = undefined;
     const expected = this.#world.written.get(uuid)?.records ?? 0;
     if (disk.records < expected)
       recordProblem(this.#world, `VM ${name} has lost data on ${this.#host}: ${disk.records} of ${expected} records`);

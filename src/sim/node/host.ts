@@ -209,13 +209,14 @@ export class Host {
   }
 
   /** Starts a process for a VM, unless one is already running. */
-  launch({ uuid, spec, generation, waits, leaseUntilMs }: Extract<Request, { kind: "launch" }>): {
+  launch({ uuid, spec, generation, waits, leaseUntilMs, linkedSince }: Extract<Request, { kind: "launch" }>): {
     readonly launchedMs: number;
   } {
     if (!this.#images.has(uuid))
       recordProblem(this.#world, `VM ${spec.name} is launched on ${this.#node.member.name} without its image`);
     if (waits) this.startReceiver(uuid, spec.name, generation);
     else this.start(uuid, spec.name, generation, spec.diskMib > 0);
+    if (linkedSince !== undefined) this.links.awaitLink(uuid, linkedSince);
     if (leaseUntilMs !== undefined) this.renew(uuid, leaseUntilMs);
     const process = this.processes.get(uuid);
     if (process === undefined) return { launchedMs: 0 };
@@ -395,7 +396,7 @@ export class Host {
   #end(process: Process, exit: VmExit): void {
     process.exit = exit;
     this.volumes.end(process.uuid);
-    this.links.endProcess(process.uuid);
+    this.links.endProcess(process.uuid, exit.how === "host-stop");
     this.#ended.set(process.uuid, process);
   }
 

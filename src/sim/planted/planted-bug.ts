@@ -70,9 +70,11 @@ export interface PlantedBug {
   readonly disks?: "deleted-when-sent" | "reported-too-early" | "not-synced" | "last-part-omitted";
   /**
    * A second copy is reported before it is durable; QEMU connects again after its link has broken; a repair sends only
-   * the writes since the exclusion; or a worker does not end the link to its copy when it takes over.
+   * the writes since the exclusion; a worker does not end the link to its copy when it takes over; the files count as
+   * equal after any end of the process; or a guest runs before it has its link.
    */
-  readonly links?: "not-synced" | "reconnected" | "marked-from-exclusion" | "not-ended";
+  readonly links?:
+    "not-synced" | "reconnected" | "marked-from-exclusion" | "not-ended" | "any-end-is-orderly" | "runs-before-link";
   /** Replaces the clock of a worker. */
   readonly workerClockMs?: (node: SimulatedNode) => number;
   /** Replaces the start time of a process as the worker knows it. */

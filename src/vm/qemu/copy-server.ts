@@ -5,7 +5,8 @@
  *
  * Each link writes a new file, so the former copy stays whole until the new one is complete. The file begins as a
  * duplicate of the former copy if the owner knows what that lacks (`changed-blocks.ts`). After a start of the VM it
- * does not, and the chunks whose hashes differ are fetched. Without a former copy the file begins empty.
+ * does not, and the chunks whose hashes differ are fetched. Without a former copy the file begins empty. Only a copy
+ * that is equal to the volume of a VM that starts is written in its place.
  */
 
 import { execFile, spawn } from "node:child_process";
@@ -45,6 +46,8 @@ export interface CopyOrder {
   readonly ports: { readonly first: number; readonly last: number };
 }
 
+type ServerOrder = Pick<CopyOrder, "link" | "bytes" | "host" | "ports">;
+
 export class CopyServer {
   readonly #dir: RunDir;
   /** Has the key, the pid, the messages of the server, and the copy until it is complete. */
@@ -73,16 +76,37 @@ export class CopyServer {
           next: "Make room on this worker.",
         },
       );
+    const key = await this.#newKey(order.link);
+    const base = await this.#beginFile(order, signal);
+    return { port: await this.#serve(order, this.#part), key, base };
+  }
+
+  /** Ends the former server, and starts one for the copy as it is. The link becomes its base. */
+  async reopen(order: ServerOrder): Promise<Pick<CopyTarget, "port" | "key" | "base">> {
+    await this.#endProcess();
+    if ((await sizeOf(volumePath(this.#dir))) !== order.bytes)
+      throw new UserError("NOT_FOUND", "its file is missing, or has another size");
+    await rm(this.#part, { force: true });
+    const key = await this.#newKey(order.link);
+    await writeFile(this.#base, order.link, { mode: 0o600 });
+    return { port: await this.#serve(order, volumePath(this.#dir)), key, base: order.link };
+  }
+
+  async #newKey(link: string): Promise<Buffer> {
     const key = randomBytes(32);
     await writeKey(this.#own, key);
-    await writeFile(join(this.#own, "link"), order.link, { mode: 0o600 });
-    const base = await this.#beginFile(order, signal);
+    await writeFile(join(this.#own, "link"), link, { mode: 0o600 });
+    return key;
+  }
+
+  /** Returns the port. */
+  async #serve(order: ServerOrder, path: string): Promise<number> {
     const { first, last } = order.ports;
     const count = last - first + 1;
     // Each link begins elsewhere, so that the first attempt mostly succeeds.
     for (let tried = 0, offset = randomInt(count); tried < count; tried++) {
       const port = first + ((offset + tried) % count);
-      if (await this.#listen(order, port)) return { port, key, base };
+      if (await this.#listen(order, port, path)) return port;
     }
     throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
       next: "Start the daemon of this worker with a larger range of --disk-ports.",
@@ -203,7 +227,7 @@ export class CopyServer {
   }
 
   /** Starts the server in a session of its own, so that it outlives the daemon. Returns false if the port is taken. */
-  async #listen({ link, host }: CopyOrder, port: number): Promise<boolean> {
+  async #listen({ link, host }: ServerOrder, port: number, path: string): Promise<boolean> {
     const [logPath, pidPath] = [join(this.#own, "log"), join(this.#own, "pid")];
     await rm(pidPath, { force: true });
     const log = openSync(logPath, "w", 0o600);
@@ -211,7 +235,7 @@ export class CopyServer {
     const args = [
       "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir: this.#own })}`, "--tls-creds", "key",
       "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", pidPath,
-      "--format", "raw", "--discard", "unmap", this.#part,
+      "--format", "raw", "--discard", "unmap", path,
     ];
     const env = { PATH: process.env["PATH"] ?? "", LC_ALL: "C" };
     const child = spawn(program, args, { cwd: this.#own, detached: true, stdio: ["ignore", log, log], env });

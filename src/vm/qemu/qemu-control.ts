@@ -92,7 +92,7 @@ export class QemuControl implements VmControl {
     if (answer === null) return "unresponsive";
     const word = (answer as { readonly status?: unknown }).status;
     if (word === "io-error" && this.#diskErrors.isPaused) return "paused";
-    if (word === "paused" && wasHeld && !this.#diskErrors.isPaused) return "running";
+    if ((word === "paused" || word === "prelaunch") && wasHeld && !this.#diskErrors.isPaused) return "running";
     return typeof word === "string" ? (statusWords[word] ?? "running") : "unresponsive";
   }
 

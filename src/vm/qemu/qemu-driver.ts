@@ -21,6 +21,8 @@ import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
+import { endLink } from "./link-end.ts";
+import { awaitingLink } from "./qemu-link.ts";
 import { QemuControl } from "./qemu-control.ts";
 import { describeQemu } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
@@ -71,7 +73,9 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       return new QemuControl(dir, hint, pid);
     },
     exitRecord: (dir) => readExitRecord(dir),
+    awaitingLink,
     async release(dir) {
+      await endLink(dir).catch(() => undefined); // the next start compares the copy
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
     },

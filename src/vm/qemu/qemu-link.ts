@@ -12,13 +12,14 @@
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
-import { rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../errors.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink } from "../driver.ts";
+import type { VmCommand } from "../mechanism.ts";
 import { readJson, writeJson } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { keyName, writeKey } from "./link-key.ts";
@@ -31,12 +32,15 @@ import { chunkBytes } from "../chunk-reader.ts";
 const directory = "link";
 /** Its time is that of the last comparison. It outlives links and daemons. */
 const comparedFile = "copy-compared";
+const awaitedFile = "awaited.json";
 const nodes = { both: "both", mine: "mine", copy: "copy", none: "none", alone: "alone", source: "source" } as const;
 const [job, bitmap, keyObject] = ["fill", "unsent", "link-key"];
 /** A copy that hangs is cut off earlier. This limit is for a machine whose own disk is very slow. */
 const answerMs = 60_000;
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
+
+const stoppedStates: ReadonlySet<unknown> = new Set(["paused", "io-error", "prelaunch"]);
 
 export interface LinkedQemu {
   readonly pid: number;
@@ -60,6 +64,17 @@ interface Job {
   readonly "total-progress": number;
 }
 
+export function linkDirectory(dir: RunDir): RunDir {
+  return { path: join(dir.path, directory) };
+}
+
+/** Returns the command for a guest that does not run before it is linked with the copy of this row, or unlinked. */
+export async function awaitingLink(command: VmCommand, dir: RunDir, since: number): Promise<VmCommand> {
+  await mkdir(linkDirectory(dir).path, { mode: 0o700 });
+  await writeJson(linkDirectory(dir), awaitedFile, { since });
+  return { ...command, argv: [...command.argv, "-S"] };
+}
+
 export class QemuLink implements VmLink {
   readonly #dir: RunDir;
   readonly #qemu: LinkedQemu;
@@ -79,7 +94,7 @@ export class QemuLink implements VmLink {
   constructor(dir: RunDir, qemu: LinkedQemu) {
     this.#dir = dir;
     this.#qemu = qemu;
-    this.#own = { path: join(dir.path, directory) };
+    this.#own = linkDirectory(dir);
   }
 
   get exists(): boolean {
@@ -88,7 +103,11 @@ export class QemuLink implements VmLink {
 
   /** Whether nothing else may continue the guest. This class does so when it is ready. */
   get holdsGuest(): boolean {
-    return this.#hasStoppedGuest || this.hasFailed;
+    return this.#hasStoppedGuest || this.hasFailed || existsSync(join(this.#own.path, awaitedFile));
+  }
+
+  async isAwaited(since: number): Promise<boolean> {
+    return (await readJson(this.#own, awaitedFile))?.["since"] === since && (await this.storedName()) === null;
   }
 
   async name(): Promise<string | null> {
@@ -199,7 +218,9 @@ export class QemuLink implements VmLink {
       this.#add(nodes.copy, { driver: "nbd", server, export: link, "tls-creds": keyObject, discard: "unmap" }),
     );
     this.#isFilling = true;
-    await this.#fillAndLink(target, onProgress).finally(() => (this.#isFilling = false));
+    const linked = target.isEqual === true ? this.#linkEqual(link) : this.#fillAndLink(target, onProgress);
+    await linked.finally(() => (this.#isFilling = false));
+    await writeJson(this.#own, "linked.json", { since: target.since }).catch(() => undefined); // for `endLink`
   }
 
   async #requireQuorum(): Promise<void> {
@@ -226,12 +247,25 @@ export class QemuLink implements VmLink {
       await rest();
       if (base === "") await this.#changes.begin(link);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
-      // `quorum` shares its children with no other node, so the file is opened again.
-      await this.#add(nodes.mine, { ...fileOptions, locking: "off" });
-      const children = [nodes.mine, nodes.copy];
-      await this.#add(nodes.both, { driver: "quorum", children, "vote-threshold": 2, "read-pattern": "fifo" });
-      await this.#putBelowTop(nodes.both);
+      await this.#enterQuorum();
     });
+  }
+
+  #linkEqual(link: string): Promise<void> {
+    return this.#whileStopped(async () => {
+      if ((await this.#status()) !== "prelaunch") throw failure("the guest has run without it");
+      await this.#changes.begin(link);
+      await this.#enterQuorum();
+      await rm(join(this.#own.path, awaitedFile));
+    });
+  }
+
+  async #enterQuorum(): Promise<void> {
+    // `quorum` shares its children with no other node, so the file is opened again.
+    await this.#add(nodes.mine, { ...fileOptions, locking: "off" });
+    const children = [nodes.mine, nodes.copy];
+    await this.#add(nodes.both, { driver: "quorum", children, "vote-threshold": 2, "read-pattern": "fifo" });
+    await this.#putBelowTop(nodes.both);
   }
 
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
@@ -296,6 +330,7 @@ export class QemuLink implements VmLink {
     await this.#whileStopped(async () => {
       if ((await this.#belowTop()) === nodes.both) await this.#leaveQuorum();
       await this.#attempt("block-dirty-bitmap-remove", { node: await this.#belowTop(), name: bitmap });
+      await rm(join(this.#own.path, awaitedFile), { force: true });
       this.hasFailed = false;
       this.#beganMs = Infinity;
     });
@@ -314,7 +349,7 @@ export class QemuLink implements VmLink {
     await this.#putBelowTop(nodes.alone);
   }
 
-  /** The guest continues afterwards, also if an error or a former daemon has stopped it. */
+  /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless it awaits its link. */
   #whileStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
       this.#hasStoppedGuest = true;
@@ -327,8 +362,7 @@ export class QemuLink implements VmLink {
         const status = await this.#status().finally(() => (this.#hasStoppedGuest = false));
         this.stops += 1;
         // No other step may come between this check and the command, because the guest might already run elsewhere.
-        if ((status === "paused" || status === "io-error") && !this.hasFailed && !this.#qemu.isHeld())
-          await this.#run("cont");
+        if (stoppedStates.has(status) && !this.holdsGuest && !this.#qemu.isHeld()) await this.#run("cont");
       }
     });
   }

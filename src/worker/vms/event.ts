@@ -91,7 +91,12 @@ export type Request =
   | { readonly kind: "link-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Make that copy equal to the volume of a VM that is stopped, and durable. */
   | { readonly kind: "fill-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
-  /** Wait until this link is broken, and return why. Fails if the process has ended. */
+  /** Returns whether the volume is equal to the copy of the row `since`, and both are durable. True at most once. */
+  | { readonly kind: "take-equal-mark"; readonly uuid: string; readonly since: number }
+  /**
+   * Wait until this link is broken, and return why. Fails if the process has ended. A guest that waits for the link
+   * gets it first.
+   */
   | { readonly kind: "watch-link"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Let the guest continue with its own volume only. */
   | { readonly kind: "unlink-copy"; readonly uuid: string }
@@ -103,6 +108,8 @@ export type Request =
       readonly generation: number;
       readonly leaseUntilMs: number | undefined;
       readonly waits: boolean;
+      /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */
+      readonly linkedSince?: number;
     }
   /** Wait until the guest has reported that it is up. Fails at the deadline. */
   | { readonly kind: "await-guest"; readonly uuid: string; readonly deadlineMs: number }
@@ -176,6 +183,7 @@ interface Results {
   readonly launch: { readonly launchedMs: number };
   readonly "ask-guest": boolean;
   readonly "find-volume": boolean;
+  readonly "take-equal-mark": boolean;
   readonly "copy-volume": VolumeReceived;
   readonly "watch-link": string;
   readonly "list-directories": readonly string[];

@@ -5,7 +5,8 @@
  *                  ▲                                                                              │
  *                  └──────────────────────────────────────────────────────────────────────────────┘
  *
- * While the link is broken, QEMU completes no write. It is unlinked only after the log has excluded the copy.
+ * While the link is broken, QEMU completes no write. It is unlinked only after the log has excluded the copy. A start
+ * after an orderly end begins at `watch`.
  */
 
 import { isExpired } from "../../machine/decisions/lease.ts";
@@ -34,21 +35,42 @@ export const usingVolume: ReadonlySet<Request["kind"]> = new Set([
 ]);
 
 /** Returns whether `owner` may fill the second copy here. Only a copy that the log has excluded may be replaced. */
-export function mayFill(machine: MachineState, self: NodeId, { uuid, owner, since }: FillRequest): boolean {
-  const copy = secondCopyOf(machine, uuid);
-  const isExcluded = copy?.node === self && copy.sinceIndex === since && copy.state !== "in-sync";
-  return isExcluded && getVmByUuid(machine, uuid)?.owner === owner;
+export function mayFill(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
+  return (askedCopy(machine, self, asked)?.state ?? "in-sync") !== "in-sync";
 }
 
-interface FillRequest {
+/** Returns whether a guest of `owner` may write the second copy here as it is. */
+export function mayReopen(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
+  return askedCopy(machine, self, asked)?.state === "in-sync";
+}
+
+function askedCopy(machine: MachineState, self: NodeId, { uuid, owner, since }: CopyRequest): CopyRecord | undefined {
+  const copy = secondCopyOf(machine, uuid);
+  const isAsked = copy?.node === self && copy.sinceIndex === since && getVmByUuid(machine, uuid)?.owner === owner;
+  return isAsked ? copy : undefined;
+}
+
+interface CopyRequest {
   readonly uuid: string;
   readonly owner: NodeId;
   readonly since: number;
 }
 
-/** Must precede each start: after its last process, the two files may differ in what the guest had not flushed. */
-export function* excludeForStart(worker: Worker, vm: VmRecord): Steps {
-  if (wantsSecondCopy(latestOf(worker.machine, vm).spec)) yield* exclude(worker, vm, "the VM starts");
+/**
+ * Must precede each start. Excludes the copy, because the two files may differ in what the last guest had not flushed.
+ * If they are known to be equal, it returns the row of the copy, with which the guest must be linked before it runs.
+ */
+export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undefined> {
+  if (!wantsSecondCopy(latestOf(worker.machine, vm).spec)) return undefined;
+  const usable = (): number | undefined => {
+    const copy = secondCopyOf(worker.machine, vm.uuid);
+    return copy?.state === "in-sync" && !isExpired(worker.machine, copy.node) ? copy.sinceIndex : undefined;
+  };
+  const since = usable();
+  const isEqual = since !== undefined && (yield* request(worker, { kind: "take-equal-mark", uuid: vm.uuid, since }));
+  if (isEqual && usable() === since) return since;
+  yield* exclude(worker, vm, "the VM starts");
+  return undefined;
 }
 
 function exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: string): Steps {

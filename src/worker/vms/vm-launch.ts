@@ -12,7 +12,7 @@ import { prepareVolume, isTracked, traceDisk } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
-import { excludeForStart } from "./second-copy.ts";
+import { prepareCopy } from "./second-copy.ts";
 
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
@@ -24,15 +24,18 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
   yield* prepareVolume(worker, vm);
-  yield* excludeForStart(worker, vm);
+  const linkedSince = yield* prepareCopy(worker, vm);
   // The VM may have been stopped while its image was fetched or its volume was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
   if (isUsedUp(worker, vm)) throw new StartUsedUp(`${titleOf(spec.name)} was started before; it needs a new entry`);
   const at = spec.timeoutMs === undefined ? {} : { atMs: Math.floor(worker.nowMs) };
   const once = startsOnce(worker, vm) ? { once: true as const } : {};
-  const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once } as const;
-  return yield* startProcess(worker, vm, line, generation);
+  const linked = linkedSince === undefined ? {} : { linkedSince };
+  const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
+  const running = yield* startProcess(worker, vm, line, generation, linked);
+  if (linkedSince !== undefined) [running.mayBeLinked, worker.isDue] = [true, true];
+  return running;
 }
 
 /** Starts a process that waits for the memory of the VM. It would continue as the next generation. */
@@ -42,7 +45,13 @@ export function awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process>
   return startProcess(worker, vm, line, generation + 1);
 }
 
-function* startProcess(worker: Worker, vm: VmRecord, line: TracedClusterStep, generation: number): Steps<Process> {
+function* startProcess(
+  worker: Worker,
+  vm: VmRecord,
+  line: TracedClusterStep,
+  generation: number,
+  linked: { readonly linkedSince?: number } = {},
+): Steps<Process> {
   const { options, mayRun, machine } = worker;
   const { uuid, spec } = vm;
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
@@ -50,7 +59,7 @@ function* startProcess(worker: Worker, vm: VmRecord, line: TracedClusterStep, ge
   const waits = line.event === "AwaitVm";
   if (!waits) worker.launched.set(uuid, generation);
   worker.launching += 1;
-  if (!waits && isTracked(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk" });
+  if (!waits && isTracked(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked });
   trace(worker, line);
   const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
   if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
@@ -58,7 +67,7 @@ function* startProcess(worker: Worker, vm: VmRecord, line: TracedClusterStep, ge
   try {
     const { launchedMs } = yield* request(worker, {
       ...{ kind: "launch", uuid, spec, generation },
-      ...{ leaseUntilMs, waits },
+      ...{ leaseUntilMs, waits, ...linked },
     });
     return addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree }, waits);
   } catch (error) {

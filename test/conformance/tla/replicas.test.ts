@@ -17,6 +17,13 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
     "disk' = disk /\\ runs'",
     "InSyncHasFlushed|NothingReturns",
   ],
+  "the copy stays in sync after any end": [" /\\ marked[n].of = {m}", "", "InSyncHasFlushed|NothingReturns"],
+  "an end with a broken link counts as orderly": ["# {} /\\ Works(n)", "# {}", "InSyncHasFlushed|NothingReturns"],
+  "a guest starts before it is linked": [
+    "\\cup {n}\n    /\\ linked' = [linked EXCEPT ![n] = {m}]",
+    "\\cup {n}\n    /\\ linked' = linked",
+    "InSyncHasFlushed",
+  ],
   "a copy is reported before it is durable": ["[durable EXCEPT ![m] = file[m]]", "durable", "InSyncHasFlushed"],
   "the marks begin with the exclusion": [
     "open \\ {<<n, m>>}\n    /\\ UNCHANGED <<disk, view, leased, runs, asked, issued, file, durable, acked, gone, marked>>",

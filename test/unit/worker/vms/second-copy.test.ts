@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { secondCopyOf } from "../../../../src/machine/state/query.ts";
-import { mayFill } from "../../../../src/worker/vms/second-copy.ts";
+import { mayFill, mayReopen } from "../../../../src/worker/vms/second-copy.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -73,6 +73,20 @@ test("the copy stays in sync when the process ends", () => {
   expect(copy().state).toBe("in-sync");
 });
 
+test("after an orderly end the copy is not excluded, unless it cannot be linked", () => {
+  run.succeed("link-copy");
+  run.ask({ kind: "vm-stop", name: db, force: false });
+  run.results.set("take-equal-mark", true);
+  expect(ofCopy(run.ask({ kind: "vm-start", name: db }))).toEqual(["launch", "watch-link"]);
+  expect(copy().state).toBe("in-sync");
+  expect(ofCopy(run.succeed("watch-link", "it cannot be linked"))).toEqual([
+    "submit volume-exclude",
+    "trace UnlinkCopy",
+    "unlink-copy",
+    "link-copy",
+  ]);
+});
+
 test("a late answer to an exclusion does not unlink a later process", () => {
   run.succeed("link-copy");
   run.held.add("submit");
@@ -93,6 +107,8 @@ test("only the owner may fill the copy, and only while it is excluded", () => {
     false,
     false,
   ]);
+  expect(mayReopen(run.log.state, "n2", asked)).toBe(false);
   run.succeed("link-copy");
-  expect(may("n2")).toBe(false);
+  expect([may("n2"), mayReopen(run.log.state, "n2", asked)]).toEqual([false, true]);
+  expect(mayReopen(run.log.state, "n2", { ...asked, owner: "n3" })).toBe(false);
 });

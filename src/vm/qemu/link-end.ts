@@ -1,0 +1,26 @@
+/** Finds out whether a QEMU that has ended left its volume and the second copy equal. */
+
+import { readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { RunDir } from "../driver.ts";
+import { markEqual } from "../equal-mark.ts";
+import { presentBoot } from "../present-boot.ts";
+import { readExit, readIdentity, readJson } from "../run-directory.ts";
+import { linkDirectory } from "./qemu-link.ts";
+
+/**
+ * A QEMU whose guest ends it completes all requests and flushes both files. It records an event if any of this fails,
+ * also while no daemon runs. Only the first call after the end can mark the volume, which may change later.
+ */
+export async function endLink(dir: RunDir): Promise<void> {
+  const own = linkDirectory(dir);
+  const { since } = (await readJson(own, "linked.json")) ?? {};
+  await rm(own.path, { recursive: true, force: true });
+  if (typeof since !== "number" || (await readExit(dir))?.code !== 0) return;
+  // A power cut may have taken the last events.
+  if ((await readIdentity(dir))?.boot !== presentBoot()) return;
+  const events = await readFile(join(dir.path, "events.out"), "utf8");
+  if (/"reason": ?"guest-(shutdown|reset)"/.test(events) && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events))
+    await markEqual(dir, since);
+}
