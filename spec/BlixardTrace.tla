@@ -66,7 +66,7 @@ Configurations(told) ==
 TableOf(told) ==
     [vm \in {told[k].vm : k \in 1..Len(told)} |->
         LET v == told[CHOOSE k \in 1..Len(told) : told[k].vm = vm]
-        IN  Moving(Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, 0), v), MoveIn(v), 0)]
+        IN  Moving(Claimed(Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, 0), v), v), MoveIn(v), 0)]
 
 (* Lines of a cluster without leases tell of none.                         *)
 ToldIn(e, field) == IF field \in DOMAIN e THEN e[field] ELSE <<>>
@@ -318,7 +318,7 @@ StillAsTold(i, e) ==
 RecoveredTable(told) ==
     [vm \in {told[k].vm : k \in 1..Len(told)} |->
         LET v == told[CHOOSE k \in 1..Len(told) : told[k].vm = vm]
-        IN  [Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, v.seen), v) EXCEPT
+        IN  [Claimed(Bonded(Record(v.uuid, v.owner, v.desired, v.observed, v.generation, v.seen), v), v) EXCEPT
                 !.size = SizeOf(v), !.room = IF "room" \in DOMAIN v THEN v.room ELSE "", !.move = MoveIn(v)]]
 
 (* What workers offer, and what the recovered VMs take of it.              *)

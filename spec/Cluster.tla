@@ -183,6 +183,31 @@ KeepBonds(l, fresh) ==
         IN  Has(free, p) /\ p \in running /\ free[p] = "bound" =>
                 BondIn(fresh[m]) # "" \/ l[fresh[m].index].command.op = "vm-reassign"
 
+-----------------------------------------------------------------------------
+(* Networks.  The record of a VM in one has `claims`: its addresses, and   *)
+(* the ports that it publishes on every node.  An address is `ending` if   *)
+(* only the present process has it; the VM keeps the others.               *)
+
+Claimed(record, told) == IF Has(told, "claims") THEN [claims |-> told.claims] @@ record ELSE record
+
+ClaimsIn(record, kind) ==
+    IF Has(record, "claims") THEN {record.claims[kind][k] : k \in DOMAIN record.claims[kind]} ELSE {}
+
+KeptAddresses(record) == {a \in ClaimsIn(record, "addresses") : ~Has(a, "ending")}
+AllAddresses(record)  == {<<a.network, a.address>> : a \in ClaimsIn(record, "addresses")}
+
+(* An address changes only if a user sets the interfaces of the VM, or     *)
+(* deletes it.  Other entries may only give back what a former process had.*)
+KeepsAddresses(c, vm, change) ==
+    /\ ~Has(c, "connects") => KeptAddresses(change) = KeptAddresses(vm) /\ AllAddresses(change) \subseteq AllAddresses(vm)
+    /\ c.op # "vm-set" => ClaimsIn(change, "ports") \subseteq ClaimsIn(vm, "ports")
+
+InNetworks(table) == {vm \in DOMAIN table : Has(table[vm], "claims")}
+
+(* Of pairs <<thing, VM>>: no thing has two VMs.                           *)
+HaveOneVmEach(pairs) == Cardinality({pair[1] : pair \in pairs}) = Cardinality(pairs)
+
+-----------------------------------------------------------------------------
 (* Some nodes were not checked from their beginning.                       *)
 SomeAreAssumed == \E j \in Server : role[j] = Unknown \/ Resumed(j)
 
@@ -342,7 +367,7 @@ IsOutcome(c, table, held, change) ==
                         (* does not change during one.                                      *)
                         [] c.op = "vm-set" ->
                              /\ vm.desired # "deleted" /\ ~IsMoving(vm)
-                             /\ Has(change, "size") \/ BondIn(change) # BondIn(vm)
+                             /\ Has(change, "size") \/ BondIn(change) # BondIn(vm) \/ Has(change, "claims") \/ Has(vm, "claims")
                              /\ LET size == IF Has(change, "size") THEN change.size @@ vm.size ELSE vm.size
                                 IN  /\ size.cpus >= c.size.cpus /\ size.memoryMib >= c.size.memoryMib
                                     /\ size.priority = (c @@ vm.size).priority
@@ -377,6 +402,7 @@ IsOutcome(c, table, held, change) ==
                              /\ DOMAIN change.size = {"cpus", "memoryMib"}
                              /\ change.size.cpus <= vm.size.cpus /\ change.size.memoryMib <= vm.size.memoryMib
                    /\ change.toDesired = "absent" \/ BondIn(change) \in BondsAfter(c, vm)
+                   /\ change.toDesired # "absent" /\ (Has(vm, "claims") \/ Has(change, "claims")) => KeepsAddresses(c, vm, change)
                    /\ change.toDesired = "absent" \/ IF c.op = "vm-carry" THEN IsCarry(c, vm, change)
                                                      ELSE MoveIn(change) = MoveAfter(change.index, c, vm)
 
@@ -409,7 +435,8 @@ After(c, table, change) ==
                                  /\ change.toDesired # "running" \/ change.toObserved = "failed" THEN change.generation
                          ELSE IF change.owner = Nil /\ change.toObserved \in {"stopped", "failed"} THEN change.generation
                          ELSE was.seen
-             IN  [Bonded(Record(change.uuid, change.owner, change.toDesired, change.toObserved, change.generation, seen), change) EXCEPT
+                 now  == Record(change.uuid, change.owner, change.toDesired, change.toObserved, change.generation, seen)
+             IN  [Claimed(Bonded(now, change), change) EXCEPT
                      !.size   = IF c.op = "vm-create" THEN SizeOf(c)
                                 ELSE IF "size" \in DOMAIN change
                                 THEN change.size @@ was.size
@@ -1105,6 +1132,19 @@ Reserved(table, names, w) ==
 OffersAddUp ==
     \A i \in Server : \A w \in DOMAIN offers[i] :
         <<offers[i][w].usedCpus, offers[i][w].usedMemoryMib>> = Reserved(vms[i], DOMAIN vms[i], w)
+
+(* No two VMs of a network have the same address.                          *)
+AddressesAreUnique ==
+    \A i \in Server : HaveOneVmEach(UNION {{<<a, vm>> : a \in AllAddresses(vms[i][vm])} : vm \in InNetworks(vms[i])})
+
+(* No two VMs in networks publish the same port.  0.0.0.0 includes all     *)
+(* addresses of a node.                                                    *)
+PortsAreUnique ==
+    \A i \in Server :
+        LET all   == UNION {{<<p, vm>> : p \in ClaimsIn(vms[i][vm], "ports")} : vm \in InNetworks(vms[i])}
+            Wide(p) == [p EXCEPT !.address = "0.0.0.0"]
+            ports == {pair[1] : pair \in all}
+        IN  HaveOneVmEach({<<IF Wide(pair[1]) \in ports THEN Wide(pair[1]) ELSE pair[1], pair[2]>> : pair \in all})
 
 (* Nodes that applied the same entries have the same records.              *)
 VmsAgree ==

@@ -6,6 +6,9 @@ import type { Nic, VmSpec } from "./machine/model/records.ts";
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
 export const userAddress = "10.0.2.15";
 
+/** MAC addresses in private networks begin with this. */
+export const derivedMacPrefix = "52:56:";
+
 /** Returns the network interfaces of a VM. A VM that names none has one on QEMU's user network. */
 export function nicsOf({ driver, network, nics }: Pick<VmSpec, "driver" | "network" | "nics">): readonly Nic[] {
   if (driver !== "qemu") return [];
@@ -44,7 +47,7 @@ export function macOf(nic: Nic, place: number, uuid: string): string {
   if (mac !== undefined) return mac;
   if (isOverlay(nic) && address !== undefined) {
     const bytes = hostOf(address).split(".");
-    return `52:56:${bytes.map((byte) => Number(byte).toString(16).padStart(2, "0")).join(":")}`;
+    return `${derivedMacPrefix}${bytes.map((byte) => Number(byte).toString(16).padStart(2, "0")).join(":")}`;
   }
   const digits = uuid.replaceAll("-", "").slice(-6);
   return `52:54:0${place}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;

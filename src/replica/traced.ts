@@ -28,6 +28,7 @@ import type {
   TracedVmChange,
   TracedVmCommand,
 } from "../trace/event.ts";
+import { type Claims, claimsOf } from "../machine/model/vm-claims.ts";
 
 const noCommand = { vm: "", uuid: "", node: "", start: false, generation: 0, observed: "" };
 
@@ -189,7 +190,8 @@ function tracedOtherCommand(command: Command): TracedVmCommand {
       const priority = settings.priority === undefined ? {} : { priority: settings.priority ?? 0 };
       const failover = settings.failover === undefined ? {} : { failover: settings.failover ?? "lease" };
       const size = { cpus, memoryMib, priority: 0, ttlMs: 0 };
-      return { ...noCommand, op: command.kind, vm, size, ...priority, ...failover };
+      const connects = settings.nics === undefined ? {} : { connects: true as const };
+      return { ...noCommand, op: command.kind, vm, size, ...priority, ...failover, ...connects };
     }
     case "vm-rename":
       return { ...noCommand, op: command.kind, vm: command.name, newName: command.newName };
@@ -256,11 +258,16 @@ export function tracedChange(index: number, change: VmChange): TracedVmChange {
     ...tracedMove(change.move),
     ...(change.size === undefined ? {} : { size: change.size }),
     ...tracedBond(change.bond),
+    ...tracedClaims(change.claims),
   };
 }
 
 function tracedBond(bond: Bond | undefined): { readonly bond?: Bond } {
   return bond === undefined ? {} : { bond };
+}
+
+function tracedClaims(claims: Claims | undefined): { readonly claims?: Claims } {
+  return claims === undefined ? {} : { claims };
 }
 
 /** Returns the migration in progress; without one, no field. */
@@ -295,6 +302,7 @@ export function recoveredVms(machine: MachineState) {
       room,
       ...tracedMove(migration),
       ...tracedBond(bondOf(vm)),
+      ...tracedClaims(claimsOf(vm)),
     };
   });
 }
@@ -309,7 +317,7 @@ export function tracedOffers(machine: MachineState): { readonly offers?: readonl
 export function tracedVms(machine: MachineState): readonly (TracedVm & { readonly vm: string })[] {
   return listVms(machine).map((vm) => {
     const { spec, uuid, owner, desired, observed, generation, migration } = vm;
-    const more = { ...tracedMove(migration), ...tracedBond(bondOf(vm)) };
+    const more = { ...tracedMove(migration), ...tracedBond(bondOf(vm)), ...tracedClaims(claimsOf(vm)) };
     return { vm: spec.name, uuid, owner, desired, observed, generation, ...more };
   });
 }

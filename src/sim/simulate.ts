@@ -103,8 +103,9 @@ export function* eachPause(options: SimulationOptions): Generator<Pause, Simulat
  * Whether the cluster is upgraded during the run. By default, this happens in one of five runs in which the seed
  * decides everything.
  */
-function isUpgraded({ upgrade, faults, script, planted = null }: SimulationOptions, chance: Chance): boolean {
-  const isFree = faults === "swarm" && script === undefined && planted === null;
+function isUpgraded(options: SimulationOptions, chance: Chance): boolean {
+  const { upgrade, faults, script, planted = null, networkShare = 0 } = options;
+  const isFree = faults === "swarm" && script === undefined && planted === null && networkShare === 0;
   return upgrade ?? planted?.showsInUpgrade ?? (isFree && chance.stream("upgraded").happens(0.2));
 }
 
@@ -141,6 +142,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     onDamage: () => {},
     disk: goodDisk,
     launchCrashChance: 0,
+    networkShare: options.networkShare ?? 0,
     scarce: options.scarce === true,
     hangChance: options.scarce === true ? 0.04 : 0,
     written: new Map(),

@@ -31,6 +31,8 @@ export interface SimulationOptions {
   readonly vmShare?: number;
   /** Share of the requests about VMs that concern services and tasks instead, 0 by default. */
   readonly programShare?: number;
+  /** Share of the requests about VMs that concern networks, 0 by default. Only with `leases`, and without upgrade. */
+  readonly networkShare?: number;
   /** Share of the requests about VMs that are moves. By default it depends on whether disks can move. */
   readonly moveShare?: number;
   readonly raft?: Partial<RaftOptions>;

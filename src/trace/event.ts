@@ -47,6 +47,13 @@ export interface TracedVm {
   readonly generation: number;
   readonly move?: TracedMove;
   readonly bond?: TracedBond;
+  readonly claims?: TracedClaims;
+}
+
+/** What a VM in networks has for itself in the whole cluster. `ending`: only its present process has the address. */
+export interface TracedClaims {
+  readonly addresses: readonly { readonly network: string; readonly address: string; readonly ending?: true }[];
+  readonly ports: readonly { readonly protocol: "tcp" | "udp"; readonly address: string; readonly port: number }[];
 }
 
 /** The VM is bound to its worker; with `ending`, until its present process has ended. */
@@ -73,6 +80,8 @@ export interface TracedVmChange {
   readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
   /** The bond after the step. */
   readonly bond?: TracedBond;
+  /** The claims after the step. */
+  readonly claims?: TracedClaims;
 }
 
 /**

@@ -58,6 +58,8 @@ export interface TracedVmCommand {
   readonly priority?: number;
   /** Only for a `vm-create` that binds the VM, and a `vm-set` that names the setting. */
   readonly failover?: "never" | "lease";
+  /** Only for a `vm-set` that names the network interfaces. */
+  readonly connects?: true;
   /** Only for `lease-off`: who has asserted that the machine is off, and why. */
   readonly asserted?: string;
   /** Only for `vm-preempt`: the VM that preempts this one. */

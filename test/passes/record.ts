@@ -49,6 +49,7 @@ export const recordedFiles: readonly string[] = [
   "test/simulation/merges.test.ts",
   "test/simulation/migration.test.ts",
   "test/simulation/planted.test.ts",
+  "test/simulation/networks.test.ts",
   "test/simulation/programs.test.ts",
   "test/simulation/reservations.test.ts",
   "test/simulation/same-seed.test.ts",

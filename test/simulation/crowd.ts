@@ -15,8 +15,8 @@ export function withFewerRequests(options: SimulationOptions, most: number): Sim
 }
 
 /**
- * Returns a cluster that runs for some seconds with many clients. They hardly pause, and also create VMs, services and
- * tasks.
+ * Returns a cluster that runs for some seconds with many clients. They hardly pause, and also create VMs, services,
+ * tasks and networks.
  */
 export function randomOptions(chance: Chance): SimulationOptions {
   const leases = chance.happens(0.7);
@@ -32,5 +32,6 @@ export function randomOptions(chance: Chance): SimulationOptions {
     programShare: chance.pick([0, 0.3]),
     leases,
     scarce: leases && chance.happens(0.4),
+    networkShare: leases ? chance.pick([0, 0.4]) : 0,
   };
 }

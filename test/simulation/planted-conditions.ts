@@ -30,6 +30,7 @@ export interface Conditions {
   readonly vmShare: number;
   /** Share of the requests about VMs that concern services and tasks. */
   readonly programShare?: number;
+  readonly networkShare?: number;
   /** Learners in addition to the nodes, which take turns. */
   readonly learners?: number;
   readonly raft?: Partial<RaftOptions>;
@@ -256,6 +257,7 @@ const programs: Partial<Conditions> = {
   vmShare: 0.8,
   programShare: 0.95,
 };
+const networks: Partial<Conditions> = { ...moves, networkShare: 0.6 };
 const restless: Partial<Conditions> = { script: "handOnAndOn", nodes: 3, faults: [], vmShare: 0 };
 const joint: Partial<Conditions> = { script: "replaceTwoAtATime", nodes: 3, seconds: 9, faults: [], vmShare: 0 };
 const leases: Partial<Conditions> = {
@@ -276,6 +278,9 @@ const bonds: Partial<Conditions> = {
 };
 
 const special: Readonly<Record<string, Partial<Conditions>>> = {
+  "address-given-twice": networks,
+  "address-lost-by-a-change": networks,
+  "port-given-twice": networks,
   ...Object.fromEntries(plantedBonds.map((make) => [make().name, bonds])),
   // A leader that is cut off continues to append entries. Later it requests a vote from a node with a shorter log of a
   // later term.
@@ -453,6 +458,7 @@ export function run(conditions: Conditions, seed: number, name: string | null): 
     thinkMs,
     vmShare,
     programShare,
+    networkShare: conditions.networkShare ?? 0,
     raft,
     ...script,
     ...(conditions.level === undefined ? {} : { level: conditions.level }),

@@ -1,5 +1,5 @@
 /**
- * Mistakes in the source text of the shells. The simulator is bundled with the changed file, so a check can find the
+ * Mistakes in the source text of the shells, and of decisions that have no hook for a planted bug. The simulator is bundled with the changed file, so a check can find the
  * mistake only if the simulator really runs the code of the daemon.
  */
 
@@ -67,6 +67,24 @@ export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
     right: "mayRun: mayRun()",
     wrong: "mayRun: true",
     caughtBy: ["LaunchVm", "ReportVm"],
+  },
+  "address-given-twice": {
+    file: "machine/decisions/vm-addresses.ts",
+    right: "if (other === undefined) continue;",
+    wrong: "if (other === undefined || state.vms.get(other)?.desired === 'stopped') continue;",
+    caughtBy: ["AddressesAreUnique"],
+  },
+  "address-lost-by-a-change": {
+    file: "machine/decisions/vm-patch.ts",
+    right: "withAddresses(state, asked, vm)",
+    wrong: "withAddresses(state, { ...asked, nics: asked.nics?.map(({ network }) => ({ network })) })",
+    caughtBy: ["Apply"],
+  },
+  "port-given-twice": {
+    file: "machine/state/views.ts",
+    right: "portNic(spec) === undefined ? holders(vm) : [everyNode]",
+    wrong: "portNic(spec) === undefined ? holders(vm) : []",
+    caughtBy: ["PortsAreUnique"],
   },
 };
 

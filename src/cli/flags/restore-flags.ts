@@ -12,7 +12,7 @@ export const restoreFlags = {
   node: nodeFlag({ description: "Worker to place it on, by name or id." }),
   publish: Flags.boolean({ description: "Publish the same ports as before.", default: true, allowNo: true }),
   address: Flags.boolean({
-    description: "Keep the fixed addresses on bridges, which only one VM can have.",
+    description: "Keep the fixed addresses on bridges and in networks, which only one VM can have.",
     default: true,
     allowNo: true,
   }),

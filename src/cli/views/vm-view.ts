@@ -25,6 +25,8 @@ import type { SettingDetails } from "../../node/services/setting-details.ts";
 import { differingSettings, type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
 import { settingText } from "../flags/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
+import { hostOf } from "../../ip-address.ts";
+import { portNic } from "../../nic.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
@@ -126,6 +128,22 @@ export function vmChanged(name: string, done: string, { vm, index }: VmResponse)
       return `VM ${name} ${done} ${done === "has moved" ? "to" : "on"} ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
     },
   };
+}
+
+/** Says what a new VM has got in networks, and from where its ports can be reached. */
+export function networkNotes({ vm }: VmResponse): readonly string[] {
+  if (vm === null) return [];
+  const { present } = settingsIn(vm);
+  const addresses = (present.nics ?? []).flatMap(({ network, addresses = [] }) =>
+    network === undefined ? [] : addresses.map((address) => `its address in network ${network} is ${hostOf(address)}`),
+  );
+  const ports = (portNic(present) === undefined ? [] : (present.publish ?? [])).map((port) => {
+    const everywhere = formatPublishedPort({ ...port, address: "0.0.0.0" });
+    if (port.address === "0.0.0.0") return `port ${port.port} answers on every node`;
+    if (!port.address.startsWith("127.")) return `port ${port.port} answers on the node that has ${port.address}`;
+    return `port ${port.port} answers on ${port.address} of every node; other machines need --publish ${everywhere}`;
+  });
+  return [...addresses, ...ports];
 }
 
 /** Returns a VM for programs. Unknown values are null, and texts that contain JSON are parsed. */

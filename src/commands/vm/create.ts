@@ -1,7 +1,7 @@
 import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { networkNotes, vmChanged } from "../../cli/views/vm-view.ts";
 import { startWaitMs, waitForNewVm } from "../../cli/work/vm-wait.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -17,6 +17,7 @@ export default class VmCreate extends DaemonCommand {
     "<%= config.bin %> vm create www --publish 127.0.0.1:8080:80 --restart on-failure --restart-limit 5",
     "<%= config.bin %> vm create api --publish 8080:80 --health http:80/ready --restart always",
     "<%= config.bin %> vm create web --image debian --memory 512 --ssh-key ~/.ssh/id_ed25519.pub --publish 2222:22 --wait",
+    "<%= config.bin %> vm create web --network lan --publish 0.0.0.0:8080:80",
     "<%= config.bin %> vm create urgent --priority 10 --preempt",
     "<%= config.bin %> vm create db1 --label app=db --apart app=db --spread zone",
   ];
@@ -36,16 +37,10 @@ export default class VmCreate extends DaemonCommand {
       asked.vm.create({ ...spec, request, bindsDisk: true }, options),
     );
     const waits = flags.wait && flags.start;
-    await this.print(
-      flags,
-      vmChanged(
-        args.name,
-        "created",
-        waits
-          ? await waitForNewVm(this.waitingDaemon(flags, startWaitMs(flags["boot-deadline"])), args.name, created)
-          : created,
-      ),
-    );
+    const shown = waits
+      ? await waitForNewVm(this.waitingDaemon(flags, startWaitMs(flags["boot-deadline"])), args.name, created)
+      : created;
+    await this.print(flags, { ...vmChanged(args.name, "created", shown), notes: networkNotes(shown) });
   }
 }
 

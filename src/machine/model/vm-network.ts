@@ -6,7 +6,7 @@
 
 import { isCount, isIpv4, isListOf, isName, isObject, isShape, shape, type Check } from "./check-value.ts";
 import { hostOf, type IpAddress, parseIp } from "../../ip-address.ts";
-import { isOnUserNetwork, isOverlay, macOf, nicsOf, userAddress } from "../../nic.ts";
+import { derivedMacPrefix, isOnUserNetwork, isOverlay, macOf, nicsOf, userAddress } from "../../nic.ts";
 import type { Nic, VmNetwork, VmRecord, VmSpec, WorkerRecord } from "./records.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -92,6 +92,8 @@ export function networkProblem(spec: VmSpec): string | null {
   if (driver !== "qemu")
     return `cannot put a VM of the driver ${driver} ${networks.length > 0 ? "into a network" : "on a bridge"}`;
   if (new Set(networks).size < networks.length) return "cannot be in a network twice";
+  if (nics?.some((nic) => nic.network !== undefined && nic.mac?.startsWith(derivedMacPrefix)))
+    return `cannot choose a MAC address that begins with ${derivedMacPrefix} in a network, which gives these itself`;
   if (network !== undefined && nics !== undefined) return "cannot have both fields network and nics";
   const all = nicsOf(spec);
   const onUser = all.filter(isOnUserNetwork);
@@ -155,8 +157,10 @@ export function connectionsFor(spec: VmSpec, uuid: string): readonly Connection[
   return nicsOf(spec).flatMap((nic, place) => {
     if (isOnUserNetwork(nic)) return [];
     const mac = macOf(nic, place, uuid);
+    // Such a MAC address is taken exactly if the IPv4 address is.
+    const isDerived = isOverlay(nic) && nic.mac === undefined;
     return [
-      { key: `${linkOf(nic)} ${mac}`, nic, address: mac },
+      ...(isDerived ? [] : [{ key: `${linkOf(nic)} ${mac}`, nic, address: mac }]),
       ...(nic.addresses ?? [])
         .map(hostOf)
         .map((address) => ({ key: addressKey(nic, parseIp(address) as IpAddress), nic, address })),

@@ -9,6 +9,7 @@ import type { Store } from "./state.ts";
 import { type ReservationRecord, startWithinMs } from "../model/reservation.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
+import { type Claims, claimsOf } from "../model/vm-claims.ts";
 
 /** The requested and the observed state of a VM. */
 export interface VmState {
@@ -31,6 +32,8 @@ export interface VmChange {
   readonly size?: VmSize & { readonly priority?: number; readonly ttlMs?: number };
   /** The bond after the step. */
   readonly bond?: Bond;
+  /** What the VM has in networks after the step. */
+  readonly claims?: Claims;
   /** Kind of the command that caused the step. */
   readonly command: string;
 }
@@ -132,11 +135,13 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
   const { desired, observed, generation, migration } = vm;
   const size = before === undefined || after === null ? undefined : changedSize(before, after);
   const bond = after === null ? undefined : bondOf(after);
+  const claims = after === null ? undefined : claimsOf(after);
   const isStill =
     before?.desired === desired &&
     before.observed === observed &&
     before.generation === generation &&
-    bondOf(before) === bond;
+    bondOf(before) === bond &&
+    JSON.stringify(claimsOf(before)) === JSON.stringify(claims);
   const isNamed = before?.spec.name === vm.spec.name;
   if (after !== null && isStill && isNamed && before.migration?.sinceIndex === migration?.sinceIndex && !size)
     return undefined;
@@ -150,6 +155,7 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
     ...(after?.migration === undefined ? {} : { move: after.migration }),
     ...(size === undefined ? {} : { size }),
     ...(bond === undefined ? {} : { bond }),
+    ...(claims === undefined ? {} : { claims }),
     command,
   };
 }

@@ -9,7 +9,7 @@ export const networkWordings = {
   "address-taken": (vm: string, address: string, other: string, bridge: string) =>
     `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it on the bridge ${bridge}, which is one network on all workers`,
   "address-in-network-taken": (vm: string, address: string, other: string, network: string) =>
-    `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it in network ${network}; leave the address out to get a free one`,
+    `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it in network ${network}; leave the address out, or restore with --no-address, to get a free one`,
   "address-outside": (address: string, network: string, range: string, first: string, last: string) =>
     `${address} is no address for VMs in network ${network} (${range}); choose one from ${first} to ${last}, or leave it out`,
   "port-in-cluster-taken": (vm: string, port: string, other: string) =>

@@ -9,6 +9,7 @@ import type { CopyRecord } from "../../machine/model/volume-record.ts";
 import { kvGet, listCopies, listVms } from "../../machine/state/query.ts";
 import type { Name, VmSpec } from "../../machine/model/records.ts";
 import type { Chance } from "../world/chance.ts";
+import { networkCommand } from "./network-commands.ts";
 import { programCommand } from "./program-commands.ts";
 import type { History, ReadAnswer } from "./history.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -191,8 +192,12 @@ export class Client {
       if (settled !== undefined && this.#chance.happens(0.1)) return this.#volumeCommand(settled);
       if (settled !== undefined) return { kind: "vm-migrate", name: settled };
     }
-    const names = vmNames + (this.#world.scarce ? 3 : 0) + (moveShare === undefined ? 0 : moreVms);
+    const names =
+      vmNames + (this.#world.scarce || this.#world.networkShare > 0 ? 3 : 0) + (moveShare === undefined ? 0 : moreVms);
     const name = `vm-${this.#chance.below(names)}` as Name;
+    const { networkShare } = this.#world;
+    if (networkShare > 0 && this.#chance.happens(networkShare))
+      return networkCommand(this.#chance, name, `${client}-vm-${this.#sequence + 1}`);
     const movesDisks = this.#world.upgrade === null && this.#world.level >= volumeLevel;
     const copy = movesDisks && this.#chance.happens(0.05) ? this.#keptCopy() : undefined;
     if (copy !== undefined) return { kind: "volume-forget", uuid: copy.uuid, node: copy.node };

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from "../../machine/model/commands.ts";
-import type { Name } from "../../machine/model/records.ts";
+import type { Name, WorkerRecord } from "../../machine/model/records.ts";
 import { isMember, isVoter } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
@@ -75,6 +75,7 @@ export class Operator {
       node: node.id,
       name: node.member.name as Name,
       ...capacityOf(this.#world),
+      ...overlayOf(node),
       drivers: ["process", "qemu"],
     });
   }
@@ -178,6 +179,10 @@ function capacityOf({ scarce }: World): { cpus: number; memoryMib: number; diskM
   return { cpus: scarce ? 5 : 16, memoryMib: 4_096, diskMib: 4_096 };
 }
 
+function overlayOf({ world, member }: SimulatedNode): Pick<WorkerRecord, "overlay"> {
+  return world.networkShare === 0 ? {} : { overlay: { address: member.address.replace(/:\d+$/, "") } };
+}
+
 /** Forms a cluster: the first node bootstraps it, then the others join one by one. */
 export function formCluster(operator: Operator, nodes: readonly SimulatedNode[]): void {
   const [first, ...others] = nodes;
@@ -190,6 +195,7 @@ export function formCluster(operator: Operator, nodes: readonly SimulatedNode[])
     node: first.id,
     name: first.member.name as Name,
     ...capacityOf(first.world),
+    ...overlayOf(first),
     drivers: ["process", "qemu"],
   });
   for (const node of others) operator.enqueueJoin(node);

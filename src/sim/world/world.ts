@@ -67,6 +67,8 @@ export interface World {
   readonly windowMs: number;
   /** Probability that a daemon crashes between the trace line about the start of a VM and the start itself. */
   launchCrashChance: number;
+  /** Share of the requests about VMs that concern networks. Above 0, workers take part in networks. */
+  readonly networkShare: number;
   /** Whether workers have little room, so that VMs preempt others. */
   readonly scarce: boolean;
   /** Probability that a started process never becomes ready. */

@@ -86,6 +86,7 @@ test("every argument that names a VM, service, task, image, node, key or context
   expect(plain.sort()).toEqual([
     "cluster:token name",
     "login node",
+    "network:create name",
     "project:create name",
     "project:delete name",
     "project:set name",
