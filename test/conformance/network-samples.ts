@@ -28,7 +28,7 @@ function play({ world, operator }: SimulationParts): void {
     world.scheduler.after(at * 500, () => operator.enqueueCommand(command));
 }
 
-/** Changes what the node says that the VM `web` has, from this generation on. */
+/** Changes what all nodes say that the VM `web` has, from this generation on. */
 const claiming = (generation: number, wrong: Partial<Claims>) => (files: Files) => {
   for (const line of [...files.values()].flat())
     for (const one of (line["vmChanges"] ?? []) as { vm: string; generation: number; claims: Claims }[])
@@ -36,7 +36,7 @@ const claiming = (generation: number, wrong: Partial<Claims>) => (files: Files) 
 };
 
 const result = simulate({
-  ...{ seed: 1, nodes: 1, seconds: 3, faults: [], clients: 0 },
+  ...{ seed: 1, nodes: 2, seconds: 3, faults: [], clients: 0 },
   ...{ leases: true, networkShare: 1, script: play },
 });
 await damage(keep("networks", result, "VMs get addresses and ports, and one gets another address"), [
