@@ -16,7 +16,7 @@ export const networkWordings = {
     `${titleOf(vm)} cannot publish ${port}: a VM in a network has its ports on every node, and ${titleOf(other)} has this one; choose another port`,
   "network-exists": (name: string) => `network ${name} exists; choose another name`,
   "network-name-reserved": () => "`user` is the name of QEMU's user network; choose another name",
-  "network-missing": (name: string) => `there is no network ${name}; \`blixard network list\` shows all`,
+  "network-missing": (name: string) => `there is no network ${name}; \`blixard network list\` shows all, and a bridge of the worker is written bridge=NAME`,
   "too-many-networks": (most: number, ever: number) =>
     `a cluster has at most ${most} networks at a time, and ${ever} in its life`,
   "network-in-use": (name: string, count: number, ...vms: readonly string[]) =>

@@ -168,9 +168,14 @@ describe("the network option", () => {
     });
   });
 
+  test("a word by itself names a network", () => {
+    expect(networkFields([parseNic("lan")])).toEqual({ network: null, nics: [{ network: "lan" }] });
+    expect(parseNic("lan,address=10.100.0.9")).toEqual({ network: "lan", addresses: ["10.100.0.9"] });
+  });
+
   test.each([
     "",
-    "br0",
+    "Lan",
     "bridge=",
     "bridge=a,bridge=b",
     "bridge=a,mtu=9000",
@@ -178,7 +183,11 @@ describe("the network option", () => {
     "address=10.0.0.1/24",
     "bridge=a,",
     "user,bridge=a",
-    "nat",
+    "lan,bridge=a",
+    "lan,vlan=7",
+    "lan,gateway=10.0.0.1",
+    "lan,address=10.0.0.2,address=10.0.0.3",
+    "lan,constructor=x",
   ])("%j is refused", (wrong) => {
     expect(() => parseNic(wrong)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
   });
