@@ -23,6 +23,11 @@ export function isUnspecified(host: string): boolean {
 
 /** True when `host` is an IP address of this machine. */
 export function isOwnAddress(host: string): boolean {
+  return ownAddresses()(host);
+}
+
+/** Returns `isOwnAddress` for many questions. It asks the kernel only once. */
+export function ownAddresses(): (host: string) => boolean {
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return isLoopback(host) || own.some(({ address }) => address === host);
+  return (host) => isLoopback(host) || own.some(({ address }) => address === host);
 }

@@ -1,6 +1,6 @@
 /** Network interfaces of VMs, as all parts of the program see them. */
 
-import { hostOf } from "./ip-address.ts";
+import { hostOf, ipv4Number } from "./ip-address.ts";
 import type { Nic, VmSpec } from "./machine/model/records.ts";
 
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
@@ -51,4 +51,25 @@ export function macOf(nic: Nic, place: number, uuid: string): string {
   }
   const digits = uuid.replaceAll("-", "").slice(-6);
   return `52:54:0${place}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
+}
+
+/** MTU of guests in a private network. It leaves room for VXLAN over IPv6 with encryption. */
+export const overlayMtu = 1380;
+
+export const tapPrefix = "bln";
+
+/** Returns the address of an interface in a private network, without its prefix length. */
+export function overlayAddress({ addresses: [address = ""] = [] }: Nic): string {
+  return hostOf(address);
+}
+
+/** Returns the name of the tap device of an interface in a private network. It is as unique as its address. */
+export function tapOf(nic: Nic, uuid: string): string {
+  const address = ipv4Number(overlayAddress(nic)).toString(16).padStart(8, "0");
+  return `${tapPrefix}${address}${uuid.slice(-4)}`;
+}
+
+/** Returns the domain in which the VMs of a private network have their names. */
+export function domainOf(network: string): string {
+  return `${network}.internal`;
 }

@@ -83,7 +83,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   storage: ["disk", "log", "rows", ""],
   tla: ["values", "parse", "compile", "builtins", "search", ""],
   verify: ["history", "objects", "report", "", "follow", "model"],
-  vm: ["images", "", "qemu"],
+  vm: ["images", "", "network", "qemu"],
 };
 
 /**

@@ -15,10 +15,12 @@ import {
   openDrivers,
   openImageStore,
   openKeys,
+  openNetworks,
   openPieceReader,
   openRunDirectories,
   openStorage,
   openTraceWithUpkeep,
+  overlayObstacle,
   qemuDescriber,
   serverCheck,
   wallClock,
@@ -47,6 +49,8 @@ import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { TraceReading } from "./services/trace-reading.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
+import { LocalNetworks } from "./worker/local-networks.ts";
+import { LocalOverlay } from "./worker/local-overlay.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
 import { parseAddress } from "../transport/address.ts";
 
@@ -136,8 +140,9 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const { drivers, probes } = await probedDrivers(config, images, qemu);
   const runs = openRunDirectories(config);
+  const { networks, overlay } = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
-    ...{ ...node, drivers, runs, images, requests },
+    ...{ ...node, drivers, runs, images, networks, requests },
     copyPlace: { host: parseAddress(config.listen, 0).host, ports: config.diskPorts },
     ...{ bootDeadlineMs: config.bootDeadlineMs, stopGraceMs: config.stopGraceMs, scrubEveryMs: config.scrubEveryMs },
     mayRun: () => leases.worker.mayRun(),
@@ -147,9 +152,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   });
   const leases: Leases = new Leases({ ...node, requests, executor, log, failoverCount: monitoring.failoverCount });
 
-  const reload = new Reload({ ...node, inForce, readOptions, log });
-  const own = { ...node, ...cluster, log, monitoring, reload };
-  const parts = { ...own, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
+  const own = { ...node, ...cluster, log, monitoring, reload: new Reload({ ...node, inForce, readOptions, log }) };
+  const parts = { ...own, networks, overlay, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const network: Network = await openNetwork({
     ...parts,
     stopSoon: (reason, exit) => daemon.stopSoon(reason, exit),
@@ -197,6 +201,13 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     machine: () => replica.machine,
     addressOf,
     dialNode,
+  };
+}
+
+function networksOf(node: Awaited<ReturnType<typeof loadNode>>, requests: Requests, log: Log) {
+  return {
+    networks: new LocalNetworks({ ...node, requests, log, networks: openNetworks(node.config) }),
+    overlay: new LocalOverlay({ ...node, requests, log, obstacle: overlayObstacle }),
   };
 }
 

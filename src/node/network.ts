@@ -47,6 +47,8 @@ import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
+import type { LocalNetworks } from "./worker/local-networks.ts";
+import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/security.ts";
 
@@ -66,6 +68,8 @@ export interface NetworkParts {
   readonly certificates: Certificates;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
+  readonly networks: LocalNetworks;
+  readonly overlay: LocalOverlay;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly runs: RunDirectories;
   readonly executor: LocalExecutor;

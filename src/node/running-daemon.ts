@@ -8,6 +8,7 @@ import type { Output, Replica } from "../replica/replica.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import type { EpochTrace } from "../trace/epoch-trace.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
+import { endNetworks } from "./host/concrete.ts";
 import type { DaemonConfig } from "./host/config.ts";
 import { endFreeVms } from "./host/end-vms.ts";
 import { every } from "./host/every.ts";
@@ -30,6 +31,8 @@ import type { Requests } from "./requests/requests.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
+import type { LocalNetworks } from "./worker/local-networks.ts";
+import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 
 /** Why a daemon ended, and the exit status for its process. */
@@ -64,6 +67,8 @@ export interface RunningParts {
   readonly traceKeeping: TraceKeeping;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
+  readonly networks: LocalNetworks;
+  readonly overlay: LocalOverlay;
   readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly network: Network;
@@ -106,7 +111,7 @@ export class RunningDaemon implements Daemon {
 
   start(): void {
     const { log, identity, replica, loop, attempts, levels, certificates, traceKeeping } = this.#parts;
-    const { images, qemu, executor, leases, network, checkDuty, monitoring } = this.#parts;
+    const { images, qemu, overlay, networks, executor, leases, network, checkDuty, monitoring } = this.#parts;
     loop.start();
     leases.worker.start();
     images.start();
@@ -122,6 +127,8 @@ export class RunningDaemon implements Daemon {
       traceKeeping.maintain();
       checkDuty.maintain();
       qemu.maintain();
+      overlay.maintain();
+      networks.maintain();
       leases.duties.passTime();
       adapt();
     });
@@ -139,7 +146,7 @@ export class RunningDaemon implements Daemon {
         return requests.notifyWaiters();
       case "applied":
         requests.notifyWaiters();
-        if (output.vmsChanged) executor.wake();
+        if (output.vmsChanged) for (const part of [this.#parts.networks, executor]) part.wake();
         if (output.usersChanged) network.server.closeRevoked();
         return;
       case "configuration":
@@ -170,10 +177,12 @@ export class RunningDaemon implements Daemon {
 
   /** Nothing else would end them: a node that knows of its removal does not start again. */
   async #endFreeVms(): Promise<void> {
-    const { config, log, leases } = this.#parts;
+    const { config, log, leases, networks } = this.#parts;
     leases.stop();
     for (const { name: vm, uuid } of await endFreeVms(config.dataDir))
       log.error("a VM ran here although this node was removed; it was ended, and its disk stays", { vm, uuid });
+    await networks.stop();
+    await endNetworks(config.dataDir);
   }
 
   /** Stops the daemon after the latest responses have been sent. */
@@ -218,6 +227,7 @@ export class RunningDaemon implements Daemon {
     await Promise.all([traceReading.close(), checkEnded]);
     await network.transport.close();
     await Promise.all([new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches()]);
+    await this.#parts.networks.stop();
     trace.close();
     await storage.close();
     this.#resolveStopped(ended);

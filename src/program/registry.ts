@@ -51,6 +51,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "network:create": () => import("../commands/network/create.ts"),
   "network:delete": () => import("../commands/network/delete.ts"),
   "network:list": () => import("../commands/network/list.ts"),
+  "network:status": () => import("../commands/network/status.ts"),
   "node:config": () => import("../commands/node/config.ts"),
   "node:end-vms": () => import("../commands/node/end-vms.ts"),
   "node:identity": () => import("../commands/node/identity.ts"),

@@ -1353,6 +1353,222 @@ export function readListNetworksResponse(reader: Reader, end: number): ListNetwo
   return { freshness, networks: networks ?? none };
 }
 
+export interface NetworkStatusRequest {
+  readonly name: string;
+  readonly onlyHere: boolean;
+}
+
+export function writeNetworkStatusRequest(writer: Writer, message: Init<NetworkStatusRequest>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.onlyHere) writer.bool(16, message.onlyHere);
+}
+
+export function readNetworkStatusRequest(reader: Reader, end: number): NetworkStatusRequest {
+  let name: string = "";
+  let onlyHere: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 16:
+        onlyHere = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, onlyHere };
+}
+
+export interface NetworkStatusResponse {
+  readonly workers: readonly NetworkWorker[];
+  readonly findings: readonly NetworkFinding[];
+}
+
+export function writeNetworkStatusResponse(writer: Writer, message: Init<NetworkStatusResponse>): void {
+  for (const item of message.workers ?? []) writer.nested(10, writeNetworkWorker, item);
+  for (const item of message.findings ?? []) writer.nested(18, writeNetworkFinding, item);
+}
+
+export function readNetworkStatusResponse(reader: Reader, end: number): NetworkStatusResponse {
+  let workers: NetworkWorker[] | undefined;
+  let findings: NetworkFinding[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        (workers ??= []).push(reader.nested(readNetworkWorker));
+        break;
+      case 18:
+        (findings ??= []).push(reader.nested(readNetworkFinding));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { workers: workers ?? none, findings: findings ?? none };
+}
+
+export interface NetworkWorker {
+  readonly name: string;
+  readonly host: string;
+  readonly address: string;
+  readonly vms: number;
+  readonly pid: number;
+  readonly probes: readonly NetworkProbe[];
+}
+
+export function writeNetworkWorker(writer: Writer, message: Init<NetworkWorker>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.host) writer.string(18, message.host);
+  if (message.address) writer.string(26, message.address);
+  if (message.vms) writer.uint(32, message.vms);
+  if (message.pid) writer.uint(40, message.pid);
+  for (const item of message.probes ?? []) writer.nested(50, writeNetworkProbe, item);
+}
+
+export function readNetworkWorker(reader: Reader, end: number): NetworkWorker {
+  let name: string = "";
+  let host: string = "";
+  let address: string = "";
+  let vms: number = 0;
+  let pid: number = 0;
+  let probes: NetworkProbe[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        host = reader.string("host");
+        break;
+      case 26:
+        address = reader.string("address");
+        break;
+      case 32:
+        vms = reader.uint();
+        break;
+      case 40:
+        pid = reader.uint();
+        break;
+      case 50:
+        (probes ??= []).push(reader.nested(readNetworkProbe));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, host, address, vms, pid, probes: probes ?? none };
+}
+
+export interface NetworkProbe {
+  readonly node: string;
+  readonly hasArp: boolean;
+  readonly largestBytes: number;
+  readonly hasTcp: boolean;
+  readonly pathMtu: number;
+}
+
+export function writeNetworkProbe(writer: Writer, message: Init<NetworkProbe>): void {
+  if (message.node) writer.string(10, message.node);
+  if (message.hasArp) writer.bool(16, message.hasArp);
+  if (message.largestBytes) writer.uint(24, message.largestBytes);
+  if (message.hasTcp) writer.bool(32, message.hasTcp);
+  if (message.pathMtu) writer.uint(40, message.pathMtu);
+}
+
+export function readNetworkProbe(reader: Reader, end: number): NetworkProbe {
+  let node: string = "";
+  let hasArp: boolean = false;
+  let largestBytes: number = 0;
+  let hasTcp: boolean = false;
+  let pathMtu: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        node = reader.string("node");
+        break;
+      case 16:
+        hasArp = reader.bool();
+        break;
+      case 24:
+        largestBytes = reader.uint();
+        break;
+      case 32:
+        hasTcp = reader.bool();
+        break;
+      case 40:
+        pathMtu = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { node, hasArp, largestBytes, hasTcp, pathMtu };
+}
+
+export interface NetworkFinding {
+  readonly kind: string;
+  readonly node: string;
+  readonly peer: string;
+  readonly port: number;
+  readonly text: string;
+  readonly next: string;
+}
+
+export function writeNetworkFinding(writer: Writer, message: Init<NetworkFinding>): void {
+  if (message.kind) writer.string(10, message.kind);
+  if (message.node) writer.string(18, message.node);
+  if (message.peer) writer.string(26, message.peer);
+  if (message.port) writer.uint(32, message.port);
+  if (message.text) writer.string(42, message.text);
+  if (message.next) writer.string(50, message.next);
+}
+
+export function readNetworkFinding(reader: Reader, end: number): NetworkFinding {
+  let kind: string = "";
+  let node: string = "";
+  let peer: string = "";
+  let port: number = 0;
+  let text: string = "";
+  let next: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        kind = reader.string("kind");
+        break;
+      case 18:
+        node = reader.string("node");
+        break;
+      case 26:
+        peer = reader.string("peer");
+        break;
+      case 32:
+        port = reader.uint();
+        break;
+      case 42:
+        text = reader.string("text");
+        break;
+      case 50:
+        next = reader.string("next");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { kind, node, peer, port, text, next };
+}
+
 export interface LoginRequest {
   readonly name: string;
   readonly secret: string;
@@ -9222,6 +9438,13 @@ export const clusterMethods = {
     [false, false] as const,
     [writeListNetworksRequest, readListNetworksRequest],
     [writeListNetworksResponse, readListNetworksResponse],
+  ),
+  networkStatus: method(
+    "/blixard.v1.Cluster/NetworkStatus",
+    ["node","viewer"],
+    [false, false] as const,
+    [writeNetworkStatusRequest, readNetworkStatusRequest],
+    [writeNetworkStatusResponse, readNetworkStatusResponse],
   ),
   login: method(
     "/blixard.v1.Cluster/Login",

@@ -1,7 +1,8 @@
 /** Health checks of a running VM. Each has a time limit and uses no shell. */
 
+import { once } from "node:events";
 import { request } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 
 import type { HealthProbe, VmSpec } from "../machine/model/records.ts";
 import { consoleWatch } from "./console-log.ts";
@@ -16,6 +17,9 @@ interface Endpoint {
   readonly port: number;
 }
 
+/** Connects to a port of the guest. The connection ends with the signal. */
+export type Reach = (port: number, signal: AbortSignal) => Promise<Socket>;
+
 /**
  * A health check. Returns null if the VM is healthy, otherwise the reason. Never rejects, and settles soon after
  * `timeoutMs`.
@@ -24,7 +28,7 @@ export type ProbeOnce = (timeoutMs: number) => Promise<string | null>;
 
 /**
  * Creates the health check for this VM. `wasHealthy`: the expected text has already appeared on the console, and may
- * have been trimmed since.
+ * have been trimmed since. `reach` is needed where a published port accepts clients although the guest does not.
  */
 export function probeOf(
   spec: VmSpec,
@@ -32,8 +36,9 @@ export function probeOf(
   handle: VmHandle,
   dir: RunDir,
   wasHealthy: boolean,
+  reach: Reach = (port, signal) => connectTo(endpointOf(spec, port), signal),
 ): ProbeOnce {
-  const ask = asker(spec, probe, handle, dir, wasHealthy);
+  const ask = asker(reach, probe, handle, dir, wasHealthy);
   return async (timeoutMs) => {
     const signal = AbortSignal.timeout(timeoutMs);
     const late = new Promise<string>((resolve) => {
@@ -49,7 +54,7 @@ export function probeOf(
 
 type Asker = (timeoutMs: number, signal: AbortSignal) => Promise<string | null>;
 
-function asker(spec: VmSpec, probe: HealthProbe, handle: VmHandle, dir: RunDir, wasHealthy: boolean): Asker {
+function asker(reach: Reach, probe: HealthProbe, handle: VmHandle, dir: RunDir, wasHealthy: boolean): Asker {
   switch (probe.kind) {
     case "process":
       return async (timeoutMs) => {
@@ -62,9 +67,9 @@ function asker(spec: VmSpec, probe: HealthProbe, handle: VmHandle, dir: RunDir, 
         wasHealthy || (await said()) ? null : `the console does not contain ${JSON.stringify(probe.text)}`;
     }
     case "tcp":
-      return (timeoutMs, signal) => connects(endpointOf(spec, probe.port), Math.min(openMs, timeoutMs / 2), signal);
+      return async (timeoutMs, signal) => staysOpen(await reach(probe.port, signal), Math.min(openMs, timeoutMs / 2));
     case "http":
-      return (_, signal) => answers(endpointOf(spec, probe.port), probe.path, signal);
+      return async (_, signal) => answers(await reach(probe.port, signal), probe, signal);
     case "exec":
       return (_, signal) => succeeds(handle, probe.argv, signal);
   }
@@ -79,11 +84,15 @@ function endpointOf({ driver, publish = [] }: VmSpec, port: number): Endpoint {
   return { host: "127.0.0.1", port };
 }
 
+async function connectTo(endpoint: Endpoint, signal: AbortSignal): Promise<Socket> {
+  const socket = connect({ ...endpoint, signal });
+  await once(socket, "connect");
+  return socket;
+}
+
 /** Succeeds when the connection stays open for `stayMs` or data arrives. */
-function connects({ host, port }: Endpoint, stayMs: number, signal: AbortSignal): Promise<string | null> {
+function staysOpen(socket: Socket, stayMs: number): Promise<string | null> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port, signal });
-    let stay: NodeJS.Timeout | undefined;
     const settle = (found: string | null): void => {
       clearTimeout(stay);
       resolve(found);
@@ -91,17 +100,22 @@ function connects({ host, port }: Endpoint, stayMs: number, signal: AbortSignal)
     };
     // If this process was suspended, the events that arrived in the meantime are handled before the time counts as
     // over.
-    socket.once("connect", () => (stay = setTimeout(() => setImmediate(() => settle(null)), stayMs)));
+    const stay = setTimeout(() => setImmediate(() => settle(null)), stayMs);
     socket.once("data", () => settle(null));
     for (const end of ["end", "close"]) socket.once(end, () => settle("the connection was closed at once"));
     socket.once("error", (error) => settle(error.message));
   });
 }
 
-function answers({ host, port }: Endpoint, path: string, signal: AbortSignal): Promise<string | null> {
+function answers(
+  socket: Socket,
+  { port: guestPort, path }: Extract<HealthProbe, { kind: "http" }>,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { remoteAddress: host = "127.0.0.1", remotePort: port = guestPort } = socket;
   return new Promise((resolve) => {
     const asked = request(
-      { host, port, path, signal, agent: false, headers: { connection: "close" } },
+      { host, port, path, signal, createConnection: () => socket, headers: { connection: "close" } },
       ({ statusCode = 0 }) => {
         resolve(statusCode >= 200 && statusCode < 400 ? null : `the answer had the status ${statusCode}`);
         asked.destroy(); // the body may be long

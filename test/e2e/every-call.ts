@@ -132,6 +132,7 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.DeleteProject", () => cluster.deleteProject({ ...newId(), name }));
   await row("Cluster.CreateNetwork", () => cluster.createNetwork({ ...newId(), name }));
   await row("Cluster.ListNetworks", () => cluster.listNetworks({ read }));
+  await row("Cluster.NetworkStatus", () => cluster.networkStatus({ name }));
   await row("Cluster.DeleteNetwork", () => cluster.deleteNetwork({ ...newId(), name }));
   await row("Cluster.RemoveUser", () => cluster.removeUser({ ...newId(), name }));
 }

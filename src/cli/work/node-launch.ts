@@ -9,10 +9,11 @@ import { join } from "node:path";
 import { UserError, isErrorCode } from "../../errors.ts";
 import { makeOwnDirectory } from "../../own-directory.ts";
 import { parseAddress } from "../../transport/address.ts";
+import { connectCommand } from "../../transport/admin-socket.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { userErrorOf } from "../session/failure.ts";
-import { DaemonSession } from "../session/daemon-session.ts";
+import { DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
 
 export interface LaunchOptions {
   /** The program and its arguments, without `--daemon`. */
@@ -66,9 +67,14 @@ async function untilAnswering(
   reason: () => UserError,
 ): Promise<NodeStatusResponse> {
   return session.wait(
-    async (daemon, options) => {
+    async (_, options) => {
       if (child.exitCode !== null || child.signalCode !== null) throw reason();
-      const status = await daemon.cluster.nodeStatus({}, options).catch(whenReached);
+      // A daemon outside a cluster may have only its Unix socket, which did not exist when the session began.
+      const daemon = connectCommand(session.address, { timeoutMs: options.timeoutMs ?? defaultRequestMs });
+      const status = await daemon.cluster
+        .nodeStatus({}, options)
+        .catch(whenReached)
+        .finally(() => daemon.close());
       if (status === null) return { done: false, state: `process ${child.pid} is starting` };
       // Ignore the answer of another program at this address.
       if (status.pid === child.pid) return { done: true, value: status };

@@ -76,6 +76,8 @@ import {
 } from "../../vm/run-directory.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
+import { MachineNetworks } from "../../vm/network/machine-networks.ts";
+import { resolversHere } from "../../vm/qemu/user-network.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
 import type { Clock } from "../../shell/ports.ts";
@@ -192,6 +194,14 @@ export async function openDrivers(
   ]);
 }
 
+export function openNetworks({ dataDir, isolateGuests }: DaemonConfig): MachineNetworks {
+  const resolvers = isolateGuests ? async () => [] : resolversHere;
+  return new MachineNetworks(dataDir, { version: `${buildText(build)} ${process.execPath}`, resolvers });
+}
+
+export { devicesOfMachine } from "../../vm/network/joined-network.ts";
+export { endNetworks } from "../../vm/network/machine-networks.ts";
+export { overlayObstacle } from "../../vm/network/overlay-support.ts";
 export { knock } from "../../transport/knock.ts";
 export { lockDirectory } from "../../storage/disk/directory.ts";
 export { qemuDescriber } from "../../vm/qemu/qemu-driver.ts";

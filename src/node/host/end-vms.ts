@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { UserError } from "../../errors.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
-import { lockDirectory, openDrivers, openRunDirectories } from "./concrete.ts";
+import { endNetworks, lockDirectory, openDrivers, openRunDirectories } from "./concrete.ts";
 
 export interface EndedVm {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface EndedVm {
   readonly how: VmExit["how"];
 }
 
-/** Stops all VMs, services and tasks of a directory on which no daemon runs. It needs no database. */
+/** Stops all VMs, services, tasks and networks of a directory on which no daemon runs. It needs no database. */
 export async function endVmsIn(dataDir: string, options: StopOptions): Promise<readonly EndedVm[]> {
   if (!["vms", "lock"].some((name) => existsSync(join(dataDir, name))))
     throw new UserError("NOT_FOUND", `there is no data of a node in ${dataDir}`, {
@@ -22,7 +22,9 @@ export async function endVmsIn(dataDir: string, options: StopOptions): Promise<r
     });
   const lock = await lockDirectory(dataDir);
   try {
-    return await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
+    const ended = await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
+    await endNetworks(dataDir);
+    return ended;
   } finally {
     await lock.release();
   }

@@ -54,7 +54,7 @@ export interface ClusterServiceParts extends BackupParts {
 
 type ClusterHandlers = Omit<
   ServiceHandlers["cluster"],
-  keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers
+  keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers | "networkStatus"
 >;
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {

@@ -25,6 +25,8 @@ import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { LocalImages } from "../worker/local-images.ts";
+import type { LocalNetworks } from "../worker/local-networks.ts";
+import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { BackupParts } from "./backup-service.ts";
@@ -35,6 +37,7 @@ import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
 import type { CopyLinks } from "../worker/copy-links.ts";
+import { networkStatus } from "./network-status.ts";
 import { projectHandlers } from "./project-service.ts";
 import { networkHandlers } from "./network-service.ts";
 
@@ -70,6 +73,8 @@ export interface DaemonParts extends BackupParts {
   readonly links: Pick<CopyLinks, "serve">;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
+  readonly networks: LocalNetworks;
+  readonly overlay: LocalOverlay;
   readonly builtIn: () => Promise<BuiltInImage | null>;
   readonly vmHere: (uuid: string) => VmHere;
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
@@ -86,7 +91,13 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     localPid: (uuid: string) => parts.handleOf(uuid)?.identity.pid ?? 0,
   };
   return {
-    cluster: { ...clusterService(parts), ...userHandlers(parts), ...projectHandlers(parts), ...networkHandlers(parts) },
+    cluster: {
+      ...clusterService(parts),
+      ...userHandlers(parts),
+      ...projectHandlers(parts),
+      ...networkHandlers(parts),
+      networkStatus: (asked, context) => networkStatus(parts, asked, context),
+    },
     kv: kvService(parts),
     vm: vmService(vm),
     service: serviceService(vm),

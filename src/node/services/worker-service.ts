@@ -25,6 +25,7 @@ import { releaseBoundVms } from "./bound-vms.ts";
 import { refuseDrainFromVolumes } from "./volume-refusals.ts";
 import { refuseOccupied } from "../membership/occupied-worker.ts";
 import type { VmHere } from "../peers.ts";
+import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
 import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { Asked, ServiceParts } from "./service-parts.ts";
@@ -46,6 +47,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
   readonly qemu: Pick<LocalQemu, "describe">;
+  readonly overlay: Pick<LocalOverlay, "describe" | "correct">;
 }
 
 export function workerService(parts: WorkerServiceParts): ServiceHandlers["worker"] {
@@ -107,7 +109,8 @@ async function register(
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
-  const qemu = parts.drivers().includes("qemu") ? await parts.qemu.describe() : undefined;
+  const hasQemu = parts.drivers().includes("qemu");
+  const [qemu, overlay] = hasQemu ? await Promise.all([parts.qemu.describe(), parts.overlay.describe()]) : [];
   const has = (asked.reset ? undefined : replica.machine.workers.get(self.id)) ?? machineHas(parts.dataDir);
   const bridges = (await bridgesHere()).filter((bridge) => isDeviceName(bridge) === null);
   const command: Command = {
@@ -121,10 +124,12 @@ async function register(
     ...(labels.length === 0 && !clearLabels ? {} : { labels }),
     ...(bridges.length === 0 ? {} : { bridges }),
     ...(qemu === undefined ? {} : { qemu }),
+    ...(overlay === undefined ? {} : { overlay }),
   };
   // Acquire the lease first. Otherwise VMs could be placed on a worker without a lease, which can never expire.
   await parts.acquireLease(timeoutOf(context));
   const { index } = await requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  await parts.overlay.correct();
   const worker = getWorker(replica.machine, self.id);
   return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
 }

@@ -6,6 +6,7 @@ import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
 import type { DialNode, RunDirectories } from "../host/concrete.ts";
 import type { LocalImages } from "./local-images.ts";
+import type { LocalNetworks } from "./local-networks.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -17,6 +18,7 @@ export interface ExecutorOptions {
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;
   readonly images: Pick<LocalImages, "recordOf" | "ensure">;
+  readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;
   readonly requests: Requests;
   readonly trace: TraceWriter;

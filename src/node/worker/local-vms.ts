@@ -3,8 +3,9 @@
 import { UserError } from "../../errors.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
+import { portNic } from "../../nic.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
-import type { ProbeOnce } from "../../vm/health-probe.ts";
+import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
 import { endOfConsole, endReason, probeOf, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
@@ -22,8 +23,10 @@ type LocalRequest = Exclude<
   | { kind: "link-copy" | "fill-copy" | "watch-link" | "unlink-copy" }
 >;
 
+type LocalVmsOptions = Pick<ExecutorOptions, "runs" | "drivers" | "networks" | "machine" | "log">;
+
 export class LocalVms {
-  readonly #options: Pick<ExecutorOptions, "runs" | "drivers" | "machine" | "log">;
+  readonly #options: LocalVmsOptions;
   readonly #report: (event: VmEvent) => void;
   readonly #handles = new Map<string, VmHandle>();
   /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its volume, or its deletion. */
@@ -32,10 +35,7 @@ export class LocalVms {
   #new: VmHandle[] = [];
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
-  constructor(
-    options: Pick<ExecutorOptions, "runs" | "drivers" | "machine" | "log">,
-    report: (event: VmEvent) => void,
-  ) {
+  constructor(options: LocalVmsOptions, report: (event: VmEvent) => void) {
     this.#options = options;
     this.#report = report;
   }
@@ -172,10 +172,13 @@ export class LocalVms {
 
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
-    const dir = this.#options.runs.of(uuid);
+    const { runs, networks } = this.#options;
+    const [dir, isInNetwork] = [runs.of(uuid), portNic(spec) !== undefined];
     return this.#afterOthers(uuid, async () => {
       const driver = this.#driver(spec.driver);
+      if (isInNetwork) await networks.prepare(spec, uuid);
       const handle = await driver.start(spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince);
+      if (isInNetwork) void networks.connect(spec, uuid);
       return { launchedMs: this.#add(handle) };
     });
   }
@@ -253,8 +256,10 @@ export class LocalVms {
     const { uuid, spec, probe, wasHealthy, timeoutMs } = request;
     const text = JSON.stringify(probe);
     const known = this.#probes.get(handle);
+    const { runs, networks } = this.#options;
+    const reach: Reach | undefined = portNic(spec) && ((port, signal) => networks.reach(spec, port, signal));
     const probeOnce =
-      known?.text === text ? known.probeOnce : probeOf(spec, probe, handle, this.#options.runs.of(uuid), wasHealthy);
+      known?.text === text ? known.probeOnce : probeOf(spec, probe, handle, runs.of(uuid), wasHealthy, reach);
     this.#probes.set(handle, { text, probeOnce });
     return probeOnce(timeoutMs);
   }

@@ -22,6 +22,8 @@ export const guestCommands = [
   "mkfifo",
   "mount",
   "nc",
+  "nslookup",
+  "ping",
   "poweroff",
   "ps",
   "reboot",
@@ -57,6 +59,8 @@ for word in $(cat /proc/cmdline); do
     blixard.ip=*) address=\${word#*=} ;;
     blixard.gateway=*) gateway=\${word#*=} ;;
     blixard.nic=*) nics="\${nics:-} \${word#*=}" ;;
+    blixard.dns=*) echo "nameserver \${word#*=}" >> /etc/resolv.conf ;;
+    blixard.search=*) echo "search \${word#*=}" | tr , ' ' >> /etc/resolv.conf ;;
     blixard.test=ignore-stop) ignore=1 ;;
     blixard.test=never-ready) silent=1 ;;
     blixard.test=poweroff-after:*) poweroff_after=\${word#*:} ;;

@@ -42,6 +42,8 @@ export interface QemuNic {
   readonly mac: string;
   /** Tap device on a bridge of this machine; absent: QEMU's user network. */
   readonly tap?: string;
+  /** The MTU that the device tells the guest. Default: none. */
+  readonly mtu?: number;
   /** Published ports, for an interface on the user network. */
   readonly publish?: readonly PublishedPort[];
   /**
@@ -185,15 +187,16 @@ function escapeValue(value: string): string {
 
 function nicArguments(bus: "device" | "pci", nic: QemuNic, place: number): readonly string[] {
   const id = `n${place}`;
+  const mtu = nic.mtu === undefined ? {} : { host_mtu: String(whole("MTU", nic.mtu)) };
   // An empty `romfile` prevents a boot from the network.
-  const device = option({ netdev: id, mac: nic.mac, ...(bus === "pci" && { romfile: "" }) });
+  const device = option({ netdev: id, mac: nic.mac, ...(bus === "pci" && { romfile: "" }), ...mtu });
   return [
     ...["-netdev", nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap)],
     ...["-device", `virtio-net-${bus},${device}`],
   ];
 }
 
-/** The tap device exists and is attached to its bridge, so QEMU runs no script for it. */
+/** The daemon attaches the tap device to its bridge, so QEMU runs no script for it. QEMU makes one that is missing. */
 function onTap(id: string, tap: string): string {
   if (!/^[a-z0-9]{1,15}$/.test(tap)) throw refuse("tap device", tap);
   return `tap,${option({ id, ifname: tap, script: "no", downscript: "no" })}`;

@@ -10,7 +10,18 @@ import { UserError } from "../../errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { macOf, nicsOf, userAddress } from "../../nic.ts";
+import { ipv4Text, rangeOf } from "../../ip-address.ts";
+import {
+  domainOf,
+  isOnUserNetwork,
+  isOverlay,
+  macOf,
+  nicsOf,
+  overlayMtu,
+  portNic,
+  tapOf,
+  userAddress,
+} from "../../nic.ts";
 import { detectAccelerator, emulationArguments } from "./accelerator.ts";
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver } from "../driver.ts";
@@ -168,6 +179,7 @@ async function prepare(
     ...(accel === "tcg" ? await emulationArguments() : []),
     `blixard.name=${name}`,
     ...addressWords(spec, uuid),
+    ...nameWords(spec),
     ...(image.words ?? []),
     ...(options.guestArguments ?? []),
   ];
@@ -186,13 +198,18 @@ async function prepareNetwork(
 ): Promise<{ readonly nics: readonly QemuNic[]; readonly group?: number }> {
   const nics = nicsOf(spec);
   const taps = await makeTaps(dir, nics, titleOf(spec.name));
-  const connected = nics.map((nic, place) => ({ mac: macOf(nic, place, uuid), ...taps[place] }));
-  if (nics.every(({ bridge }) => bridge !== undefined)) return { nics: connected };
+  const connected = nics.map((nic, place): QemuNic => ({
+    mac: macOf(nic, place, uuid),
+    // QEMU makes the tap for a private network, so that it ends with QEMU. The daemon moves it into the network.
+    ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[place]),
+  }));
+  if (!nics.some(isOnUserNetwork)) return { nics: connected };
   const access = guestAccess ? await userNetwork.open(dir.path) : { isolated: "the worker runs with --isolate-guests" };
   if ("isolated" in access) await writeIsolation(dir, access.isolated);
   const hasAccess = "group" in access;
+  const publish = portNic(spec) === undefined ? (spec.publish ?? []) : [];
   return {
-    nics: connected.map((nic) => (nic.tap === undefined ? { ...nic, publish: spec.publish ?? [], hasAccess } : nic)),
+    nics: connected.map((nic) => (nic.tap === undefined ? { ...nic, publish, hasAccess } : nic)),
     ...(hasAccess ? { group: access.group } : {}),
   };
 }
@@ -218,7 +235,7 @@ function needsSeed({ boot, cloudInit, nics = [] }: VmSpec, iso: string | undefin
   return (
     (boot === undefined && iso === undefined) ||
     cloudInit !== undefined ||
-    nics.some(({ addresses }) => addresses !== undefined)
+    nics.some((nic) => nic.addresses !== undefined && !isOverlay(nic))
   );
 }
 
@@ -245,7 +262,7 @@ const onUserNetwork = { addresses: [`${userAddress}/24`], gateways: ["10.0.2.2"]
 function addressWords(spec: VmSpec, uuid: string): readonly string[] {
   const isIpv4 = (address: string): boolean => !address.includes(":");
   return nicsOf(spec).flatMap((nic, place) => {
-    const { addresses = [], gateways = [] } = nic.bridge === undefined ? onUserNetwork : nic;
+    const { addresses = [], gateways = [] } = isOnUserNetwork(nic) ? onUserNetwork : nic;
     const address = place === 0 ? addresses.find(isIpv4) : undefined;
     const gateway = place === 0 ? gateways.find(isIpv4) : undefined;
     const others = [...addresses, ...gateways].filter((one) => one !== address && one !== gateway);
@@ -255,6 +272,14 @@ function addressWords(spec: VmSpec, uuid: string): readonly string[] {
       ...(others.length === 0 ? [] : [`blixard.nic=${[macOf(nic, place, uuid), ...others].join(",")}`]),
     ];
   });
+}
+
+/** Returns the kernel arguments about names. The name server of a private network knows all networks of a guest. */
+function nameWords(spec: VmSpec): readonly string[] {
+  const [address] = portNic(spec)?.addresses ?? [];
+  if (address === undefined) return [];
+  const domains = nicsOf(spec).flatMap((nic) => (isOverlay(nic) ? domainOf(nic.network ?? "") : []));
+  return [`blixard.dns=${ipv4Text(rangeOf(address).first + 1)}`, `blixard.search=${domains.join(",")}`];
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
 import type { Nic } from "../../machine/model/records.ts";
+import { isOnUserNetwork, isOverlay, userAddress } from "../../nic.ts";
 import { isoImage, type IsoFile } from "../images/iso-image.ts";
 
 export const seedFile = "seed.iso";
@@ -36,15 +37,19 @@ export function seedImage({ name, uuid, nics, cloudInit = {} }: Guest): Buffer {
   ]);
 }
 
+/** Without DHCP, the guest gets no second name server, which would not know the names of VMs. */
+const wayOut = { addresses: [`${userAddress}/24`], gateways: ["10.0.2.2"] };
+
 /**
  * Returns the network configuration, version 2. The names of the network devices depend on the machine, so they are
  * found by their addresses.
  */
 function networkOf(nics: Guest["nics"]): object {
   const ethernets = nics.map((nic, place) => {
-    const { mac, addresses = [], gateways = [], dns = [] } = nic;
+    const isWayOut = isOnUserNetwork(nic) && nics.some(isOverlay);
+    const { mac, addresses = [], gateways = [], dns = [] } = isWayOut ? { ...nic, ...wayOut } : nic;
     const found = { match: { macaddress: mac } };
-    if (addresses.length === 0) return [`id${place}`, { ...found, dhcp4: true }];
+    if (addresses.length === 0 || isOverlay(nic)) return [`id${place}`, { ...found, dhcp4: true }];
     // cloud-init 22.4 does not accept `to: default`.
     const routes = gateways.map((via) => ({ to: via.includes(":") ? "::/0" : "0.0.0.0/0", via }));
     const named = dns.length === 0 ? {} : { nameservers: { addresses: dns } };

@@ -104,7 +104,7 @@ export class UserNetwork {
   }
 
   async #write(listed: string, hasFormer: boolean): Promise<void> {
-    const rules = guestRules(resolversIn(await readText("/etc/resolv.conf")), hasFormer);
+    const rules = guestRules(await resolversHere(), hasFormer);
     if (this.#set?.rules === rules && listed === this.#set.listed) return;
     await nft(["-f", "-"], rules);
     this.#set = { rules, listed: await list() };
@@ -193,6 +193,10 @@ table ${table} {
   }
 }
 `;
+}
+
+export async function resolversHere(): Promise<readonly string[]> {
+  return resolversIn(await readText("/etc/resolv.conf"));
 }
 
 /** Returns the addresses of the name servers in the text of `/etc/resolv.conf`. */

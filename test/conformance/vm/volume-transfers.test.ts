@@ -54,7 +54,8 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
   const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
-  return new VolumeTransfers(options, new LocalVms({ ...options, drivers: new Map() }, () => undefined));
+  const vms = new LocalVms({ ...options, drivers: new Map(), networks: undefined as never }, () => undefined);
+  return new VolumeTransfers(options, vms);
 }
 
 /** Worker n2, whose connection to n1 changes what it carries. */

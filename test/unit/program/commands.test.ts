@@ -34,7 +34,7 @@ const promised = {
   context: ["list", "remove"],
   image: ["import", "inspect", "list", "pull", "remove"],
   kv: ["batch", "cas", "delete", "get", "ls", "put", "put-if-absent", "watch"],
-  network: ["create", "delete", "list"],
+  network: ["create", "delete", "list", "status"],
   node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
   project: ["create", "set", "list", "delete"],
   raft: ["status"],

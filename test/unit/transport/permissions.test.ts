@@ -39,7 +39,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Peer: { "former node open": "Connect", "node open": "PullSnapshot" },
   Cluster: {
     [everybody]: "Identify AddMember Login",
-    [`node ${users}`]: "ClusterStatus NodeStatus",
+    [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus",
     [`node ${operators}`]: "Trace",
     "node open": "ReadCheckpoint",
     [users]: "Events Contacts NodeSettings ListUsers ListProjects ListNetworks",

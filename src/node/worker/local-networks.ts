@@ -1,0 +1,240 @@
+/**
+ * Gives this machine the networks that the state asks of it. Each round compares the kernel and the network processes
+ * with the plans, and changes only differences. So a restart of the daemon touches nothing.
+ */
+
+import type { Socket } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
+import { UserError } from "../../errors.ts";
+import type { ClosedPort, NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
+import type { NodeId, VmSpec } from "../../machine/model/records.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../nic.ts";
+import type { Clock } from "../../shell/ports.ts";
+import type { JoinedNetwork } from "../../vm/network/joined-network.ts";
+import type { MachineNetworks } from "../../vm/network/machine-networks.ts";
+import { networkPlans } from "../../worker/networks.ts";
+import { titleOf } from "../../workload-name.ts";
+import { devicesOfMachine } from "../host/concrete.ts";
+import type { Log } from "../host/log.ts";
+import type { Requests } from "../requests/requests.ts";
+
+export interface LocalNetworksOptions {
+  readonly self: NodeId;
+  readonly machine: () => MachineState;
+  readonly requests: Pick<Requests, "linearize">;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly networks: MachineNetworks;
+}
+
+/** What a worker knows about its part of a network. */
+export interface NetworkHere {
+  /** A process in the namespace. */
+  readonly pid: number;
+  readonly closed: readonly ClosedPort[];
+  readonly probes: readonly PeerProbe[];
+  /** The guests of the plan that are not connected, whether they run or not. */
+  readonly unconnected: NetworkPlan["guests"];
+}
+
+interface Applied {
+  readonly plan: NetworkPlan;
+  readonly text: string;
+  /** Null if the namespace could not be made, or is not as planned; then `problem` says why. */
+  readonly joined: JoinedNetwork | null;
+  readonly problem: string;
+}
+
+/** Time after which a round looks at everything, although no plan has changed. */
+const checkMs = 5_000;
+const catchUpMs = 5_000;
+/** How long QEMU may take to make its taps. After that, the next check finds them. */
+const tapMs = 20_000;
+
+export class LocalNetworks {
+  readonly #options: LocalNetworksOptions;
+  /** By name. */
+  #applied: ReadonlyMap<string, Applied> = new Map();
+  #round: Promise<void> = Promise.resolve();
+  /** The round that has not begun yet. */
+  #next: Promise<void> | null = null;
+  #checksAll = true;
+  #checkAtMs = 0;
+  /** Making plans takes at most a tenth of the time of the daemon. */
+  #planAtMs = 0;
+  #isCaughtUp = false;
+  /** Whether this machine is known to have no network. */
+  #isClean = false;
+  #isStopped = false;
+  /** What was logged last, by subject. */
+  readonly #logged = new Map<string, string>();
+
+  constructor(options: LocalNetworksOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called when VMs have changed in the state. */
+  wake(): void {
+    if (!this.#isClean || this.#options.machine().networkVms.size > 0) void this.#refresh(false);
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    const { clock } = this.#options;
+    if (clock() < this.#checkAtMs) return;
+    this.#checkAtMs = clock() + checkMs;
+    this.#checksAll = true;
+    this.wake();
+  }
+
+  /** Resolves when nothing is being changed any more. The networks continue to work. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.#isCaughtUp ? this.#round : Promise.resolve();
+  }
+
+  /** Resolves when the networks of a VM have their rules for it. Throws `UserError` if one does not work here. */
+  async prepare(spec: VmSpec, uuid: string): Promise<void> {
+    const missing = (): string | undefined =>
+      nicsOf(spec).find((nic, place) => {
+        if (!isOverlay(nic)) return false;
+        const { plan, joined = null } = this.#applied.get(nic.network ?? "") ?? {};
+        const isIt = ({ tap, mac }: NetworkPlan["guests"][number]): boolean =>
+          tap === tapOf(nic, uuid) && mac === macOf(nic, place, uuid);
+        return joined === null || plan?.guests.some(isIt) !== true;
+      })?.network;
+    for (const checksAll of [false, true]) if (missing() !== undefined) await this.#refresh(checksAll);
+    const network = missing();
+    if (network === undefined) return;
+    const what = `${titleOf(spec.name)} cannot join the network ${network}: ${this.#problemOf(network)}`;
+    throw new UserError("DRIVER_UNAVAILABLE", what, { next: `See \`blixard network status ${network}\`.` });
+  }
+
+  /** Connects the taps of a VM as soon as its QEMU has made them. They end with it. */
+  async connect(spec: VmSpec, uuid: string): Promise<void> {
+    const { clock } = this.#options;
+    const nics = nicsOf(spec).filter(isOverlay);
+    const endMs = clock() + tapMs;
+    const left = new Set(nics.map((nic) => tapOf(nic, uuid)));
+    // The tap may also be connected by a round that runs for another reason.
+    for (
+      let pauseMs = 5;
+      left.size > 0 && clock() < endMs && !this.#isStopped;
+      pauseMs = Math.min(pauseMs * 1.3, 100)
+    ) {
+      await delay(pauseMs, undefined, { ref: false });
+      const made = [...devicesOfMachine()].filter((device) => left.delete(device));
+      if (made.length > 0) await this.#refresh(false);
+    }
+  }
+
+  /** Connects to a port of a guest, without a published port in between. */
+  async reach(spec: VmSpec, port: number, signal: AbortSignal): Promise<Socket> {
+    const nic = portNic(spec) ?? {};
+    const { network = "" } = nic;
+    const joined = this.#applied.get(network)?.joined ?? null;
+    if (joined === null) throw new Error(`the network ${network} does not work: ${this.#problemOf(network)}`);
+    return joined.process.connect(overlayAddress(nic), port, signal);
+  }
+
+  /** Checks a network now, and probes the ways to its other workers. Throws if it does not work here. */
+  async examine(network: string): Promise<NetworkHere> {
+    await this.#refresh(true);
+    const { plan, joined = null } = this.#applied.get(network) ?? {};
+    if (plan === undefined || joined === null) throw new Error(this.#problemOf(network));
+    const { closed } = await joined.process.update(plan);
+    const unconnected = plan.guests.filter(({ tap }) => !joined.has(tap));
+    return { pid: joined.pid, closed, unconnected, probes: await joined.process.probe(plan) };
+  }
+
+  #problemOf(network: string): string {
+    const { machine, self } = this.#options;
+    const general = machine().workers.get(self)?.overlay?.problem ?? this.#logged.get("");
+    return this.#applied.get(network)?.problem || general || "this worker is not in it";
+  }
+
+  /** Resolves after a round that begins later than this call. */
+  #refresh(checksAll: boolean): Promise<void> {
+    this.#checksAll ||= checksAll;
+    return (this.#next ??= this.#round.then(async () => {
+      const pauseMs = this.#planAtMs - this.#options.clock();
+      if (pauseMs >= 1) await delay(pauseMs);
+      this.#next = null;
+      this.#round = this.#work().then(
+        () => this.#log("", ""),
+        (error: unknown) => this.#log("", messageOf(error)),
+      );
+      return this.#round;
+    }));
+  }
+
+  async #work(): Promise<void> {
+    const { machine, self, networks, requests, clock } = this.#options;
+    if (!this.#isCaughtUp) {
+      this.#isClean = !(await networks.hasAny());
+      if (this.#isClean && networkPlans(machine(), self).length === 0) return;
+      // The state on disk may be older than what the former daemon has applied to the machine.
+      await requests.linearize(catchUpMs);
+      this.#isCaughtUp = true;
+    }
+    if (this.#isStopped) return;
+    const [checksAll, beganMs] = [this.#checksAll, clock()];
+    this.#checksAll = false;
+    const plans = networkPlans(machine(), self).map((plan) => ({ plan, text: JSON.stringify(plan) }));
+    this.#planAtMs = clock() + 9 * Math.min(50, Math.max(0, clock() - beganMs - 2));
+    const outside = plans.length === 0 ? new Set() : devicesOfMachine();
+    const changed = plans.filter(
+      ({ plan, text }) =>
+        checksAll || this.#applied.get(plan.name)?.text !== text || plan.guests.some(({ tap }) => outside.has(tap)),
+    );
+    if (changed.length === 0 && plans.length === this.#applied.size && (this.#isClean || !checksAll)) return;
+    this.#isClean = false;
+    const all = plans.map(({ plan }) => plan);
+    const applied = new Map([...this.#applied].filter(([name]) => all.some((plan) => plan.name === name)));
+    this.#applied = applied;
+    await networks.protect(all);
+    await networks.keepOnly(all);
+    for (const { plan, text } of changed) applied.set(plan.name, { plan, text, ...(await this.#apply(plan)) });
+    this.#isClean = all.length === 0 && !(await networks.hasAny());
+    if (this.#isClean) await networks.unprotect();
+  }
+
+  async #apply(plan: NetworkPlan): Promise<Pick<Applied, "joined" | "problem">> {
+    try {
+      const joined = await this.#options.networks.join(plan, () => void this.#refresh(true));
+      // A tap that has ended during the first attempt is no reason to fail.
+      await joined.apply(plan).catch(() => joined.apply(plan));
+      this.#log(plan.name, "");
+      // Guests and other networks need not wait for the process.
+      void this.#updateProcess(joined, plan);
+      return { joined, problem: "" };
+    } catch (error) {
+      this.#log(plan.name, messageOf(error));
+      return { joined: null, problem: messageOf(error) };
+    }
+  }
+
+  async #updateProcess(joined: JoinedNetwork, plan: NetworkPlan): Promise<void> {
+    const problem = await joined.process
+      .update(plan)
+      .then(
+        ({ closed }) => closed.map(({ protocol, port, error }) => `${protocol} port ${port}: ${error}`).join(", "),
+        messageOf,
+      );
+    this.#log(`${plan.name} process`, problem);
+  }
+
+  /** Logs a problem once. The subject begins with the name of the network, if it concerns only one. */
+  #log(subject: string, problem: string): void {
+    if ((this.#logged.get(subject) ?? "") === problem || this.#isStopped) return;
+    const network = subject === "" ? {} : { network: subject.split(" ")[0] };
+    if (problem === "") this.#logged.delete(subject);
+    else this.#logged.set(subject, problem);
+    if (problem !== "") this.#options.log.warn("a network does not work as it should", { ...network, error: problem });
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

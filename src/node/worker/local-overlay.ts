@@ -1,0 +1,96 @@
+/** Keeps the record of this worker up to date about whether it can take part in networks, and at which address. */
+
+import { randomUUID } from "node:crypto";
+import { lookup } from "node:dns/promises";
+import { ownAddresses } from "../../loopback-address.ts";
+import { levelOf, overlayLevel } from "../../machine/model/level.ts";
+import { isSameOverlay } from "../../machine/model/network-record.ts";
+import type { NodeId, WorkerOverlay } from "../../machine/model/records.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { OwnSession } from "../../shell/own-session.ts";
+import type { Clock } from "../../shell/ports.ts";
+import { parseAddress } from "../../transport/address.ts";
+import type { Log } from "../host/log.ts";
+import { promiseOf } from "../host/task-promise.ts";
+import type { Requests } from "../requests/requests.ts";
+
+export interface LocalOverlayOptions {
+  readonly self: NodeId;
+  readonly machine: () => MachineState;
+  readonly addressOf: (node: NodeId) => string | null;
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Returns what this machine lacks for networks, or null. */
+  readonly obstacle: () => Promise<string | null>;
+}
+
+const submitTimeoutMs = 5_000;
+/** Time between two comparisons of the record with this machine. */
+const pauseMs = 10_000;
+
+export class LocalOverlay {
+  readonly #options: LocalOverlayOptions;
+  readonly #session: OwnSession;
+  #notBeforeMs = 0;
+
+  constructor(options: LocalOverlayOptions) {
+    this.#options = options;
+    this.#session = new OwnSession(options.requests, randomUUID());
+  }
+
+  /** Returns the record for a registration; undefined if the cluster has no networks yet. */
+  async describe(): Promise<WorkerOverlay | undefined> {
+    const { machine, self, addressOf, obstacle } = this.#options;
+    const own = addressOf(self);
+    if (levelOf(machine()) < overlayLevel || own === null) return undefined;
+    if (this.#isSecond()) return { problem: "another worker on its machine does" };
+    const problem = await obstacle();
+    if (problem !== null) return { problem };
+    const { host } = parseAddress(own);
+    const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address);
+    // Debian gives the name of a machine an address on loopback. A name server that fails must not cut off guests.
+    const former = machine().workers.get(self)?.overlay?.address;
+    const usable = found.filter((address) => address === host || !/^127\.|^::1$/.test(address));
+    const address = usable.length === 0 || usable.some((one) => one === former) ? former : usable[0];
+    return address === undefined ? { problem: `its name ${host} has no address outside of loopback` } : { address };
+  }
+
+  /** Must be called periodically. The record is missing after an upgrade, and wrong after a change of the machine. */
+  maintain(): void {
+    if (this.#options.clock() >= this.#notBeforeMs) void this.correct();
+  }
+
+  /** Corrects the record now. Two workers of a machine that have registered at the same time did not see each other. */
+  async correct(): Promise<void> {
+    const { machine, self, clock, log } = this.#options;
+    if (levelOf(machine()) < overlayLevel || machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
+    this.#notBeforeMs = Infinity;
+    await this.#report().catch((error: unknown) =>
+      log.debug("the part of this worker in networks is not recorded yet", { error: String(error) }),
+    );
+    this.#notBeforeMs = clock() + pauseMs;
+  }
+
+  /** The kernel has each VXLAN only once. The worker that has it keeps it. */
+  #isSecond(): boolean {
+    const { machine, self, addressOf } = this.#options;
+    const { workers } = machine();
+    const own = workers.get(self);
+    const since = own?.overlay?.address === undefined ? Infinity : own.registeredIndex;
+    const isOwn = ownAddresses();
+    return workers.keys().some((node) => {
+      const { overlay, registeredIndex = Infinity } = workers.get(node) ?? {};
+      const isHere = overlay?.address !== undefined && registeredIndex < since && isOwn(overlay.address);
+      // After a restore, the workers of the former cluster still have their records.
+      return isHere && node !== self && addressOf(node) !== null;
+    });
+  }
+
+  async #report(): Promise<void> {
+    const { machine, self: node } = this.#options;
+    const overlay = await this.describe();
+    if (overlay === undefined || isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
+    await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, submitTimeoutMs));
+  }
+}

@@ -1,0 +1,94 @@
+/** The tables of nftables for networks: one in the namespace of each network, and one in that of the machine. */
+
+import { createHash } from "node:crypto";
+
+import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import { tapPrefix } from "../../nic.ts";
+import { probePort } from "./process-messages.ts";
+
+export const networkTable = "bridge blixard";
+export const machineTable = "inet blixard_networks";
+
+/**
+ * Source ports of VXLAN packets. Only root can choose them. Otherwise every program on a worker could send into every
+ * network, and so could a guest through its way out.
+ */
+export const sourcePorts = { first: 896, last: 1023 } as const;
+
+/** A script that replaces a table in one step. The listing of the table contains `mark` while it has these rules. */
+export interface Rules {
+  readonly script: string;
+  readonly mark: string;
+}
+
+/**
+ * A guest sends only with its own addresses, and gets only what is meant for it. The service address always means its
+ * present worker, although the guest may remember the MAC address of a former one.
+ */
+export function networkRules({ guests, self, serviceAddress, workerRange }: NetworkPlan): Rules {
+  const macs = guests.map(({ tap, mac }) => `"${tap}" . ${mac}`);
+  const senders = guests.map(({ tap, mac, address }) => `"${tap}" . ${mac} . ${address}`);
+  return rulesOf(
+    networkTable,
+    (mark) => `
+  set macs { type ifname . ether_addr; ${elements(macs)} }
+  set guests { type ifname . ether_addr . ipv4_addr; ${elements(senders)} }
+  chain from {
+    type filter hook prerouting priority -300; policy accept;
+    iifname "vx" accept
+    iifname . ether saddr != @macs drop
+    ether type ip udp sport 67 drop
+    ip daddr ${workerRange} meta l4proto { tcp, udp } th dport ${probePort} drop
+    ip daddr ${serviceAddress} ether daddr set ${self.mac} meta pkttype set host
+    iifname . ether saddr . ip saddr @guests accept
+    ip saddr 0.0.0.0 ip daddr 255.255.255.255 udp dport 67 accept
+    iifname . arp saddr ether . arp saddr ip @guests accept
+    iifname . arp saddr ether @macs arp saddr ip 0.0.0.0 accept
+    ether type 0x8035 accept
+    drop comment "${mark}"
+  }
+  chain to {
+    type filter hook postrouting priority 0; policy accept;
+    oifname "${tapPrefix}*" ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 oifname . ether daddr != @macs drop
+    oifname != "vx" accept
+    arp daddr ip ${serviceAddress} drop
+    arp saddr ip ${serviceAddress} drop
+    ether type ip udp dport { 67, 68 } drop
+  }`,
+  );
+}
+
+/** Lets only the kernels of other workers send VXLAN packets. Returns null if this machine receives none. */
+export function machineRules(plans: readonly NetworkPlan[]): Rules | null {
+  const linked = plans.filter(({ peers }) => peers.length > 0);
+  if (linked.length === 0) return null;
+  const ports = `udp dport { ${[...new Set(linked.map(({ port }) => port))].sort().join(", ")} }`;
+  const hosts = [...new Set(linked.flatMap(({ peers }) => peers.map(({ host }) => host)))].sort();
+  const from = `${ports} udp sport ${sourcePorts.first}-${sourcePorts.last}`;
+  return rulesOf(
+    machineTable,
+    (mark) => `
+  set workers4 { type ipv4_addr; ${elements(hosts.filter((host) => !host.includes(":")))} }
+  set workers6 { type ipv6_addr; ${elements(hosts.filter((host) => host.includes(":")))} }
+  chain in {
+    type filter hook input priority filter; policy accept;
+    ${from} ip saddr @workers4 accept
+    ${from} ip6 saddr @workers6 accept
+    ${ports} drop comment "${mark}"
+  }`,
+  );
+}
+
+function rulesOf(table: string, body: (mark: string) => string): Rules {
+  const mark = createHash("sha256").update(body("")).digest("hex").slice(0, 32);
+  return { mark, script: `${deletionOf(table)}table ${table} {${body(mark)}\n}\n` };
+}
+
+/** Returns a script that deletes the table if it exists. */
+export function deletionOf(table: string): string {
+  return `table ${table} {}\ndelete table ${table}\n`;
+}
+
+function elements(items: readonly string[]): string {
+  return items.length === 0 ? "" : `elements = { ${[...new Set(items)].join(", ")} };`;
+}

@@ -1,0 +1,83 @@
+/** One network on this machine: its namespace with the devices and rules, and its process. */
+
+import { readFileSync } from "node:fs";
+
+import { isOwnAddress } from "../../loopback-address.ts";
+import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import { networkRules, networkTable } from "./filter-rules.ts";
+import { Namespace } from "./namespace.ts";
+import { changesFor, type Device, type Forwarding } from "./namespace-changes.ts";
+import { NetworkProcess, type ProcessOptions } from "./network-process.ts";
+import { runTool } from "./tools.ts";
+
+const examination = `set -e; ip -json -details address; bridge -json fdb; nft list table ${networkTable} 2>/dev/null || true`;
+
+export class JoinedNetwork {
+  readonly #namespace: Namespace;
+  readonly process: NetworkProcess;
+  #devices: ReadonlySet<string> = new Set();
+
+  private constructor(namespace: Namespace, process: NetworkProcess) {
+    this.#namespace = namespace;
+    this.process = process;
+  }
+
+  static async open(directory: string, options: ProcessOptions): Promise<JoinedNetwork> {
+    const namespace = await Namespace.open(directory);
+    return new JoinedNetwork(namespace, new NetworkProcess(namespace, options));
+  }
+
+  /** A process in the namespace, by which operators can enter it. */
+  get pid(): number {
+    return this.#namespace.holder;
+  }
+
+  /** Whether the namespace had this device at the last `apply`. */
+  has(device: string): boolean {
+    return this.#devices.has(device);
+  }
+
+  /** Changes what differs from the plan, and nothing else. The rules for a tap exist before it is connected. */
+  async apply(plan: NetworkPlan): Promise<void> {
+    const namespace = this.#namespace;
+    await namespace.keep();
+    const outside = devicesOfMachine();
+    const [first = "", second = "", ...table] = (await namespace.run(["sh", "-c", examination])).split("\n");
+    const [devices, forwardings] = [JSON.parse(first) as Device[], JSON.parse(second) as Forwarding[]];
+    const place = { namespace: namespace.path, ownsHost: isOwnAddress(plan.self.host) };
+    const { prepare, bring, connect, flood, forget } = changesFor(plan, { devices, forwardings, outside }, place);
+    const { script, mark } = networkRules(plan);
+    const inside = namespace.run.bind(namespace);
+    if (!table.some((line) => line.includes(mark))) await inside(["nft", "-f", "-"], script);
+    await batch(inside, "ip", prepare);
+    // A guest may end at any moment, and its tap with it. That must not keep the others from being connected.
+    const failures: unknown[] = [];
+    const note = (error: unknown): void => void failures.push(error);
+    await batch(runTool, "ip", bring).catch(note);
+    await batch(inside, "ip", connect).catch(note);
+    await batch(inside, "bridge", flood).catch(note);
+    await batch(inside, "bridge", forget).catch(() => undefined);
+    const brought = plan.guests.map(({ tap }) => tap).filter((tap) => outside.has(tap) && failures.length === 0);
+    this.#devices = new Set([...devices.map(({ ifname }) => ifname), ...brought]);
+    if (failures.length > 0) throw failures[0];
+  }
+
+  /** Everything continues to work. */
+  async close(): Promise<void> {
+    await this.process.settled();
+    this.#namespace.close();
+  }
+}
+
+/** `/sys/class/net` may show another namespace than that of this process. */
+export function devicesOfMachine(): ReadonlySet<string> {
+  const lines = readFileSync("/proc/self/net/dev", "utf8").matchAll(/^\s*([^\s:]+):/gm);
+  return new Set([...lines].map(([, name = ""]) => name));
+}
+
+async function batch(run: typeof runTool, program: string, lines: readonly string[]): Promise<void> {
+  if (lines.length === 0) return;
+  await run([program, "-force", "-batch", "-"], `${lines.join("\n")}\n`).catch((error: Error) => {
+    throw new Error(`${program} ${lines.length === 1 ? lines.join() : `${lines[0]} …`}: ${error.message}`);
+  });
+}

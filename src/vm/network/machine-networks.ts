@@ -1,0 +1,84 @@
+/** The networks of one data directory on this machine, and the table that protects their tunnels. */
+
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import { tapPrefix } from "../../nic.ts";
+import { deletionOf, machineRules, machineTable } from "./filter-rules.ts";
+import { JoinedNetwork } from "./joined-network.ts";
+import { Namespace } from "./namespace.ts";
+import type { ProcessOptions } from "./network-process.ts";
+import { runTool } from "./tools.ts";
+
+/** Calls must not overlap. */
+export class MachineNetworks {
+  readonly #directory: string;
+  readonly #options: Omit<ProcessOptions, "onEnd">;
+  /** By the name of their directory, which is their number. */
+  readonly #joined = new Map<string, JoinedNetwork>();
+  /** Whether this directory may have made the table. Other daemons of the machine must not delete it. */
+  #mayHaveTable = false;
+
+  constructor(dataDir: string, options: Omit<ProcessOptions, "onEnd">) {
+    this.#directory = join(dataDir, "networks");
+    this.#options = options;
+  }
+
+  /** Whether an earlier daemon has left networks. */
+  async hasAny(): Promise<boolean> {
+    return (await this.#present()).length > 0;
+  }
+
+  /** `onEnd` is called when a process of the network has ended. */
+  async join({ number }: NetworkPlan, onEnd: () => void): Promise<JoinedNetwork> {
+    const name = String(number);
+    const joined =
+      this.#joined.get(name) ?? (await JoinedNetwork.open(join(this.#directory, name), { ...this.#options, onEnd }));
+    this.#joined.set(name, joined);
+    return joined;
+  }
+
+  /** Removes the networks that have no plan. One with a guest stays, unless `byForce`: no guest gets a tap again. */
+  async keepOnly(plans: readonly NetworkPlan[], byForce = false): Promise<void> {
+    for (const name of await this.#present()) {
+      this.#mayHaveTable = true;
+      if (plans.some(({ number }) => String(number) === name)) continue;
+      if (!byForce && (await Namespace.hasDevice(join(this.#directory, name), tapPrefix))) continue;
+      await this.#joined.get(name)?.close();
+      this.#joined.delete(name);
+      await Namespace.remove(join(this.#directory, name));
+    }
+  }
+
+  /** Must be called before a tunnel is made, and again from time to time: a reload of a firewall deletes all tables. */
+  async protect(plans: readonly NetworkPlan[]): Promise<void> {
+    const rules = machineRules(plans);
+    if (rules === null) return;
+    this.#mayHaveTable = true;
+    const listed = await runTool(["nft", "list", "table", ...machineTable.split(" ")]).catch(() => "");
+    if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
+  }
+
+  /** Deletes the table after the last network. */
+  async unprotect(): Promise<void> {
+    if (!this.#mayHaveTable) return;
+    await runTool(["nft", "-f", "-"], deletionOf(machineTable));
+    this.#mayHaveTable = false;
+  }
+
+  async #present(): Promise<readonly string[]> {
+    const names = await readdir(this.#directory).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+      return [];
+    });
+    return names.filter((name) => /^\d+$/.test(name));
+  }
+}
+
+/** Removes all networks of a data directory, with their published ports. No daemon may work on them. */
+export async function endNetworks(dataDir: string): Promise<void> {
+  const networks = new MachineNetworks(dataDir, { version: "", resolvers: async () => [] });
+  await networks.keepOnly([], true);
+  await networks.unprotect();
+}

@@ -1,0 +1,130 @@
+/** Starts the process of a network (`network-program.ts`), keeps its tables up to date, and asks it. */
+
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import type { Socket } from "node:net";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+
+import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
+import { connectIn } from "../run-directory.ts";
+import type { Namespace } from "./namespace.ts";
+import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
+import { controlSocket, readLine, writeLine } from "./process-messages.ts";
+import { programCommand } from "./program-command.ts";
+
+const answerMs = 30_000;
+const logFile = "process.log";
+
+export interface ProcessOptions {
+  /** Of the program. A process of another version is replaced. */
+  readonly version: string;
+  /** Returns the name servers to which the questions of guests go. */
+  readonly resolvers: () => Promise<readonly string[]>;
+  /** Called when a process has ended that this daemon has started. */
+  readonly onEnd: () => void;
+}
+
+export class NetworkProcess {
+  readonly #namespace: Namespace;
+  readonly #options: ProcessOptions;
+  #last: Promise<unknown> = Promise.resolve();
+  /** The update that has not begun yet, with the latest plan. */
+  #next: { plan: NetworkPlan; readonly done: Promise<ProcessStatus> } | null = null;
+
+  constructor(namespace: Namespace, options: ProcessOptions) {
+    this.#namespace = namespace;
+    this.#options = options;
+  }
+
+  /** Makes sure that a process runs with the tables of this plan. */
+  update(plan: NetworkPlan): Promise<ProcessStatus> {
+    if (this.#next !== null) return Object.assign(this.#next, { plan }).done;
+    const done = this.#last.then(() => {
+      const latest = this.#next?.plan ?? plan;
+      this.#next = null;
+      return this.#update(latest);
+    });
+    this.#next = { plan, done };
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+
+  /** Resolves when no update is under way. */
+  async settled(): Promise<void> {
+    await this.#last;
+  }
+
+  async probe({ workerRange, peers }: NetworkPlan): Promise<readonly PeerProbe[]> {
+    const namespace = this.#namespace;
+    // Where /proc/sys cannot be written, the kernel forgets a former MTU after ten minutes.
+    await namespace.run(["sh", "-c", 'ip route flush cache 2>/dev/null; ip neighbour flush to "$0"', workerRange]);
+    const probes = (await this.#ask({ kind: "probe" })) as readonly Omit<PeerProbe, "pathMtu">[];
+    const limits = (await namespace.run(["ip", "-oneline", "route", "show", "cache"])).matchAll(
+      /^(\S+) .* mtu (\d+)/gm,
+    );
+    const mtus = new Map([...limits].map(([, address, mtu]) => [address, Number(mtu)]));
+    const addresses = new Map(peers.map(({ node, address }) => [node, address]));
+    return probes.map((probe) => ({ ...probe, pathMtu: mtus.get(addresses.get(probe.node)) ?? 0 }));
+  }
+
+  /** Returns a connection to a port of a guest. Unlike a published port, it fails if the guest does not listen. */
+  async connect(address: string, port: number, signal: AbortSignal): Promise<Socket> {
+    const socket = this.#send({ kind: "connect", address, port });
+    signal.addEventListener("abort", () => socket.destroy(), { once: true });
+    const error = await readLine(socket);
+    if (error === null) return socket.setTimeout(0);
+    socket.destroy();
+    throw new Error(String(error));
+  }
+
+  async #update(plan: NetworkPlan): Promise<ProcessStatus> {
+    const { name, range, peers, guests, names, ports } = plan;
+    const tables: Tables = { name, range, peers, guests, names, ports, resolvers: await this.#options.resolvers() };
+    const version = createHash("sha256").update(JSON.stringify(tables)).digest("hex");
+    const words = [plan.serviceAddress, plan.self.address, this.#options.version];
+    let status = await this.#askStatus();
+    if (status !== null && status.identity !== words.join(" ")) {
+      await this.#ask({ kind: "retire" });
+      status = null;
+    }
+    status ??= await this.#start(words);
+    if (status.version !== version) status = (await this.#ask({ kind: "update", version, tables })) as ProcessStatus;
+    return status;
+  }
+
+  /** Returns null if no process listens. */
+  #askStatus(): Promise<ProcessStatus | null> {
+    return (this.#ask({ kind: "status" }) as Promise<ProcessStatus>).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT" || error.code === "ECONNREFUSED") return null;
+      throw error;
+    });
+  }
+
+  async #start(words: readonly string[]): Promise<ProcessStatus> {
+    const child = this.#namespace.start([...programCommand("network-program"), ...words], logFile);
+    const endMs = performance.now() + answerMs;
+    while (child.exitCode === null && child.signalCode === null && performance.now() < endMs) {
+      await delay(25);
+      const status = await this.#askStatus();
+      if (status === null) continue;
+      child.once("exit", this.#options.onEnd);
+      return status;
+    }
+    child.kill("SIGKILL");
+    const log = await readFile(join(this.#namespace.directory, logFile), "utf8").catch(() => "");
+    throw new Error(`the network process does not start: ${/^\w*Error.*|^nsenter.*/m.exec(log)?.[0] ?? "no answer"}`);
+  }
+
+  async #ask(request: ProcessRequest): Promise<unknown> {
+    const socket = this.#send(request);
+    return readLine(socket).finally(() => socket.destroy());
+  }
+
+  #send(request: ProcessRequest): Socket {
+    const socket = connectIn({ path: this.#namespace.directory }, controlSocket);
+    socket.setTimeout(answerMs, () => socket.destroy(new Error("the network process does not answer")));
+    writeLine(socket, request);
+    return socket;
+  }
+}

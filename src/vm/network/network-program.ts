@@ -1,0 +1,70 @@
+/**
+ * The network process: one for each network of a worker, in the namespace and the directory of this network. It serves
+ * DHCP, names and published ports from the tables that the daemon has sent last, also while no daemon runs.
+ *
+ *     node network-program.js SERVICE-ADDRESS OWN-ADDRESS VERSION      3<NAMESPACE-OF-THE-MACHINE
+ */
+
+import { rmSync } from "node:fs";
+import { createServer, type Socket } from "node:net";
+
+import { GuestServices } from "./guest-services.ts";
+import { machineSockets } from "./machine-sockets.ts";
+import { NameForwarder } from "./name-forwarder.ts";
+import { answerProbes, probePeers } from "./peer-probes.ts";
+import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
+import { controlSocket, readLine, writeLine } from "./process-messages.ts";
+import { connectWithin, join, PublishedPorts } from "./published-ports.ts";
+
+const connectMs = 10_000;
+
+const words = process.argv.slice(2);
+const [serviceAddress = "", ownAddress = ""] = words;
+const open = machineSockets(3);
+const forwarder = new NameForwarder(open);
+const services = new GuestServices(serviceAddress, forwarder);
+const ports = new PublishedPorts(open);
+let present: { readonly version: string; readonly tables: Tables } | null = null;
+let opening: Promise<unknown> = Promise.resolve();
+
+/** Opens the sockets of the machine that the tables need and that are not open yet. */
+async function openSockets(): Promise<ProcessStatus> {
+  opening = opening.then(() =>
+    Promise.all([ports.set(present?.tables.ports ?? []), forwarder.set(present?.tables.resolvers ?? [])]),
+  );
+  await opening;
+  return { identity: words.join(" "), version: present?.version ?? "", closed: ports.closed };
+}
+
+async function answer(request: Exclude<ProcessRequest, { kind: "connect" }>): Promise<unknown> {
+  switch (request.kind) {
+    case "status":
+      return openSockets();
+    case "update":
+      present = request;
+      services.set(request.tables);
+      return openSockets();
+    case "probe":
+      return probePeers(present?.tables.peers ?? []);
+    case "retire":
+      present = null;
+      for (const end of [...ends, () => control.close()]) end();
+      return openSockets();
+  }
+}
+
+async function serve(daemon: Socket): Promise<void> {
+  const request = (await readLine(daemon)) as ProcessRequest;
+  if (request.kind === "connect") {
+    const guest = await connectWithin(request.address, request.port, connectMs).catch((error: Error) => error.message);
+    writeLine(daemon, typeof guest === "string" ? guest : null);
+    if (typeof guest !== "string") return join(daemon, guest);
+  } else writeLine(daemon, await answer(request));
+  daemon.end().resume();
+}
+
+// If the network has a process already, this one ends here with an error.
+const ends = await Promise.all([services.listen(), answerProbes(ownAddress)]);
+rmSync(controlSocket, { force: true });
+const control = createServer({ allowHalfOpen: true }, (daemon) => void serve(daemon).catch(() => daemon.destroy()));
+control.listen(controlSocket);

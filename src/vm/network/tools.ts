@@ -1,0 +1,22 @@
+/** Runs the programs that configure the network of the kernel. */
+
+import { execFile } from "node:child_process";
+
+const toolMs = 20_000;
+
+export const toolPath = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
+
+/** Returns the output of the command. Its error contains the first line that the command has complained with. */
+export function runTool([program = "", ...args]: readonly string[], input = ""): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { timeout: toolMs, env: { PATH: toolPath, LANG: "C" }, maxBuffer: 256 * 1024 * 1024 };
+    const child = execFile(program, args, options, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout);
+      const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";
+      const complaint = stderr.trim().split("\n")[0] || `${program} has failed`;
+      reject(new Error(isAbsent ? `the program ${program} is not installed` : complaint));
+    });
+    child.stdin?.on("error", () => undefined); // the program has ended early, which is reported above
+    child.stdin?.end(input);
+  });
+}

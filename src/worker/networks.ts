@@ -1,0 +1,114 @@
+/**
+ * Derives from the state what a worker must have for its networks. The plan says which workers are in a network. It
+ * never tells a kernel where a VM is: kernels learn that, so a worker that is late cannot write an old place.
+ */
+
+import { ipv4Text, rangeOf } from "../ip-address.ts";
+import type { LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
+import { type NetworkRecord, overlayProblem, serviceAddress, workerAddress } from "../machine/model/network-record.ts";
+import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts";
+import { reservedSpecs } from "../machine/model/vm-size.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import { holders } from "../machine/state/views.ts";
+import { isOnUserNetwork, isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../nic.ts";
+
+/** Hypervisors drop packets on the usual ports of VXLAN. Policies of ESP select by port, so encryption has its own. */
+export function tunnelPort({ encrypted }: NetworkRecord): number {
+  return encrypted === true ? 7101 : 7100;
+}
+
+/** Returns a plan for each network that the worker is in. */
+export function networkPlans(state: MachineState, self: NodeId): readonly NetworkPlan[] {
+  return [...state.networkVms.keys()].sort().flatMap((name) => {
+    const network = state.networks.get(name);
+    return network === undefined || network.bridge !== undefined ? [] : (planFor(state, network, self) ?? []);
+  });
+}
+
+/** Returns the workers in a network: those that have one of its VMs, or all if one of these publishes a port. */
+export function membersOf(
+  state: MachineState,
+  network: NetworkRecord,
+  vms = vmsIn(state, network.name),
+): readonly NetworkMember[] {
+  const nodes = portsOf(network, vms).length > 0 ? state.workers.keys() : new Set(vms.flatMap(holders));
+  return [...nodes].sort().flatMap((node) => {
+    const worker = state.workers.get(node);
+    if (worker === undefined || overlayProblem(worker, network) !== null) return [];
+    const [host, address] = [worker.overlay?.address, workerAddress(network, worker)];
+    return host === undefined || address === null ? [] : [{ node, host, address, mac: workerMac(address) }];
+  });
+}
+
+export function vmsIn(state: MachineState, network: string): readonly VmRecord[] {
+  return [...(state.networkVms.get(network) ?? [])].sort().flatMap((name) => state.vms.get(name) ?? []);
+}
+
+function planFor(state: MachineState, network: NetworkRecord, node: NodeId): NetworkPlan | null {
+  const { name, number, range } = network;
+  const vms = vmsIn(state, name);
+  const members = membersOf(state, network, vms);
+  const self = members.find((member) => member.node === node);
+  if (self === undefined) return null;
+  const guests = vms.filter((vm) => holders(vm).includes(node)).flatMap((vm) => guestsOf(vm, name));
+  const hosts = new Map(members.map((member) => [member.node, member.host]));
+  const places = vms.flatMap((vm) => interfacesIn(vm.spec, vm.uuid, name).map(({ mac }) => [mac, hosts.get(vm.owner)]));
+  const zones = new Set([name, ...guests.flatMap(({ networks }) => networks)]);
+  return {
+    ...{ name, number, range, isEncrypted: network.encrypted === true, port: tunnelPort(network) },
+    ...{ workerRange: upperHalf(range), serviceAddress: serviceAddress(network) },
+    ...{ self, peers: members.filter((member) => member !== self), guests },
+    places: Object.fromEntries(places.filter(([, host]) => host !== undefined)),
+    names: Object.fromEntries(
+      [...zones].map((zone) => [zone, namesIn(zone, zone === name ? vms : vmsIn(state, zone))]),
+    ),
+    ports: portsOf(network, vms),
+  };
+}
+
+function interfacesIn(spec: VmSpec, uuid: string, network: string): readonly { nic: Nic; mac: string }[] {
+  return nicsOf(spec).flatMap((nic, place) =>
+    isOverlay(nic) && nic.network === network ? [{ nic, mac: macOf(nic, place, uuid) }] : [],
+  );
+}
+
+/** A process begins before the state has its settings, so the interfaces of the next start count, too. */
+function guestsOf(vm: VmRecord, network: string): readonly LocalGuest[] {
+  const { uuid } = vm;
+  const guests = reservedSpecs(vm).flatMap((spec) => {
+    const networks = nicsOf(spec).flatMap((nic) => (isOverlay(nic) ? (nic.network ?? []) : []));
+    const common = { name: spec.name, uuid, networks, hasWayOut: nicsOf(spec).some(isOnUserNetwork) };
+    return interfacesIn(spec, uuid, network).map(({ nic, mac }) => ({
+      ...common,
+      ...{ tap: tapOf(nic, uuid), mac, address: overlayAddress(nic) },
+    }));
+  });
+  return [...new Map(guests.map((guest) => [`${guest.tap} ${guest.mac}`, guest])).values()];
+}
+
+function namesIn(network: string, vms: readonly VmRecord[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    vms.flatMap(({ spec, uuid }) =>
+      interfacesIn(spec, uuid, network)
+        .slice(0, 1)
+        .map(({ nic }) => [spec.name, overlayAddress(nic)]),
+    ),
+  );
+}
+
+function portsOf({ name }: NetworkRecord, vms: readonly VmRecord[]): readonly NetworkPort[] {
+  return vms.flatMap(({ spec }) => {
+    const nic = spec.publish === undefined ? undefined : portNic(spec);
+    if (nic?.network !== name) return [];
+    return (spec.publish ?? []).map((port) => ({ ...port, vm: spec.name, guestAddress: overlayAddress(nic) }));
+  });
+}
+
+function workerMac(address: string): string {
+  return ["02", "b1", ...address.split(".").map((byte) => Number(byte).toString(16).padStart(2, "0"))].join(":");
+}
+
+function upperHalf(range: string): string {
+  const { first, size, bits } = rangeOf(range);
+  return `${ipv4Text(first + size / 2)}/${bits + 1}`;
+}
