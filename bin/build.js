@@ -17,6 +17,7 @@ import {
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { bundle } from "./bundle.js";
+import { bundlePage } from "./bundle-page.js";
 import { writeCommit } from "./commit.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -30,6 +31,7 @@ const inputs = [
   "bin/blixard.js",
   "bin/build.js",
   "bin/bundle.js",
+  "bin/bundle-page.js",
   "bin/code-cache.js",
   "bin/commit.js",
   "package.json",
@@ -114,6 +116,7 @@ async function make() {
   copyFileSync(join(dirname(grammar), "LICENSE"), join(next, "verify", "tree-sitter-tlaplus.LICENSE"));
   await step("read the specification", readSpecification);
   await step("bundle the program", () => bundle(root, next, includedModules));
+  await step("bundle the web page", () => bundlePage(root, join(next, "web/page")));
   await step("warm its code caches", () => warmCaches(next, dist));
   writeCommit(root, next);
   writeFileSync(join(next, ".built"), `${began.toISOString()} ${process.version}\n`);

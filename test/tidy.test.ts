@@ -15,7 +15,10 @@ function filesBelow(directory: string, ending: string): readonly string[] {
     .sort();
 }
 
-const sources = filesBelow(src, ".ts").map((path) => ({ path: relative(src, path), text: readFileSync(path, "utf8") }));
+const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((path) => ({
+  path: relative(src, path),
+  text: readFileSync(path, "utf8"),
+}));
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
 /**
@@ -66,7 +69,8 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   },
   cli: { uses: ["transport", "metrics"], types: ["machine", "node"] },
   checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
-  commands: { uses: ["cli", "checks", "verify", "sim", "node", "trace", "transport"], types: ["machine"] },
+  web: { uses: ["cli", "trace"], types: ["machine", "node", "transport"] },
+  commands: { uses: ["cli", "checks", "web", "verify", "sim", "node", "trace", "transport"], types: ["machine"] },
   program: { uses: ["cli", "commands"], types: [] },
 };
 
@@ -84,6 +88,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   tla: ["values", "parse", "compile", "builtins", "search", ""],
   verify: ["history", "objects", "report", "", "follow", "model"],
   vm: ["images", "", "network", "qemu"],
+  web: ["", "timeline", "views", "server", "page"],
 };
 
 /**
@@ -264,7 +269,7 @@ describe("files", () => {
       .filter((path) => {
         const name = path.split("/").at(-1) ?? "";
         return (
-          !/^[a-z0-9]+(-[a-z0-9]+)*(\.generated)?\.ts$/.test(name) ||
+          !/^[a-z0-9]+(-[a-z0-9]+)*(\.generated|\.d)?\.tsx?$/.test(name) ||
           /(^|-)(utils?|helpers?|misc|common)(-|\.)/.test(name) ||
           name === "index.ts"
         );

@@ -11,15 +11,16 @@ export default class Demo extends LocalCommand {
   static override examples = ["<%= config.bin %> demo", "<%= config.bin %> demo --traces ./traces --json"];
   static override flags = {
     traces: Flags.string({ description: "Copy the traces to this directory.", helpValue: "DIR" }),
+    web: Flags.boolean({
+      description: "Print the address of the web page when the cluster exists, and keep the cluster until Ctrl-C.",
+    }),
   };
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(Demo);
-    const { json, timeout: timeoutMs, traces } = flags;
+    const { json, timeout: timeoutMs, traces, web } = flags;
     const { runDemo } = await import("../cli/demo/demo.ts");
-    await this.print(
-      flags,
-      await runDemo({ program: join(this.config.root, "bin/blixard.js"), json, timeoutMs, traces }),
-    );
+    const options = { program: join(this.config.root, "bin/blixard.js"), json, timeoutMs, traces, web };
+    await runDemo(options, (answer) => this.print(flags, answer));
   }
 }

@@ -130,6 +130,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "volume:detach": () => import("../commands/volume/detach.ts"),
   "volume:forget": () => import("../commands/volume/forget.ts"),
   "volume:list": () => import("../commands/volume/list.ts"),
+  web: () => import("../commands/web.ts"),
   "worker:drain": () => import("../commands/worker/drain.ts"),
   "worker:list": () => import("../commands/worker/list.ts"),
   "worker:register": () => import("../commands/worker/register.ts"),

@@ -18,6 +18,8 @@ export interface TracePlace {
   /** Number of bytes of the plain form that the reader has. */
   readonly offset: number;
   readonly afterSeq: number;
+  /** Instead of `afterSeq`: begin with the file in which the node has got this entry of the log. */
+  readonly fromIndex?: number;
 }
 
 export interface TracePiece {
@@ -36,6 +38,7 @@ export interface TracePiece {
 type Content = Omit<TracePiece, "file" | "removedSeq">;
 
 const pieceBytes = 256 * 1024;
+const firstLines = 100;
 /** The offset of a reader that has all of a closed file. */
 const afterFile = Number.MAX_SAFE_INTEGER;
 
@@ -68,12 +71,29 @@ export function* tracePieces(directory: string, from: TracePlace): Generator<Tra
   }
 }
 
-function filesFrom(directory: string, files: readonly string[], { file, afterSeq }: TracePlace): readonly string[] {
+function filesFrom(directory: string, files: readonly string[], from: TracePlace): readonly string[] {
+  const { file, afterSeq, fromIndex = 0 } = from;
   const first = parseTraceFileName(file);
   if (first !== undefined) return files.filter((name) => !isBefore(parseTraceFileName(name) as TraceFileName, first));
-  if (afterSeq === 0) return files;
-  const at = files.findLastIndex((name) => (firstSeq(join(directory, name)) ?? Infinity) <= afterSeq + 1);
+  if (afterSeq === 0 && fromIndex === 0) return files;
+  const beginsBefore = (path: string): boolean =>
+    afterSeq === 0 ? firstLogIndex(path) < fromIndex : (firstSeq(path) ?? Infinity) <= afterSeq + 1;
+  const at = files.findLastIndex((name) => beginsBefore(join(directory, name)));
   return files.slice(Math.max(at, 0));
+}
+
+/** Returns the end of the log at the beginning of a file; infinite if its first lines do not say it. */
+function firstLogIndex(path: string): number {
+  const lines = new LineFile(path);
+  try {
+    for (let line = lines.next(); line !== undefined && lines.number <= firstLines; line = lines.next()) {
+      const index = /"lastLogIndex":\s*(\d+)/.exec(line)?.[1];
+      if (index !== undefined) return Number(index);
+    }
+    return Infinity;
+  } finally {
+    lines.close();
+  }
 }
 
 function contentOf(path: string, offset: number, isClosed: boolean): Iterable<Content> {

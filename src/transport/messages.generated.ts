@@ -2024,6 +2024,7 @@ export interface NodeStatusResponse {
   readonly use: MachineUse | null;
   readonly canSign: boolean | null;
   readonly secondCopies: readonly SecondCopyStatus[];
+  readonly caller: CallerStatus | null;
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -2052,6 +2053,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   if (message.use !== undefined && message.use !== null) writer.nested(186, writeMachineUse, message.use);
   if (message.canSign !== undefined && message.canSign !== null) writer.bool(192, message.canSign);
   for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
+  if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -2080,6 +2082,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let use: MachineUse | null = null;
   let canSign: boolean | null = null;
   let secondCopies: SecondCopyStatus[] | undefined;
+  let caller: CallerStatus | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2158,12 +2161,45 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 202:
         (secondCopies ??= []).push(reader.nested(readSecondCopyStatus));
         break;
+      case 242:
+        caller = reader.nested(readCallerStatus);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, caller };
+}
+
+export interface CallerStatus {
+  readonly name: string;
+  readonly role: string;
+}
+
+export function writeCallerStatus(writer: Writer, message: Init<CallerStatus>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.role) writer.string(18, message.role);
+}
+
+export function readCallerStatus(reader: Reader, end: number): CallerStatus {
+  let name: string = "";
+  let role: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        role = reader.string("role");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, role };
 }
 
 export interface SecondCopyStatus {
@@ -2345,6 +2381,8 @@ export interface TraceCheck {
   readonly lines: number;
   readonly behindMs: number;
   readonly detail: string;
+  readonly nodes: readonly CheckedTrace[];
+  readonly hasGaps: boolean;
 }
 
 export function writeTraceCheck(writer: Writer, message: Init<TraceCheck>): void {
@@ -2352,6 +2390,8 @@ export function writeTraceCheck(writer: Writer, message: Init<TraceCheck>): void
   if (message.lines) writer.uint(16, message.lines);
   if (message.behindMs) writer.uint(24, message.behindMs);
   if (message.detail) writer.string(34, message.detail);
+  for (const item of message.nodes ?? []) writer.nested(42, writeCheckedTrace, item);
+  if (message.hasGaps) writer.bool(48, message.hasGaps);
 }
 
 export function readTraceCheck(reader: Reader, end: number): TraceCheck {
@@ -2359,6 +2399,8 @@ export function readTraceCheck(reader: Reader, end: number): TraceCheck {
   let lines: number = 0;
   let behindMs: number = 0;
   let detail: string = "";
+  let nodes: CheckedTrace[] | undefined;
+  let hasGaps: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2374,12 +2416,18 @@ export function readTraceCheck(reader: Reader, end: number): TraceCheck {
       case 34:
         detail = reader.string("detail");
         break;
+      case 42:
+        (nodes ??= []).push(reader.nested(readCheckedTrace));
+        break;
+      case 48:
+        hasGaps = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { state, lines, behindMs, detail };
+  return { state, lines, behindMs, detail, nodes: nodes ?? none, hasGaps };
 }
 
 export interface DriverStatus {
@@ -3541,6 +3589,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
 export interface TraceRequest {
   readonly node: string;
   readonly afterSeq: number;
+  readonly fromIndex: number;
   readonly file: string;
   readonly offset: number;
 }
@@ -3548,6 +3597,7 @@ export interface TraceRequest {
 export function writeTraceRequest(writer: Writer, message: Init<TraceRequest>): void {
   if (message.node) writer.string(10, message.node);
   if (message.afterSeq) writer.uint(16, message.afterSeq);
+  if (message.fromIndex) writer.uint(24, message.fromIndex);
   if (message.file) writer.string(50, message.file);
   if (message.offset) writer.uint(56, message.offset);
 }
@@ -3555,6 +3605,7 @@ export function writeTraceRequest(writer: Writer, message: Init<TraceRequest>): 
 export function readTraceRequest(reader: Reader, end: number): TraceRequest {
   let node: string = "";
   let afterSeq: number = 0;
+  let fromIndex: number = 0;
   let file: string = "";
   let offset: number = 0;
   while (reader.at < end) {
@@ -3565,6 +3616,9 @@ export function readTraceRequest(reader: Reader, end: number): TraceRequest {
         break;
       case 16:
         afterSeq = reader.uint();
+        break;
+      case 24:
+        fromIndex = reader.uint();
         break;
       case 50:
         file = reader.string("file");
@@ -3577,7 +3631,7 @@ export function readTraceRequest(reader: Reader, end: number): TraceRequest {
     }
   }
   reader.ended(end);
-  return { node, afterSeq, file, offset };
+  return { node, afterSeq, fromIndex, file, offset };
 }
 
 export interface TracePart {

@@ -30,8 +30,11 @@ interface GroupStatus {
 export class DemoCluster {
   readonly nodes: readonly DemoNode[];
   readonly #processes: DemoProcesses;
+  readonly #isChecked: boolean;
 
-  constructor(processes: DemoProcesses) {
+  /** `isChecked`: the last node checks the traces from its start on. */
+  constructor(processes: DemoProcesses, isChecked: boolean) {
+    this.#isChecked = isChecked;
     this.#processes = processes;
     this.nodes = ["n1", "n2", "n3"].map((name) => ({
       name,
@@ -64,7 +67,8 @@ export class DemoCluster {
 
   async start(node: DemoNode): Promise<void> {
     const args = ["node", "start", "--id", node.name, "--listen", node.address, "--data-dir", node.dataDir, "--daemon"];
-    const { pid } = await this.#processes.run<{ pid: number }>([...args, ...shortLeases]);
+    const check = this.#isChecked && node === this.nodes.at(-1) ? ["--verify"] : [];
+    const { pid } = await this.#processes.run<{ pid: number }>([...args, ...shortLeases, ...check]);
     node.pid = pid;
   }
 
@@ -73,10 +77,15 @@ export class DemoCluster {
     await eventually(`${name} to end`, 5_000, async () => !isAlive(pid) || null);
   }
 
-  /** Ends the daemon, its VMs and their watchdogs, and deletes its data. Only its traces are saved, for the check. */
-  async loseMachine(node: DemoNode): Promise<void> {
+  /** Ends the daemon, its VMs and their watchdogs. */
+  async powerOff(node: DemoNode): Promise<void> {
     await this.kill(node);
     killAllIn(node.dataDir);
+  }
+
+  /** Also deletes its data. Only its traces are saved, for the check. */
+  async loseMachine(node: DemoNode): Promise<void> {
+    await this.powerOff(node);
     const saved = `${node.dataDir}-traces`;
     renameSync(node.traces, saved);
     node.traces = saved;

@@ -20,6 +20,8 @@ export interface DemoOptions {
   readonly timeoutMs: number | undefined;
   /** Directory for a copy of the traces. */
   readonly traces: string | undefined;
+  /** Serve the web page, and keep the cluster until a signal or the time limit ends the demo. */
+  readonly web: boolean;
 }
 
 interface Driver {
@@ -29,14 +31,16 @@ interface Driver {
 }
 
 /** Runs the demo. When it fails, its processes are ended and its data is kept. */
-export async function runDemo({ program, json, timeoutMs, traces }: DemoOptions): Promise<Answer> {
+export async function runDemo(options: DemoOptions, print: (answer: Answer) => Promise<void>): Promise<void> {
+  const { program, json, timeoutMs, traces, web } = options;
   const processes = new DemoProcesses(program);
-  const demo = new Demo(processes, new DemoReport(json));
+  const demo = new Demo(processes, new DemoReport(json), web);
   const timer = setTimeout(() => demo.expire(), timeoutMs ?? 2 ** 31 - 1);
   try {
     const answer = await Promise.race([demo.run(), demo.expired]);
     if (traces !== undefined) demo.copyTraces(traces);
-    return answer;
+    await print(answer);
+    if (web) await demo.expired.catch(() => undefined);
   } catch (thrown) {
     processes.keepsData = true;
     const error = userErrorOf(thrown);
@@ -55,24 +59,28 @@ class Demo {
   readonly #processes: DemoProcesses;
   readonly #report: DemoReport;
   readonly #cluster: DemoCluster;
+  readonly #hasPage: boolean;
   expire: () => void = () => undefined;
   readonly expired = new Promise<never>((_, reject) => {
     this.expire = () => reject(new UserError("TIMEOUT", "the demo took longer than --timeout allows"));
   });
 
-  constructor(processes: DemoProcesses, report: DemoReport) {
+  constructor(processes: DemoProcesses, report: DemoReport, hasPage: boolean) {
+    this.#hasPage = hasPage;
     this.#processes = processes;
     this.#report = report;
-    this.#cluster = new DemoCluster(processes);
+    this.#cluster = new DemoCluster(processes, hasPage);
   }
 
   async run(): Promise<Answer> {
     await this.#formCluster();
+    const url = this.#hasPage ? await this.#servePage() : null;
     const driver = await this.#chooseDriver();
     const hasCopy = driver === "qemu" && hasCopyServer();
     const { pid, owner } = await this.#createVm(driver, hasCopy);
     await this.#killLeader(pid, owner);
-    const lastPid = hasCopy ? await loseMachine(this.#cluster, this.#report, owner) : pid;
+    const lastPid = hasCopy ? await loseMachine(this.#cluster, this.#report, owner, url !== null) : pid;
+    if (url !== null) return this.#report.answer(driver, url);
     await this.#end(
       lastPid,
       this.#cluster.nodes.filter((node) => !hasCopy || node !== owner),
@@ -126,6 +134,15 @@ class Demo {
       assertResult(workers.length === 3, `${workers.length} workers instead of 3`);
       return workers.map(({ name, drivers }) => `${name} (${drivers.join(", ")})`).join(", ");
     });
+  }
+
+  async #servePage(): Promise<string> {
+    let url = "";
+    await this.#report.step("serve the web page: open this address in a browser", async () => {
+      url = await this.#processes.start(["web", "--addr", this.#first.address]);
+      return url;
+    });
+    return url;
   }
 
   async #chooseDriver(): Promise<string> {

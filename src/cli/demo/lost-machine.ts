@@ -19,8 +19,13 @@ export function hasCopyServer(): boolean {
   return spawnSync("qemu-nbd", ["--version"], { stdio: "ignore" }).status === 0;
 }
 
-/** Returns the pid of the VM on its new worker. */
-export async function loseMachine(cluster: DemoCluster, report: DemoReport, owner: DemoNode): Promise<number> {
+/** Returns the pid of the VM on its new worker. `returns`: the machine keeps its disk, and starts again. */
+export async function loseMachine(
+  cluster: DemoCluster,
+  report: DemoReport,
+  owner: DemoNode,
+  returns: boolean,
+): Promise<number> {
   const other = cluster.nodes.find((node) => node !== owner) ?? owner;
   const status = (): Promise<VmStatus | null> =>
     cluster.ask<VmStatus>(other, "vm", "status", "web", "--consistent").catch(() => null);
@@ -36,9 +41,9 @@ export async function loseMachine(cluster: DemoCluster, report: DemoReport, owne
     });
     return `${text} is on ${owner.name} and on ${worker}`;
   });
-  await report.step(`destroy the machine of the VM, ${owner.name}`, async () => {
-    await cluster.loseMachine(owner);
-    return "its daemon, QEMU and watchdog are killed, and its directory is deleted";
+  await report.step(`${returns ? "switch off" : "destroy"} the machine of the VM, ${owner.name}`, async () => {
+    await (returns ? cluster.powerOff(owner) : cluster.loseMachine(owner));
+    return `its daemon, QEMU and watchdog are killed${returns ? "" : ", and its directory is deleted"}`;
   });
   let pid = 0;
   await report.step("the VM runs elsewhere, with its data", async () => {
@@ -52,5 +57,10 @@ export async function loseMachine(cluster: DemoCluster, report: DemoReport, owne
     pid = vm.pid;
     return `running on ${vm.ownerName}, pid ${pid}; the guest reads ${found}`;
   });
+  if (returns)
+    await report.step(`start ${owner.name} again`, async () => {
+      await cluster.start(owner);
+      return cluster.equalState(owner, other);
+    });
   return pid;
 }

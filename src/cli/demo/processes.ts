@@ -2,10 +2,11 @@
  * The directory of a demo, and the processes that work in it: daemons, VMs and commands. All of them end with the demo.
  */
 
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, readlinkSync, realpathSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { UserError, isErrorCode } from "../../errors.ts";
 
 const longestOutput = 64 * 1024 * 1024;
@@ -42,6 +43,17 @@ export class DemoProcesses {
         },
       );
     });
+
+  /** Starts a command that runs until the demo ends. Resolves to the first line that it prints. */
+  async start(args: readonly string[]): Promise<string> {
+    const child = spawn(this.#program, args, { cwd: this.directory, stdio: ["ignore", "pipe", "pipe"] });
+    const closed = new Promise((resolve) => child.once("close", resolve));
+    let stderr = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr = (stderr + text).slice(-2_000)));
+    for await (const line of createInterface(child.stdout)) return line;
+    await closed;
+    throw commandError(args, null, stderr.trim());
+  }
 
   /** Ends every process of the demo. It is synchronous, because Node.js does not wait when it exits. */
   end(): void {

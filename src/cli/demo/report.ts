@@ -34,10 +34,12 @@ export class DemoReport {
     await this.#print(`           ${result}`);
   }
 
-  answer(driver: string): Answer {
+  /** `url` is that of the web page, if the cluster stays. */
+  answer(driver: string, url?: string): Answer {
     const tookMs = Math.round(performance.now() - this.#startMs);
     const text = `\nEverything succeeded: ${this.#steps.length} steps in ${seconds(tookMs)} s, driver ${driver}.`;
-    return { json: { ok: true, driver, tookMs, steps: this.#steps }, text: () => text };
+    const stays = url === undefined ? "" : `\nThe cluster runs until you press Ctrl-C. Its page: ${url}`;
+    return { json: { ok: true, driver, tookMs, steps: this.#steps, url }, text: () => text + stays };
   }
 }
 

@@ -107,6 +107,19 @@ export abstract class DaemonCommand extends Command {
     return this.#open(addr, null, () => {});
   }
 
+  /** Does the same as `connect` for a member of the cluster, which is asked first also with a context. */
+  protected connectMember(address: string): DaemonSession {
+    if (this.#context === null) return this.connect(address);
+    const { security, addresses: others } = this.#context;
+    const connect: typeof connectClient = (to, options) => connectClient(to, { ...options, security, others });
+    return new DaemonSession({ address, timeoutMs: null, notify: () => {}, connect });
+  }
+
+  /** The name of the context with which the command connects; null without one. */
+  protected get contextName(): string | null {
+    return this.#context?.name ?? null;
+  }
+
   /** True if the user has named a daemon or a cluster. Otherwise, the address is the default. */
   protected get isDaemonNamed(): boolean {
     return this.#isAddressGiven || this.#context !== null || Boolean(process.env["BLIXARD_ADDR"]);

@@ -14,6 +14,8 @@ import type { Answer } from "../terminal/answer.ts";
 import { vmSet } from "../views/vm-settings-view.ts";
 import { settingsIn, type ViewedSettings } from "../views/vm-spec-view.ts";
 
+type Requests = Pick<DaemonSession, "read" | "write">;
+
 export interface VmChange {
   /** The flags that were given, with their parsed values. */
   readonly given: Partial<SettingFlags>;
@@ -26,7 +28,7 @@ export interface VmChange {
 /** The settings that have fields of their own in the request, which daemons of level 4 know. */
 const withOwnFields: readonly SettingName[] = ["cpus", "memory", "label", "restart"];
 
-export async function setVm(daemon: DaemonSession, name: string, change: VmChange): Promise<Answer> {
+export async function setVm(daemon: Requests, name: string, change: VmChange): Promise<Answer> {
   const { given, unset, fields } = change;
   const isGiven = (flag: string): boolean => given[flag as keyof SettingFlags] !== undefined;
   const settings = changeableSettings.filter((setting) =>
@@ -79,7 +81,7 @@ async function flagsFor(words: Words, kept: readonly string[]): Promise<SettingF
   return (await Parser.parse(argv, { flags: settingFlags })).flags;
 }
 
-async function settingsOfVm(daemon: DaemonSession, name: string): Promise<ViewedSettings> {
+async function settingsOfVm(daemon: Requests, name: string): Promise<ViewedSettings> {
   const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
   if (vm === null) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
   return settingsIn(vm);
@@ -101,7 +103,7 @@ export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCre
 }
 
 /** Throws if the daemon has ignored settings, because it does not know the field. */
-export async function sendSettings(daemon: DaemonSession, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
+export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
   const set = await daemon.write((asked, request, options) => asked.vm.set({ ...fields, request }, options));
   const { settings = [] } = fields;
   if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);

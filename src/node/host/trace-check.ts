@@ -24,6 +24,7 @@ interface Report {
   readonly behindMs?: number;
   readonly waitingFor?: readonly string[];
   readonly gaps?: readonly string[];
+  readonly checked?: TraceCheckStatus["nodes"];
   readonly silent?: readonly { readonly name: string }[];
   readonly nodes?: readonly { readonly node: string; readonly name: string }[];
   readonly breaks?: { readonly law: string; readonly facts: string };
@@ -41,7 +42,7 @@ export class TraceCheck {
   #ended: Promise<void> = Promise.resolve();
   /** The error that the process has printed as its verdict. */
   #error = "";
-  status: TraceCheckStatus = { state: "starting", lines: 0, behindMs: 0, detail: "" };
+  status: TraceCheckStatus = { state: "starting", lines: 0, behindMs: 0, detail: "", nodes: [], hasGaps: false };
 
   /** `command` is the program with its arguments, without those that `start` adds. */
   constructor(command: readonly string[], log: Log) {
@@ -93,11 +94,18 @@ export class TraceCheck {
   #receive(line: string): void {
     const report = parsed(line);
     if (report?.kind === "following") {
-      const { steps: lines = 0, behindMs = 0 } = report;
-      this.status = { state: "following", lines, behindMs, detail: obstaclesOf(report) };
+      const { steps: lines = 0, behindMs = 0, checked: nodes = [], gaps = [] } = report;
+      this.status = {
+        state: "following",
+        lines,
+        behindMs,
+        detail: obstaclesOf(report),
+        nodes,
+        hasGaps: gaps.length > 0,
+      };
     } else if (report?.kind === "rejected" && violations.includes(report.code ?? "")) {
       const detail = violationOf(report);
-      this.status = { state: "violation", lines: report.steps ?? 0, behindMs: 0, detail };
+      this.status = { ...this.status, state: "violation", lines: report.steps ?? 0, behindMs: 0, detail };
       this.#log.error("a trace violates the specification", { detail });
     } else this.#error = report?.error?.message ?? this.#error;
   }

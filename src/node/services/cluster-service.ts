@@ -6,6 +6,7 @@ import { listVms } from "../../machine/state/query.ts";
 import { UserError } from "../../errors.ts";
 import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
+  CallerStatus,
   ClusterStatusResponse,
   MachineUse,
   NodeStatusRequest,
@@ -202,7 +203,7 @@ function daemonItself(
     async nodeStatus({ nodeId, withUse }, context) {
       if (nodeId !== "" && nodeId !== parts.self.id) return statusOfMember(parts, { nodeId, withUse }, context);
       const use = withUse ? await parts.machineUse() : null;
-      return { ...parts.nodeStatus(), stopping: notice.isInForce, use };
+      return { ...parts.nodeStatus(), stopping: notice.isInForce, use, caller: callerStatus(context) };
     },
     nodeSettings: () => Promise.resolve(parts.reload.settings),
     async reloadNode(_request, context) {
@@ -227,6 +228,11 @@ function daemonItself(
       return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
     },
   };
+}
+
+function callerStatus({ caller }: CallContext): CallerStatus | null {
+  if (caller.kind === "local") return { name: "@local", role: caller.role };
+  return caller.kind === "user" ? { name: caller.name, role: caller.role } : null;
 }
 
 async function statusOfMember(

@@ -63,6 +63,8 @@ export interface FollowState {
   readonly lines: number;
   readonly steps: number;
   readonly nodes: readonly NodeCount[];
+  /** The number of the last line of each node that is accepted. */
+  readonly checked: readonly { readonly node: string; readonly seq: number }[];
   /** Age of the oldest line without a verdict: how long ago it was read, or could have been read. */
   readonly behindMs: number;
   /** The id of the cluster, or `""` if it is unknown. */
@@ -107,6 +109,7 @@ class Follower {
   #absent: readonly string[] = [];
   /** Nodes of which the files have more lines than were read. */
   readonly #unread = new Set<string>();
+  readonly #checkedSeqs = new Map<string, number>();
   /** When the last pass began that read all traces to their ends. */
   #readAllMs = performance.now();
   #isAllRead = false;
@@ -165,6 +168,7 @@ class Follower {
     const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
     return {
       ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
+      checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
       waitingFor: this.#held?.needs.map((node) => this.#checker.nameOf(node)) ?? [],
       silent: silent.map(({ name, reason = "" }) => ({ name, reason })),
@@ -174,6 +178,10 @@ class Follower {
 
   close(): void {
     this.#traces.close();
+  }
+
+  #checkedSeq(node: string): number {
+    return this.#checkedSeqs.get(node) ?? this.#options.continuation?.readUpTo(node) ?? 0;
   }
 
   /** An aborted wait ends the loop of the caller. */
@@ -271,6 +279,7 @@ class Follower {
       if (refusal !== undefined) return refusal;
     }
     continuation?.add(placed);
+    this.#checkedSeqs.set(line.node, line.seq);
     this.#queue.remove(placed);
     this.#progress++;
     if (this.#held?.placed === placed) this.#held = undefined;

@@ -87,6 +87,7 @@ const promisedIds = [
   "simulate",
   "top",
   "verify",
+  "web",
 ];
 
 test("the program has exactly the promised commands", () => {
@@ -99,7 +100,20 @@ test("every file of a topic is a registered command", () => {
     readdirSync(join(root, "src/commands", topic)).map((file) => `${topic}:${file.replace(/\.ts$/, "")}`),
   );
   expect(
-    [...files, "apply", "completion", "demo", "events", "export", "login", "model", "simulate", "top", "verify"].sort(),
+    [
+      ...files,
+      "apply",
+      "completion",
+      "demo",
+      "events",
+      "export",
+      "login",
+      "model",
+      "simulate",
+      "top",
+      "verify",
+      "web",
+    ].sort(),
   ).toEqual(Object.keys(registry).sort());
 });
 

@@ -22,6 +22,12 @@ const following = { kind: "following", steps: 7, behindMs: 90 };
 test.each([
   ["following", [following], 0, { state: "following", lines: 7, behindMs: 90 }],
   [
+    "how far each node is checked",
+    [{ ...following, checked: [{ node: "a", seq: 5 }], gaps: ["a gap"] }],
+    0,
+    { state: "following", nodes: [{ node: "a", seq: 5 }], hasGaps: true },
+  ],
+  [
     "waiting",
     [{ ...following, waitingFor: ["n3"], silent: [{ name: "n3" }], gaps: ["a gap"] }],
     0,

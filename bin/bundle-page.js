@@ -1,0 +1,38 @@
+// Bundles the page of `blixard web` with its libraries, so that a browser loads nothing from elsewhere.
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** The packages that become a part of the page, with the files of their licences. */
+const libraries = {
+  preact: ["LICENSE"],
+  "@xterm/xterm": ["LICENSE"],
+  "@novnc/novnc": [
+    "LICENSE.txt",
+    "AUTHORS",
+    "docs/LICENSE.MPL-2.0",
+    "docs/LICENSE.BSD-3-Clause",
+    "vendor/pako/LICENSE",
+  ],
+};
+
+export async function bundlePage(root, directory) {
+  const { build } = await import("esbuild");
+  const source = join(root, "src/web/page");
+  rmSync(directory, { recursive: true, force: true });
+  await build({
+    ...{ bundle: true, minify: true, format: "esm", target: "es2022", legalComments: "none", logLevel: "error" },
+    entryPoints: ["page.tsx", "blixard.css", "console.ts", "screen.ts", "frame.css"].map((name) => join(source, name)),
+    outdir: directory,
+  });
+  for (const name of ["page.html", "console.html", "screen.html"])
+    copyFileSync(join(source, name), join(directory, name));
+  const licences = Object.entries(libraries).map(([name, files]) => licenceOf(root, name, files));
+  writeFileSync(join(directory, "LICENSES.txt"), licences.join("\n"));
+}
+
+function licenceOf(root, name, files) {
+  const read = (file) => readFileSync(join(root, "node_modules", name, file), "utf8");
+  const { version } = JSON.parse(read("package.json"));
+  const title = `==== ${name} ${version}, unchanged. Its sources: npm pack ${name}@${version}\n`;
+  return [title, ...files.map(read)].join("\n");
+}

@@ -1,0 +1,235 @@
+/** What the server sends to the browser. The server makes all texts about the cluster; the page only arranges them. */
+
+/** A text as parts, so that no text of a user is ever parsed as markup. The browser shows times in its own zone. */
+export type Sentence = readonly (string | { readonly bold: string } | { readonly timeMs: number })[];
+
+export type Tone = "good" | "wait" | "bad" | "";
+export type Kind = "vm" | "service" | "task";
+
+export interface Link {
+  readonly label: string;
+  readonly href: string;
+}
+
+/** One line of `GET /live`. */
+export interface Update {
+  readonly frame: Frame;
+  readonly page: PageData;
+}
+
+export type PageData =
+  | OverviewPage
+  | ListPage
+  | WorkloadPage
+  | WorkersPage
+  | TimelinePage
+  | FindPage
+  | { readonly is: "loading" | "missing"; readonly text: string };
+
+/** What all pages have. */
+export interface Frame {
+  /** How dialogs name the cluster. */
+  readonly cluster: string;
+  /** The flags that a command needs to reach it. */
+  readonly commandFlags: readonly string[];
+  /** The state in a few words, for the title of the tab. */
+  readonly summary: string;
+  readonly verdict: { readonly tone: "good" | "bad" | "none"; readonly word: string; readonly text: string };
+  readonly notices: readonly { readonly text: Sentence; readonly link?: Link }[];
+  /** Why the user cannot change the cluster, type into guests, or add nodes. Empty: the user can. */
+  readonly refusals: { readonly change: string; readonly type: string; readonly admin: string };
+}
+
+export interface State {
+  readonly word: string;
+  readonly tone: Tone;
+  readonly reason: string;
+}
+
+export interface Need {
+  readonly tone: Tone;
+  readonly text: Sentence;
+  readonly advice: string;
+  readonly link?: Link;
+  /** The VM that can start without its disk. */
+  readonly withoutDisk?: string;
+}
+
+export interface OverviewPage {
+  readonly is: "overview";
+  readonly headline: string;
+  readonly lead: string;
+  readonly hasVms: boolean;
+  readonly needs: readonly Need[];
+  readonly workers: readonly WorkerRow[];
+  readonly moreWorkers: number;
+  readonly lately: Timeline;
+}
+
+export interface WorkerRow {
+  readonly name: string;
+  readonly state: State;
+  readonly role: string;
+  readonly labels: string;
+  /** What its machine really uses; empty if that is not known. */
+  readonly use: string;
+  /** Its memory as a part of that of the largest worker. */
+  readonly share: number;
+  readonly blocks: readonly (Link & { readonly share: number; readonly title: string; readonly waits: boolean })[];
+  readonly free: { readonly memory: string; readonly cpus: string; readonly disk: string };
+  readonly isDraining: boolean;
+  readonly isSilent: boolean;
+  /** The VMs that no lease ends. */
+  readonly bound: string;
+}
+
+export interface Paging {
+  readonly from: number;
+  readonly size: number;
+  readonly total: number;
+}
+
+export interface WorkersPage {
+  readonly is: "workers";
+  readonly workers: readonly WorkerRow[];
+  readonly paging: Paging;
+  /** The address at which new nodes join. */
+  readonly seed: string;
+}
+
+export type Group = "running" | "waiting" | "failed" | "stopped";
+
+export interface ListRow {
+  readonly kind: Kind;
+  readonly name: string;
+  readonly state: State;
+  readonly worker: string;
+  readonly reachedAt: string;
+  readonly cpus: number;
+  readonly memory: string;
+  readonly disk: string;
+  /** The obvious action. */
+  readonly action: "console" | "output" | "start" | null;
+}
+
+export interface ListPage {
+  readonly is: "list";
+  readonly kind: Kind;
+  readonly counts: Readonly<Record<Group | "all", number>>;
+  readonly rows: readonly ListRow[];
+  readonly paging: Paging;
+}
+
+export interface WorkloadPage {
+  readonly is: "workload";
+  readonly row: ListRow;
+  readonly uuid: string;
+  readonly sinceMs: number | null;
+  readonly description: string;
+  readonly advice: string;
+  /** Whether it is to run, and whether it is paused. */
+  readonly desired: string;
+  readonly group: Group;
+  readonly canStartWithoutDisk: boolean;
+  readonly mayHaveScreen: boolean;
+  readonly canMoveLive: boolean;
+  readonly placement: readonly { readonly worker: string; readonly reason: string; readonly free: string }[];
+  readonly disks: readonly (readonly [string, string])[];
+  readonly secondCopy: State | null;
+  readonly copyWorker: string;
+  readonly snapshots: readonly { readonly name: string; readonly createdMs: number }[];
+  readonly settings: readonly (readonly [string, string])[];
+  /** The values of the dialog that changes it, by flag. */
+  readonly form: Readonly<Record<string, string>>;
+  readonly steps: Timeline;
+}
+
+export interface FindPage {
+  readonly is: "find";
+  readonly rows: readonly ListRow[];
+  readonly total: number;
+  readonly workers: readonly string[];
+  readonly events: Timeline;
+}
+
+export type Level = "events" | "decisions" | "messages";
+
+export interface TimelinePage {
+  readonly is: "timeline";
+  readonly level: Level;
+  /** The workload, as `web` or `service/web`; empty: the whole cluster. */
+  readonly about: string;
+  readonly headline: string;
+  readonly verdict: Frame["verdict"];
+  readonly lead: string;
+  /** What is missing in the rows, and why. */
+  readonly notes: readonly string[];
+  /** Why the levels that need traces are not available. */
+  readonly refusal: string;
+  readonly suggestions: readonly string[];
+  readonly earlier?: string;
+  readonly later?: string;
+  /** The row that is selected if the address names none. */
+  readonly selected?: string;
+  readonly timeline: Timeline;
+}
+
+/** A lane, and the rows from one to another. */
+export interface Stretch {
+  readonly lane: number;
+  readonly from: number;
+  readonly to: number;
+  readonly kind: "runs" | "maybe" | "leads" | "silent";
+}
+
+export interface Timeline {
+  readonly lanes: readonly string[];
+  readonly rows: readonly Step[];
+  readonly stretches: readonly Stretch[];
+}
+
+export interface Step {
+  /** Stays the same while rows come and go. */
+  readonly id: string;
+  readonly text: Sentence;
+  readonly lane?: number | undefined;
+  /** The lanes of the nodes that have stored the entry before it was decided. */
+  readonly stored?: readonly number[] | undefined;
+  /** The row that has sent the message. */
+  readonly sender?: number | undefined;
+  readonly isBad?: boolean | undefined;
+  /** The first row without a verdict. */
+  readonly beginsUnchecked?: boolean | undefined;
+  readonly timeMs?: number | undefined;
+  readonly entry?: number | undefined;
+  readonly by?: string | undefined;
+  readonly where?: string | undefined;
+  /** Headings with their texts. */
+  readonly why?: readonly (readonly [string, string])[] | undefined;
+  /** The line of the trace, with names instead of ids. */
+  readonly line?: object | undefined;
+  readonly links?: readonly Link[] | undefined;
+}
+
+/** The answer of `POST /call/…`, and each line of a stream. */
+export type Outcome<T> = { readonly value: T } | { readonly error: CallError };
+
+export interface CallError {
+  readonly code: string;
+  readonly message: string;
+  readonly next: string;
+  /** The page may send the request again with the same id. */
+  readonly mayRepeat: boolean;
+}
+
+/** What a creation, a move or a change would do. */
+export interface PlanData {
+  readonly workers: readonly {
+    readonly name: string;
+    readonly fits: boolean;
+    readonly reason: string;
+    readonly free: string;
+  }[];
+  readonly refusal: string;
+  readonly notes: readonly string[];
+}

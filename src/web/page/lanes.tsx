@@ -1,0 +1,208 @@
+/** Draws a timeline: nodes are lanes, time runs down. Each row is a sentence, so the list is complete by itself. */
+
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Step, Timeline } from "../page-data.ts";
+import { clockTime, dayOf, Said } from "./parts.tsx";
+
+interface LanesProps {
+  readonly timeline: Timeline;
+  readonly label: string;
+  /** With `onSelect`, the list works like a list box. */
+  readonly selected?: number;
+  readonly onSelect?: (row: number) => void;
+}
+
+interface Sight {
+  readonly lane: number;
+  readonly row: number;
+  readonly first: number;
+  readonly last: number;
+}
+
+const steps: Record<string, number> = {
+  ArrowDown: 1,
+  j: 1,
+  ArrowUp: -1,
+  k: -1,
+  PageDown: 15,
+  PageUp: -15,
+  End: 1e6,
+  Home: -1e6,
+};
+
+/** The rows in sight change in steps of this size. */
+const rowsBeyond = 20;
+
+function useSight(list: { readonly current: HTMLElement | null }): Sight {
+  const [sight, setSight] = useState<Sight>({ lane: 40, row: 36, first: 0, last: 2 * rowsBeyond });
+  useLayoutEffect(() => {
+    const look = (): void => {
+      if (list.current === null) return;
+      const style = getComputedStyle(list.current);
+      const [lane = 40, row = 36] = ["--lane", "--row"].map((name) => parseFloat(style.getPropertyValue(name)));
+      const top =
+        Math.max(0, Math.floor(-list.current.getBoundingClientRect().top / row / rowsBeyond) - 1) * rowsBeyond;
+      const next = { lane, row, first: top, last: top + Math.ceil(innerHeight / row) + 3 * rowsBeyond };
+      setSight((before) => (JSON.stringify(before) === JSON.stringify(next) ? before : next));
+    };
+    look();
+    for (const event of ["scroll", "resize"]) addEventListener(event, look);
+    return () => ["scroll", "resize"].forEach((event) => removeEventListener(event, look));
+  }, []);
+  return sight;
+}
+
+export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) {
+  const { lanes, rows } = timeline;
+  const list = useRef<HTMLOListElement>(null);
+  const sight = useSight(list);
+  const isMoved = useRef(false);
+  useEffect(() => {
+    if (isMoved.current) list.current?.querySelector<HTMLElement>("[aria-selected=true]")?.focus();
+    isMoved.current = false;
+  });
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = steps[event.key];
+    if (step === undefined || onSelect === undefined) return;
+    event.preventDefault();
+    isMoved.current = true;
+    onSelect(Math.max(0, Math.min(rows.length - 1, selected + step)));
+  };
+  const times = timesOf(rows);
+  const isShown = (at: number): boolean => (at >= sight.first && at < sight.last) || at === selected;
+  return (
+    <div>
+      <div class="names" aria-hidden="true">
+        {lanes.map((name) => (
+          <span title={name}>{name}</span>
+        ))}
+      </div>
+      <div class="drawing">
+        <ol
+          ref={list}
+          class="timeline"
+          aria-label={label}
+          role={onSelect ? "listbox" : "list"}
+          onKeyDown={onKeyDown}
+          style={{ "--lanes": lanes.length, "--rows": rows.length }}
+        >
+          {rows.map(
+            (row, at) =>
+              isShown(at) && (
+                <Row
+                  key={row.id}
+                  {...{ row, at, onSelect }}
+                  count={rows.length}
+                  time={times[at] ?? ""}
+                  isSelected={at === selected}
+                />
+              ),
+          )}
+        </ol>
+        <Drawing timeline={timeline} sight={sight} />
+      </div>
+    </div>
+  );
+}
+
+/** A time is shown once. The first row of a day that is not the day of the row before it, or today, names the day. */
+function timesOf(rows: readonly Step[]): readonly string[] {
+  let [day, time] = [dayOf(Date.now()), ""];
+  return rows.map(({ timeMs }) => {
+    if (timeMs === undefined) return "";
+    const before = [day, time];
+    [day, time] = [dayOf(timeMs), clockTime(timeMs)];
+    return day === before[0] ? (time === before[1] ? "" : time) : `${day}\n${time}`;
+  });
+}
+
+interface RowProps {
+  readonly row: Step;
+  readonly at: number;
+  readonly count: number;
+  readonly time: string;
+  readonly isSelected: boolean;
+  readonly onSelect: ((row: number) => void) | undefined;
+}
+
+function Row({ row, at, count, time, isSelected, onSelect }: RowProps) {
+  const { text, entry, by, isBad, beginsUnchecked } = row;
+  const option = onSelect && {
+    role: "option" as const,
+    "aria-selected": isSelected,
+    tabIndex: isSelected ? 0 : -1,
+    onClick: () => onSelect(at),
+  };
+  return (
+    <li
+      {...option}
+      class={`${isBad ? "bad" : ""} ${beginsUnchecked ? "unchecked" : ""}`}
+      style={{ "--at": at }}
+      aria-posinset={at + 1}
+      aria-setsize={count}
+    >
+      <time>{time}</time>
+      <span>
+        <Said text={text} />
+      </span>
+      <span class="by">{[entry && `entry ${entry}`, by && `by ${by}`].filter(Boolean).join(" · ")}</span>
+      {beginsUnchecked && <span class="rule">not checked yet</span>}
+    </li>
+  );
+}
+
+function Drawing({ timeline: { lanes, rows, stretches }, sight }: { timeline: Timeline; sight: Sight }) {
+  const x = (lane: number): number => (lane + 0.5) * sight.lane;
+  const y = (row: number): number => (row + 0.5) * sight.row;
+  const height = rows.length * sight.row;
+  const marks = rows.slice(sight.first, sight.last).map(({ id, lane, stored = [], sender, isBad }, offset) => {
+    if (lane === undefined) return null;
+    const [cy, ends] = [y(sight.first + offset), [lane, ...stored].map(x)];
+    return (
+      <g key={id}>
+        {sender !== undefined && <path class="sent" d={arrow(x(rows[sender]?.lane ?? 0), y(sender), x(lane), cy)} />}
+        {stored.length > 0 && <line class="agreed" x1={Math.min(...ends)} x2={Math.max(...ends)} y1={cy} y2={cy} />}
+        {stored.map((other) => (
+          <circle class="step stored" cx={x(other)} cy={cy} r={4} />
+        ))}
+        <circle class={`step ${isBad ? "bad" : ""}`} cx={x(lane)} cy={cy} r={5.5} />
+      </g>
+    );
+  });
+  return (
+    <svg width={lanes.length * sight.lane} height={height} aria-hidden="true">
+      <pattern id="maybe" width={4} height={4} patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+        <rect class="hatch" width={1.5} height={4} />
+      </pattern>
+      {lanes.map((_, lane) => {
+        const gaps = stretches
+          .filter((one) => one.lane === lane && one.kind === "silent")
+          .map(({ from, to }) => `V${y(from)}M${x(lane)},${y(to)}`);
+        return <path class="life" d={`M${x(lane)},0${gaps.join("")}V${height}`} />;
+      })}
+      {stretches.map(({ lane, from, to, kind }) =>
+        kind === "runs" || kind === "maybe" ? (
+          <rect
+            class={kind === "runs" ? kind : "runs maybe"}
+            x={x(lane) - 6}
+            y={y(from)}
+            width={12}
+            height={(to - from) * sight.row}
+            rx={3}
+          />
+        ) : (
+          <line class={`life ${kind}`} x1={x(lane)} x2={x(lane)} y1={y(from)} y2={y(to)} />
+        ),
+      )}
+      {marks}
+    </svg>
+  );
+}
+
+function arrow(x1: number, y1: number, x2: number, y2: number): string {
+  const length = Math.hypot(x2 - x1, y2 - y1);
+  const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
+  const [tipX, tipY] = [x2 - dx * 8, y2 - dy * 8];
+  const wing = (side: number): string => `${tipX - dx * 6 - side * dy * 3.5},${tipY - dy * 6 + side * dx * 3.5}`;
+  return `M${x1},${y1}L${tipX},${tipY}M${wing(1)}L${tipX},${tipY}L${wing(-1)}`;
+}

@@ -1,0 +1,212 @@
+/** The lists of VMs, services and tasks, and what the search has found. */
+
+import { useState } from "preact/hooks";
+import type { FindPage, ListPage, ListRow } from "../page-data.ts";
+import { digits, hrefOf, nouns } from "../sentence.ts";
+import { useShell } from "./action.ts";
+import { go, queried, withQuery } from "./address.ts";
+import { Lanes } from "./lanes.tsx";
+import { CreateButton } from "./overview.tsx";
+import { ChangeButton, Command, Pager, StateWord } from "./parts.tsx";
+import { serviceOf } from "./vm-dialogs.tsx";
+
+const titles = { vm: "VMs", service: "Services", task: "Tasks" };
+const firstCommands = {
+  vm: ["vm", "create", "web", "--wait"],
+  service: ["service", "start", "NAME", "--", "PROGRAM"],
+  task: ["task", "submit", "--wait", "--", "PROGRAM"],
+};
+
+export function List({ page: { kind, counts, rows, paging } }: { page: ListPage }) {
+  const [filter, setFilter] = useState(queried("q"));
+  return (
+    <>
+      <div class="head">
+        <h1>{titles[kind]}</h1>
+        {kind === "vm" && <CreateButton />}
+      </div>
+      {counts.all === 0 ? (
+        <section>
+          <h2>No {nouns[kind]} yet. In a terminal:</h2>
+          <Command words={firstCommands[kind]} isWhole={kind !== "vm"} />
+        </section>
+      ) : (
+        <section>
+          <div class="bar">
+            <Groups kind={kind} counts={counts} />
+            <input
+              type="search"
+              class="push"
+              placeholder="Name, worker, label"
+              aria-label="Filter"
+              value={filter}
+              onInput={({ currentTarget: { value } }) => (
+                setFilter(value),
+                go(withQuery({ q: value, from: "" }), true)
+              )}
+            />
+          </div>
+          {rows.length > 0 && <Table rows={rows} isSorted />}
+          {rows.length === 0 && (
+            <p class="note">
+              No {nouns[kind]} matches{filter && ` “${filter}”`}.{" "}
+              <a href={`/${kind}s`} onClick={() => setFilter("")}>
+                Show all {digits(counts.all)}
+              </a>
+            </p>
+          )}
+          <Pager paging={paging} />
+        </section>
+      )}
+    </>
+  );
+}
+
+function Groups({ kind, counts }: Pick<ListPage, "kind" | "counts">) {
+  const names = {
+    all: "All",
+    running: "Running",
+    waiting: "Waiting",
+    failed: "Failed",
+    stopped: kind === "task" ? "Ended" : "Stopped",
+  };
+  const chosen = queried("state") || "all";
+  const groups = (Object.keys(names) as (keyof typeof names)[]).filter(
+    (group) => counts[group] > 0 || group === chosen,
+  );
+  return (
+    <div class="choice" role="group" aria-label="State">
+      {groups.map((group) => (
+        <a
+          key={group}
+          href={withQuery({ state: group === "all" ? "" : group, from: "" })}
+          aria-current={group === chosen || undefined}
+        >
+          {names[group]} {digits(counts[group])}
+        </a>
+      ))}
+    </div>
+  );
+}
+
+const columns = [
+  ["Name", "", ""],
+  ["State", "", "state"],
+  ["Worker", "", "worker"],
+  ["Reached at", "spare", null],
+  ["CPUs", "number spare", "cpus"],
+  ["Memory", "number spare", "memory"],
+  ["Disk", "number spare", "disk"],
+] as const;
+
+function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?: boolean }) {
+  return (
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            {columns.map(([title, classes, sort]) => (
+              <th
+                class={classes}
+                aria-sort={
+                  isSorted && sort === queried("sort") ? (classes === "" ? "ascending" : "descending") : undefined
+                }
+              >
+                {isSorted && sort !== null ? <a href={withQuery({ sort, from: "" })}>{title}</a> : title}
+              </th>
+            ))}
+            <th>
+              <span class="unseen">Action</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <Row key={`${row.kind} ${row.name}`} row={row} showsKind={!isSorted} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Row({ row, showsKind }: { row: ListRow; showsKind: boolean }) {
+  const { action } = useShell();
+  const { kind, name } = row;
+  const href = hrefOf(kind, name);
+  return (
+    <tr>
+      <td>
+        <a href={href} data-row>
+          {name}
+        </a>{" "}
+        {showsKind && kind !== "vm" && <span class="quiet">{kind}</span>}
+      </td>
+      <td>
+        <StateWord state={row.state} />
+      </td>
+      <td class="name">{row.worker || "–"}</td>
+      <td class="spare">{row.reachedAt || "–"}</td>
+      <td class="number spare">{row.cpus}</td>
+      <td class="number spare">{row.memory}</td>
+      <td class="number spare">{row.disk || "–"}</td>
+      <td class="number">
+        {row.action === "start" ? (
+          <ChangeButton
+            class="small"
+            label={`Start ${name}`}
+            onClick={() => action.run(`${serviceOf(row)}.Start`, { name })}
+          >
+            Start
+          </ChangeButton>
+        ) : (
+          row.action && (
+            <a class="button small" href={href} tabIndex={-1}>
+              {row.action === "console" ? "Console" : "Output"}
+            </a>
+          )
+        )}
+      </td>
+    </tr>
+  );
+}
+
+export function Found({ page: { rows, total, workers, events } }: { page: FindPage }) {
+  const query = queried("q");
+  const isEmpty = total + workers.length + events.rows.length === 0;
+  return (
+    <>
+      <h1>
+        {isEmpty ? "Nothing matches" : "Results for"} “{query}”
+      </h1>
+      {total > 0 && (
+        <section>
+          <Table rows={rows} />
+          {total > rows.length && (
+            <p class="note">
+              <a href={`/vms?${new URLSearchParams({ q: query })}`}>{digits(total - rows.length)} more</a>
+            </p>
+          )}
+        </section>
+      )}
+      {workers.length > 0 && (
+        <section>
+          <h2>Workers</h2>
+          <div class="bar">
+            {workers.map((name) => (
+              <a class="button" href="/workers" data-row>
+                {name}
+              </a>
+            ))}
+          </div>
+        </section>
+      )}
+      {events.rows.length > 0 && (
+        <section>
+          <h2>Events</h2>
+          <Lanes timeline={events} label="Events" />
+        </section>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,201 @@
+/** Workers with their room, and their page. */
+
+import { useState } from "preact/hooks";
+import type { WorkerRow, WorkersPage } from "../page-data.ts";
+import { useShell } from "./action.ts";
+import { CallDialog, CloseButton, Dialog, Field } from "./dialog.tsx";
+import { ChangeButton, Command, Pager, StateWord } from "./parts.tsx";
+
+const percent = (share: number) => ({ width: `${(100 * share).toFixed(2)}%` });
+
+export function WorkerTable({ workers, isWhole = false }: { workers: readonly WorkerRow[]; isWhole?: boolean }) {
+  return (
+    <div class="wide">
+      <table class="workers">
+        <thead>
+          <tr>
+            <th>Worker</th>
+            <th>State</th>
+            <th class="map">Reserved memory</th>
+            <th class="number">Free</th>
+            <th class="number spare">Free CPUs</th>
+            <th class="number spare">Free disk</th>
+            {isWhole && (
+              <th>
+                <span class="unseen">Action</span>
+              </th>
+            )}
+          </tr>
+        </thead>
+        <tbody>
+          {workers.map((worker) => (
+            <Worker key={worker.name} {...{ worker, isWhole }} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Worker({ worker, isWhole }: { worker: WorkerRow; isWhole: boolean }) {
+  const { name, state, free, blocks, share } = worker;
+  return (
+    <tr>
+      <td class="name">
+        <a href={`/vms?q=${name}`} data-row>
+          {name}
+        </a>
+        {isWhole && <span class="why">{worker.labels}</span>}
+      </td>
+      <td>
+        <StateWord state={{ ...state, reason: state.reason || (isWhole ? worker.role : "") }} />
+      </td>
+      <td class="map">
+        <div class="room" style={percent(share)}>
+          {blocks.map((block) => (
+            <a
+              key={block.href}
+              href={block.href}
+              title={block.title}
+              aria-label={block.title}
+              tabIndex={-1}
+              class={`${block.waits ? "wait" : ""} ${block.share * share < 0.04 ? "tiny" : ""}`}
+              style={percent(block.share)}
+            >
+              {block.label}
+            </a>
+          ))}
+        </div>
+        {isWhole && <span class="why">{worker.use}</span>}
+      </td>
+      <td class={`number ${free.memory && "free"}`}>{free.memory || "–"}</td>
+      <td class="number spare">{free.cpus || "–"}</td>
+      <td class="number spare">{free.disk || "–"}</td>
+      {isWhole && (
+        <td class="number">
+          <WorkerButtons worker={worker} />
+        </td>
+      )}
+    </tr>
+  );
+}
+
+function WorkerButtons({ worker }: { worker: WorkerRow }) {
+  const { open, action } = useShell();
+  const { name: node, isSilent, isDraining } = worker;
+  if (isSilent)
+    return (
+      <ChangeButton class="small" label={`${node} is off…`} onClick={() => open(<OffDialog worker={worker} />)}>
+        It is off…
+      </ChangeButton>
+    );
+  if (isDraining)
+    return (
+      <ChangeButton
+        class="small"
+        label={`Undrain ${node}`}
+        onClick={() => action.run("Worker.SetAdmin", { node, admin: "active" })}
+      >
+        Undrain
+      </ChangeButton>
+    );
+  const dialog = (
+    <CallDialog
+      title={`Drain ${node}`}
+      button="Drain"
+      call="Worker.SetAdmin"
+      fields={{ node, admin: "draining" }}
+      command={["worker", "drain", node]}
+    >
+      <p>
+        All its VMs and services move to other workers, and it takes no new ones. Each is stopped for its move. One that
+        has no place elsewhere stays.
+      </p>
+    </CallDialog>
+  );
+  return (
+    <ChangeButton class="small" label={`Drain ${node}…`} onClick={() => open(dialog)}>
+      Drain…
+    </ChangeButton>
+  );
+}
+
+function OffDialog({ worker: { name: node, bound } }: { worker: WorkerRow }) {
+  const [assert, setAssert] = useState("");
+  return (
+    <CallDialog
+      title={`State that ${node} is off`}
+      button="It is off"
+      call="Worker.SetAdmin"
+      fields={{ node, admin: "draining", dead: true, assert }}
+      confirm={node}
+      isReady={assert.trim() !== ""}
+      command={["worker", "drain", node, "--dead", "--assert", assert || "TEXT"]}
+    >
+      <p>
+        Its VMs start elsewhere at once. If the machine still runs, they run twice: only your statement prevents that.
+        {bound && ` These VMs are bound to it, and no lease ends them: ${bound}.`}
+      </p>
+      <Field label="How do you know?" placeholder="powered off, checked by hand" value={assert} onInput={setAssert} />
+    </CallDialog>
+  );
+}
+
+function TokenDialog({ seed }: { seed: string }) {
+  const { open } = useShell();
+  const [name, setName] = useState("");
+  const show = ({ token }: { token: string }): void =>
+    open(
+      <Dialog title={`Token for ${name}`}>
+        <p>Start the daemon on the new machine with the id {name}, and run there:</p>
+        <Command isWhole words={["cluster", "join", seed, "--token", token]} />
+        <Command isWhole words={["worker", "register"]} />
+        <div class="bar">
+          <CloseButton label="Close" />
+        </div>
+      </Dialog>,
+    );
+  return (
+    <CallDialog
+      title="Add a worker"
+      button="Make token"
+      call="Cluster.CreateToken"
+      needs="admin"
+      fields={{ name }}
+      isReady={name !== ""}
+      command={["cluster", "token", name || "NAME"]}
+      onDone={show}
+    >
+      <Field label="Name of the new node" value={name} onInput={setName} />
+    </CallDialog>
+  );
+}
+
+export function Workers({ page: { workers, paging, seed } }: { page: WorkersPage }) {
+  const { open, frame } = useShell();
+  const { admin, change } = frame.refusals;
+  return (
+    <>
+      <div class="head">
+        <h1>Workers</h1>
+      </div>
+      <section>
+        {workers.length === 0 ? <Command words={["worker", "register"]} /> : <WorkerTable workers={workers} isWhole />}
+        <Pager paging={paging} />
+      </section>
+      <section>
+        <h2>Add a worker</h2>
+        <p class="quiet">
+          Install blixard on the machine and start its daemon. Then join with a token, which is valid once and for one
+          hour.
+        </p>
+        <div class="bar note">
+          <ChangeButton needs="admin" onClick={() => open(<TokenDialog seed={seed} />)}>
+            Make token
+          </ChangeButton>
+          {change === "" && <span class="quiet">{admin}</span>}
+        </div>
+      </section>
+    </>
+  );
+}

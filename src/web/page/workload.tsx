@@ -1,0 +1,193 @@
+/** The page of a VM, a service or a task. */
+
+import { fullName } from "../../workload-name.ts";
+import type { WorkloadPage } from "../page-data.ts";
+import { asSentence, timelineHref } from "../sentence.ts";
+import { useShell } from "./action.ts";
+import { Guest } from "./guest.tsx";
+import { Lanes } from "./lanes.tsx";
+import { ChangeButton, Heading, Prose, StateWord, timeText } from "./parts.tsx";
+import { ChangeDialog, MoveDialog } from "./plan-dialogs.tsx";
+import {
+  DeleteDialog,
+  DiskDialog,
+  MoreDialog,
+  OldSnapshotDialog,
+  serviceOf,
+  WithoutDiskDialog,
+} from "./vm-dialogs.tsx";
+
+export function Workload({ page }: { page: WorkloadPage }) {
+  const { row, sinceMs, description, advice } = page;
+  const { kind, name, state, worker } = row;
+  return (
+    <>
+      <div class="head">
+        <div>
+          <h1>{name}</h1>
+          <p class="lead">
+            <span class={`state ${state.tone}`}>{state.word}</span>
+            {worker && (
+              <>
+                {" "}
+                on <a href="/workers">{worker}</a>
+              </>
+            )}
+            {sinceMs !== null && ` since ${timeText(sinceMs)}`}
+          </p>
+          {state.reason && <p class="note">{asSentence(state.reason)}</p>}
+          {advice && (
+            <p class="quiet">
+              <Prose text={advice} />
+            </p>
+          )}
+          {description && <p class="description">{description}</p>}
+        </div>
+        <Buttons page={page} />
+      </div>
+      <div class="columns">
+        <div>
+          <Guest key={page.uuid} page={page} />
+          <section>
+            <Heading title="What happened">
+              <a href={timelineHref({ about: fullName(kind, name) })}>All steps, with the verdict</a>
+            </Heading>
+            <Lanes timeline={page.steps} label={`Steps that concern ${name}`} />
+          </section>
+        </div>
+        <div>
+          {page.placement.length > 0 && <Placement page={page} />}
+          {kind === "vm" && <Disks page={page} />}
+          <Settings page={page} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+function Buttons({ page }: { page: WorkloadPage }) {
+  const { open, action } = useShell();
+  const { row, group } = page;
+  const { kind, name } = row;
+  const isOver = group === "stopped" || group === "failed";
+  const button = (verb: string) => (
+    <ChangeButton onClick={() => action.run(`${serviceOf(row)}.${verb}`, { name })}>{verb}</ChangeButton>
+  );
+  return (
+    <div class="bar actions">
+      {page.canStartWithoutDisk && (
+        <ChangeButton onClick={() => open(<WithoutDiskDialog name={name} />)}>Start without disk…</ChangeButton>
+      )}
+      {kind === "task" ? !isOver && button("Cancel") : button(isOver ? "Start" : "Stop")}
+      {kind !== "task" && group === "running" && button("Restart")}
+      {kind === "vm" && <ChangeButton onClick={() => open(<MoveDialog page={page} />)}>Move</ChangeButton>}
+      {kind === "vm" && (
+        <button aria-haspopup="dialog" onClick={() => open(<MoreDialog page={page} />)}>
+          More
+        </button>
+      )}
+      {kind !== "vm" && <ChangeButton onClick={() => open(<DeleteDialog row={row} />)}>Remove…</ChangeButton>}
+    </div>
+  );
+}
+
+function Placement({ page: { placement } }: { page: WorkloadPage }) {
+  return (
+    <section>
+      <Heading title={`Why it is on ${placement[0]?.worker}`} />
+      <table>
+        <thead>
+          <tr>
+            <th>Worker</th>
+            <th class="number">Memory left free</th>
+          </tr>
+        </thead>
+        <tbody>
+          {placement.map(({ worker, reason, free }) => (
+            <tr>
+              <td>
+                {worker} <span class="quiet">{reason}</span>
+              </td>
+              <td class="number">{free || "–"}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function Disks({ page: { row, disks, secondCopy, snapshots } }: { page: WorkloadPage }) {
+  const { open } = useShell();
+  const { name } = row;
+  return (
+    <section>
+      <Heading title="Disks">
+        <ChangeButton class="small" onClick={() => open(<DiskDialog name={name} />)}>
+          Add disk
+        </ChangeButton>
+      </Heading>
+      {disks.length === 0 && <p class="quiet">None. Each start begins with the image.</p>}
+      <table>
+        <tbody>
+          {disks.map(([disk, size]) => (
+            <tr>
+              <td>{disk}</td>
+              <td class="number">{size}</td>
+            </tr>
+          ))}
+          {snapshots.map(({ name: snapshot, createdMs }) => (
+            <tr>
+              <td>
+                {snapshot}
+                <span class="why">snapshot, {timeText(createdMs)}</span>
+              </td>
+              <td class="number">
+                <ChangeButton
+                  class="small"
+                  onClick={() => open(<OldSnapshotDialog {...{ name, snapshot }} action="restore" />)}
+                >
+                  Restore…
+                </ChangeButton>{" "}
+                <ChangeButton
+                  class="small"
+                  onClick={() => open(<OldSnapshotDialog {...{ name, snapshot }} action="delete" />)}
+                >
+                  Delete…
+                </ChangeButton>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {secondCopy && (
+        <p class="note">
+          <StateWord state={secondCopy} />
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Settings({ page }: { page: WorkloadPage }) {
+  const { open } = useShell();
+  return (
+    <section>
+      <Heading title="Settings">
+        {page.row.kind === "vm" && (
+          <ChangeButton class="small" onClick={() => open(<ChangeDialog page={page} />)}>
+            Change
+          </ChangeButton>
+        )}
+      </Heading>
+      <dl>
+        {page.settings.map(([title, value]) => (
+          <>
+            <dt>{title}</dt>
+            <dd>{value}</dd>
+          </>
+        ))}
+      </dl>
+    </section>
+  );
+}

@@ -1,0 +1,68 @@
+/** Carries out the calls of the page. Neither a second click nor a repeated request acts twice. */
+
+import { parseUuid } from "../../cli/flags/name.ts";
+import { failureOf } from "../../cli/session/failure.ts";
+import { printError } from "../../cli/terminal/output.ts";
+import type { CallError, Outcome } from "../page-data.ts";
+import type { ClusterState } from "../views/cluster-state.ts";
+import type { Call, CallParts } from "./calls.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+import type { Fields } from "./fields.ts";
+
+const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
+const keptOutcomes = 1_000;
+
+export class Actions {
+  readonly #link: DaemonLink;
+  readonly #workloads: ClusterState["workloads"];
+  /** By call and id. */
+  readonly #outcomes = new Map<string, Promise<Outcome<unknown>>>();
+
+  constructor(link: DaemonLink, workloads: ClusterState["workloads"]) {
+    this.#link = link;
+    this.#workloads = workloads;
+  }
+
+  /** Returns one outcome, or those of a stream. */
+  async *run(name: string, call: Call, fields: Fields, gone: AbortSignal): AsyncIterable<Outcome<unknown>> {
+    const { session, signal } = this.#link;
+    try {
+      const client =
+        call.is === "write" || call.is === "once" ? parseUuid(fields.text("id"), "an id of an action") : "";
+      const parts: CallParts = {
+        ...{ fields, session, workloads: this.#workloads, signal: AbortSignal.any([gone, signal]) },
+        write: (ask) => session.write(ask, { client }),
+      };
+      if ("stream" in call) for await (const value of call.stream(parts)) yield { value };
+      else if (client === "") yield { value: await call.run(parts) };
+      else yield await this.#once(`${name} ${client}`, call.is === "write", async () => call.run(parts));
+    } catch (thrown) {
+      if (!gone.aborted) yield { error: errorOf(thrown, false) };
+    }
+  }
+
+  #once(key: string, hasRequestId: boolean, work: () => Promise<unknown>): Promise<Outcome<unknown>> {
+    const known = this.#outcomes.get(key);
+    if (known !== undefined) return known;
+    const outcome = work().then(
+      (value) => ({ value }),
+      (thrown: unknown) => {
+        // The cluster knows the id, and decides about the next attempt.
+        if (hasRequestId) this.#outcomes.delete(key);
+        return { error: errorOf(thrown, hasRequestId) };
+      },
+    );
+    this.#outcomes.set(key, outcome);
+    for (const old of [...this.#outcomes.keys()].slice(0, -keptOutcomes)) this.#outcomes.delete(old);
+    return outcome;
+  }
+}
+
+export function errorOf(thrown: unknown, hasRequestId: boolean): CallError {
+  if (thrown instanceof Error && thrown.name === "AbortError")
+    return { code: "UNREACHABLE", message: "the daemon does not answer any more", next: "", mayRepeat: false };
+  const { json, text } = failureOf(thrown, "blixard vm create");
+  const { code = "FAILED", message = text, next = null } = json?.error ?? {};
+  if (message.startsWith("this is a bug")) printError(text);
+  return { code, message, next: next ?? "", mayRepeat: hasRequestId && unknownOutcomes.includes(code) };
+}

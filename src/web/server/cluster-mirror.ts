@@ -1,0 +1,184 @@
+/** Keeps what the pages show. It follows the events, and polls the rest once for all tabs. */
+
+import { userErrorOf } from "../../cli/session/failure.ts";
+import type { ClusterEvent, NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
+import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+import { Repeater } from "./repeater.ts";
+import { WorkloadMirror } from "./workload-mirror.ts";
+
+/** Half of the time within which a page shows what the leader knows. */
+const statusMs = 1_000;
+const surveyMs = 2_000;
+/** The pause while no page is open. */
+const idleMs = 15_000;
+const memberMs = 5_000;
+/** An election is usually over before this time. */
+const electionMs = 2_000;
+const keptEvents = 4_096;
+/** Besides the voters, so many members are asked in each round. */
+const othersInRound = 8;
+
+export class ClusterMirror implements ClusterState {
+  readonly statuses = new Map<string, NodeStatusResponse | null>();
+  readonly silentSinceMs = new Map<string, number>();
+  readonly workloadMirror: WorkloadMirror;
+  workers: readonly WorkerView[] = [];
+  events: ClusterEvent[] = [];
+  isCheckOn = false;
+  lacksLeader = false;
+  lost: ClusterState["lost"] = null;
+  readonly #link: DaemonLink;
+  readonly #listeners = new Set<() => void>();
+  readonly #status = new Repeater();
+  readonly #survey = new Repeater();
+  #answeredMs = Date.now();
+  #polledMs = 0;
+  #leaderSeenMs = Date.now();
+  #useSeenMs = 0;
+  #rounds = 0;
+  #eventPlace = { since: 0, epoch: 0 };
+
+  constructor(link: DaemonLink, signal: AbortSignal) {
+    this.#link = link;
+    this.workloadMirror = new WorkloadMirror(link, this.changed, signal);
+    const pause = (ms: number) => (): number => (this.#listeners.size === 0 ? idleMs : ms);
+    this.#status.start(() => this.#pollStatus(), pause(statusMs), signal);
+    this.#survey.start(() => this.#askMembers(), pause(surveyMs), signal);
+    new Repeater().start(
+      () => this.#followEvents(),
+      () => statusMs / 4,
+      signal,
+    );
+  }
+
+  get own(): NodeStatusResponse {
+    return this.#link.status;
+  }
+
+  get workloads(): ClusterState["workloads"] {
+    return this.workloadMirror.lists;
+  }
+
+  get isRead(): boolean {
+    return this.workloadMirror.isRead && this.#polledMs > 0;
+  }
+
+  /** Whether the state is no older than it is while a page is open. */
+  get isFresh(): boolean {
+    return Date.now() - this.#polledMs < 2 * statusMs;
+  }
+
+  readonly changed = (): void => {
+    for (const listener of this.#listeners) listener();
+  };
+
+  /** Calls `listener` after each change, and after each poll. Returns the function that ends this. */
+  listen(listener: () => void): () => void {
+    if (this.#listeners.size === 0) for (const repeater of [this.#status, this.#survey]) repeater.wake();
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** A page shows what machines use. */
+  seeUse(): void {
+    this.#useSeenMs = Date.now();
+  }
+
+  async #pollStatus(): Promise<void> {
+    try {
+      await this.#link.refresh();
+      await this.#lookForLeader();
+      const { workers } = await this.#link.session.once((daemon, options) => daemon.worker.list({}, options));
+      if (this.lost !== null) this.workloadMirror.readAll();
+      this.#setWorkers(workers);
+      [this.lost, this.#answeredMs] = [null, Date.now()];
+    } catch (thrown) {
+      const error = userErrorOf(thrown);
+      if (error === null) throw thrown;
+      this.lost = { sinceMs: this.#answeredMs, reason: error.message };
+    } finally {
+      this.#polledMs = Date.now();
+      this.changed();
+    }
+  }
+
+  /** The daemon may be cut off from a majority that works on. */
+  async #lookForLeader(): Promise<void> {
+    const hasLeader = ({ groups }: NodeStatusResponse): boolean => (groups[0]?.leaderId ?? "") !== "";
+    const isLate = Date.now() - this.#leaderSeenMs > electionMs;
+    const isFound = hasLeader(this.own) || (isLate && (await this.#link.change(hasLeader)));
+    if (isFound) this.#leaderSeenMs = Date.now();
+    this.lacksLeader = !isFound && isLate;
+  }
+
+  #setWorkers(workers: readonly WorkerView[]): void {
+    const healths = (all: readonly WorkerView[]): string => all.map(({ health }) => health).join();
+    const before = healths(this.workers);
+    this.workers = workers.toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+    if (before !== "" && before !== healths(this.workers)) this.workloadMirror.readAll();
+    for (const node of this.silentSinceMs.keys())
+      if (!workers.some(({ nodeId, health }) => nodeId === node && health !== "healthy"))
+        this.silentSinceMs.delete(node);
+    for (const { nodeId, health, silentMs } of workers) {
+      if ((health !== "degraded" && health !== "failed") || this.silentSinceMs.has(nodeId)) continue;
+      // A leader counts only from its election on.
+      const failed = this.events.findLast((event) => event.kind === "worker" && event.nodeId === nodeId);
+      const failedMs = health === "failed" && failed?.what === "failed" ? failed.timeMs : Infinity;
+      this.silentSinceMs.set(nodeId, Math.min(failedMs, Date.now() - silentMs));
+    }
+  }
+
+  async #askMembers(): Promise<void> {
+    const members = membersOf(this);
+    for (const node of this.statuses.keys()) if (!members.some(({ id }) => id === node)) this.statuses.delete(node);
+    const turns = Math.ceil(members.length / othersInRound);
+    const turn = this.#rounds++ % turns;
+    const due = members.filter(
+      (member, at) => votes(member) || at % turns === turn || this.statuses.get(member.id)?.traceCheck,
+    );
+    const { session, signal } = this.#link;
+    const { checkOn } = await session.once((daemon, options) => daemon.cluster.clusterStatus({}, options));
+    this.isCheckOn = checkOn;
+    const withUse = Date.now() - this.#useSeenMs < 2 * surveyMs;
+    const ask = async (nodeId: string): Promise<void> => {
+      const status = await session
+        .once((daemon, options) => daemon.cluster.nodeStatus({ nodeId, withUse }, options), memberMs)
+        .catch(() => null);
+      // If the daemon itself has failed, nothing is known about the member.
+      if (status === null) await session.once((daemon, options) => daemon.cluster.identify({}, options), memberMs);
+      if (!signal.aborted && (status === null || status.nodeId === nodeId)) this.statuses.set(nodeId, status);
+    };
+    await Promise.all(due.map(({ id }) => ask(id)));
+    this.changed();
+  }
+
+  async #followEvents(): Promise<void> {
+    const { session, signal } = this.#link;
+    const request = { ...this.#eventPlace, follow: true };
+    try {
+      for await (const { index, epoch, events } of session.stream((daemon) =>
+        daemon.cluster.events(request, { signal }),
+      )) {
+        this.#eventPlace = { since: index, epoch };
+        this.events.push(...events);
+        if (this.events.length > keptEvents) this.events.splice(0, this.events.length - keptEvents);
+        for (const event of events) this.workloadMirror.hear(event);
+        if (events.length > 0) this.changed();
+      }
+    } catch (thrown) {
+      const { code = "", message = "" } = userErrorOf(thrown) ?? {};
+      if (code !== "COMPACTED" && code !== "WRONG_EPOCH") throw thrown;
+      // The message names the first index at which a reader can begin.
+      this.#eventPlace = { since: code === "COMPACTED" ? Number(/\d+$/.exec(message)?.[0] ?? 0) : 0, epoch: 0 };
+      if (code === "WRONG_EPOCH") this.#forgetEpoch();
+      this.workloadMirror.readAll();
+    }
+  }
+
+  /** After a recovery, the same indices stand for other entries. */
+  #forgetEpoch(): void {
+    this.events = [];
+    for (const list of Object.values(this.workloads)) for (const { view } of list.all) list.delete(view.name);
+  }
+}

@@ -1,0 +1,73 @@
+/** Reads the trace of one node through `Cluster.Trace`. Each reading continues where the last one has ended. */
+
+import { Readable } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
+import { createGunzip } from "node:zlib";
+import { UserError } from "../../errors.ts";
+import type { TraceLine } from "../../trace/event.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+
+/** A node that sends nothing for this time counts as silent. */
+const silenceMs = 10_000;
+
+export interface TraceStart {
+  readonly fromIndex?: number;
+  readonly afterSeq?: number;
+}
+
+export class NodeLines {
+  readonly #link: DaemonLink;
+  readonly #node: string;
+  #place: TraceStart & { readonly file?: string; readonly offset?: number };
+  #decoder = new StringDecoder();
+  /** The beginning of a line whose end is in the next piece. */
+  #rest = "";
+
+  constructor(link: DaemonLink, node: string, start: TraceStart) {
+    this.#link = link;
+    this.#node = node;
+    this.#place = start;
+  }
+
+  /** Passes on the lines that the node has written so far. If `take` returns false, the reading ends for good. */
+  async read(take: (line: TraceLine) => boolean, ended: AbortSignal): Promise<void> {
+    const silent = new AbortController();
+    const timer = setTimeout(() => silent.abort(), silenceMs);
+    const signal = AbortSignal.any([silent.signal, ended, this.#link.signal]);
+    const request = { node: this.#node, ...this.#place };
+    let pieces: Uint8Array[] = [];
+    try {
+      for await (const part of this.#link.session.stream((daemon) => daemon.cluster.trace(request, { signal }))) {
+        timer.refresh();
+        pieces.push(part.data);
+        if (part.continues) continue;
+        if (part.offset === 0) [this.#decoder, this.#rest] = [new StringDecoder(), ""];
+        for await (const bytes of Readable.from(pieces).pipe(createGunzip())) {
+          timer.refresh();
+          if (!this.#takeLines(bytes as Buffer, take)) return;
+        }
+        pieces = [];
+        this.#place = { file: part.file, offset: part.nextOffset };
+      }
+    } catch (error) {
+      if (!silent.signal.aborted) throw error;
+      throw new UserError("TIMEOUT", `the node has sent nothing for ${silenceMs / 1000} s`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #takeLines(bytes: Buffer, take: (line: TraceLine) => boolean): boolean {
+    const lines = (this.#rest + this.#decoder.write(bytes)).split("\n");
+    this.#rest = lines.pop() ?? "";
+    return lines.every((text) => take(parsed(text)));
+  }
+}
+
+function parsed(text: string): TraceLine {
+  try {
+    return JSON.parse(text) as TraceLine;
+  } catch {
+    throw new UserError("TRACE_INVALID", "a line of the trace is damaged; `blixard verify` names it");
+  }
+}

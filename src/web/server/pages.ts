@@ -1,0 +1,102 @@
+/** From the address of a page to its content. It also tells the mirrors what is in sight. */
+
+import { fullName, kindOf, shortName } from "../../workload-name.ts";
+import type { Kind, PageData, Update } from "../page-data.ts";
+import { nouns } from "../sentence.ts";
+import type { Landmark } from "../timeline/landmarks.ts";
+import { storyOf } from "../timeline/story.ts";
+import { type CheckState, checkState } from "../views/check-state.ts";
+import { kinds, mayTrace, type WebSettings } from "../views/cluster-state.ts";
+import { frameOf } from "../views/frame.ts";
+import { findPage, listPage, workersPage } from "../views/lists.ts";
+import { overviewPage, troubled } from "../views/overview.ts";
+import { decisionsPage, eventsPage, levelOf, messagesPage, type Reading } from "../views/timeline-page.ts";
+import { eventsAbout, workloadPage } from "../views/workload-page.ts";
+import type { ClusterMirror } from "./cluster-mirror.ts";
+import type { TraceReadings } from "./trace-readings.ts";
+
+/** So many rows of a page get their progress and advice. */
+const mostDetailed = 12;
+const readingTraces: PageData = { is: "loading", text: "Reading the traces of the nodes…" };
+
+export class Pages {
+  readonly #mirror: ClusterMirror;
+  readonly #traces: TraceReadings;
+  readonly #settings: WebSettings;
+
+  constructor(mirror: ClusterMirror, traces: TraceReadings, settings: WebSettings) {
+    this.#mirror = mirror;
+    this.#traces = traces;
+    this.#settings = settings;
+  }
+
+  update(address: URL): Update {
+    const check = checkState(this.#mirror);
+    return { frame: frameOf(this.#mirror, check, this.#settings), page: this.#page(address, check) };
+  }
+
+  #page({ pathname, searchParams: query }: URL, check: CheckState): PageData {
+    const mirror = this.#mirror;
+    if (!mirror.isRead) return { is: "loading", text: "Reading the VMs of the cluster…" };
+    const [, first, name, more] = pathname.split("/");
+    const kind = kinds.find((one) => `${one}s` === first);
+    if (kind !== undefined && more === undefined)
+      return name ? this.#workload(kind, name, check) : this.#list(kind, query);
+    if (pathname === "/timeline") return this.#timeline(query, check);
+    if (pathname === "/find") return findPage(mirror, query);
+    if (pathname !== "/" && pathname !== "/workers") return { is: "missing", text: "There is no such page" };
+    mirror.workloadMirror.seeList("vm");
+    if (pathname === "/workers") return (mirror.seeUse(), workersPage(mirror, query));
+    for (const { row } of troubled(mirror).slice(0, mostDetailed)) mirror.workloadMirror.see(row.kind, row.name);
+    return overviewPage(mirror);
+  }
+
+  #list(kind: Kind, query: URLSearchParams): PageData {
+    const { workloads, workloadMirror } = this.#mirror;
+    const page = listPage(workloads[kind], query);
+    workloadMirror.seeList(kind);
+    for (const { name } of page.rows.filter(({ state }) => state.tone === "wait").slice(0, mostDetailed))
+      workloadMirror.see(kind, name);
+    return page;
+  }
+
+  #workload(kind: Kind, name: string, check: CheckState): PageData {
+    const mirror = this.#mirror;
+    const workload = mirror.workloads[kind].get(name);
+    if (workload === undefined) return { is: "missing", text: `There is no ${nouns[kind]} ${name}` };
+    mirror.workloadMirror.see(kind, name);
+    const about = fullName(kind, name);
+    const read = mayTrace(mirror) ? this.#story(about) : null;
+    const story = read === null ? null : storyOf(about, read.items, check).timeline;
+    const snapshots = kind === "vm" && workload.view.diskMib > 0 ? mirror.workloadMirror.snapshotsOf(name) : [];
+    return workloadPage(mirror, workload, { story: story?.rows.length ? story : null, snapshots });
+  }
+
+  #timeline(query: URLSearchParams, check: CheckState): PageData {
+    const mirror = this.#mirror;
+    const about = query.get("about") ?? "";
+    const level = levelOf(mirror, query);
+    if (level === "events") return eventsPage(mirror, check, query);
+    if (level === "decisions") {
+      const read = this.#story(about);
+      return read === null ? readingTraces : decisionsPage(mirror, check, about, read);
+    }
+    const events = about === "" ? mirror.events : eventsAbout(mirror, kindOf(about), shortName(about));
+    const latest =
+      events.findLast(({ what }) => about === "" || what === "moved" || what === "created") ?? events.at(-1);
+    const read = this.#traces.section(query.get("at") || String(latest?.index ?? 1));
+    return read === null ? readingTraces : messagesPage(mirror, check, about, read);
+  }
+
+  /** The story begins with the oldest event that the cluster keeps about the workload, or with its last change. */
+  #story(about: string): Reading<Landmark> | null {
+    const [kind, name] = [kindOf(about), shortName(about)];
+    const events = eventsAbout(this.#mirror, kind, name);
+    const view = this.#mirror.workloads[kind].get(name)?.view;
+    const fromIndex = Math.min(events[0]?.index ?? Infinity, view?.changedIndex ?? Infinity);
+    if (fromIndex === Infinity) return { items: [], missing: new Map() };
+    const leaders = this.#mirror.events.filter((event) => event.kind === "leader");
+    const nodes = [...events, ...leaders].map(({ nodeId }) => nodeId);
+    return this.#traces.story(about, fromIndex, [...new Set([...nodes, view?.ownerId ?? "", view?.movingTo ?? ""])]);
+  }
+}

@@ -1,0 +1,144 @@
+/** Keeps the lists of VMs, services and tasks. It reads them once, and then what events name and what is in sight. */
+
+import { userErrorOf } from "../../cli/session/failure.ts";
+import { listWorkloads } from "../../cli/work/workload-list.ts";
+import type { ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
+import { fullName, kindOf, shortName } from "../../workload-name.ts";
+import type { Kind } from "../page-data.ts";
+import { workloadKindOf } from "../timeline/event-rows.ts";
+import { kinds } from "../views/cluster-state.ts";
+import { Workloads } from "../views/workloads.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+import { inParallel, Repeater } from "./repeater.ts";
+
+const pollMs = 2_000;
+/** A page names what it shows about every second. */
+const inSightMs = 4_000;
+/** A list up to this length is one request, which is cheaper than a request for each row in sight. */
+const shortList = 500;
+const mostSingleReads = 50;
+const requestsAtOnce = 8;
+/** No event names a new address of a guest, so long lists in sight are read again after this time. */
+const longListMs = 60_000;
+
+export class WorkloadMirror {
+  readonly lists = { vm: new Workloads("vm"), service: new Workloads("service"), task: new Workloads("task") };
+  isRead = false;
+  readonly #link: DaemonLink;
+  readonly #changed: () => void;
+  readonly #reader = new Repeater();
+  readonly #poller = new Repeater();
+  readonly #outdatedLists = new Set<Kind>(kinds);
+  /** By full name, as are the next ones. */
+  readonly #outdated = new Set<string>();
+  readonly #seenMs = new Map<string, number>();
+  readonly #snapshots = new Map<string, { seenMs: number; all: readonly SnapshotView[] }>();
+  readonly #listSeenMs = { vm: 0, service: 0, task: 0 };
+  readonly #listReadMs = { vm: 0, service: 0, task: 0 };
+
+  constructor(link: DaemonLink, changed: () => void, signal: AbortSignal) {
+    this.#link = link;
+    this.#changed = changed;
+    this.#reader.start(
+      () => this.#readOutdated(),
+      () => pollMs,
+      signal,
+    );
+    this.#poller.start(
+      () => this.#pollInSight(),
+      () => pollMs,
+      signal,
+    );
+  }
+
+  /** Notes what an event has changed. */
+  hear(event: ClusterEvent): void {
+    const kind = workloadKindOf(event);
+    // The state of a worker is a part of that of its VMs, and a new name does not say the former one.
+    if (event.kind === "worker" || event.what === "renamed") return this.readAll();
+    if (kind === null) return;
+    this.#outdated.add(fullName(kind, event.subject));
+    this.#reader.wake();
+  }
+
+  readAll(): void {
+    for (const kind of kinds) this.#outdatedLists.add(kind);
+    this.#reader.wake();
+  }
+
+  seeList(kind: Kind): void {
+    this.#listSeenMs[kind] = Date.now();
+  }
+
+  /** Only the answer about one workload has its progress and advice. */
+  see(kind: Kind, name: string): void {
+    if (!this.#seenMs.has(fullName(kind, name))) this.#poller.wake();
+    this.#seenMs.set(fullName(kind, name), Date.now());
+  }
+
+  snapshotsOf(vm: string): readonly SnapshotView[] {
+    const all = this.#snapshots.get(vm)?.all ?? [];
+    this.#snapshots.set(vm, { seenMs: Date.now(), all });
+    return all;
+  }
+
+  async #readOutdated(): Promise<void> {
+    for (const kind of kinds) {
+      const dueMs = this.lists[kind].all.length > shortList ? longListMs : pollMs;
+      const isDue = Date.now() - this.#listSeenMs[kind] < inSightMs && Date.now() - this.#listReadMs[kind] >= dueMs;
+      const named = [...this.#outdated].filter((name) => kindOf(name) === kind);
+      const isWhole = this.#outdatedLists.delete(kind) || isDue || named.length > mostSingleReads;
+      for (const name of named) this.#outdated.delete(name);
+      try {
+        await (isWhole ? this.#readList(kind) : inParallel(named, requestsAtOnce, (name) => this.#readOne(name)));
+      } catch (error) {
+        this.#outdatedLists.add(kind);
+        throw error;
+      }
+    }
+    if (!this.isRead) this.#changed();
+    this.isRead = true;
+  }
+
+  async #readList(kind: Kind): Promise<void> {
+    const { vms, freshness } = await listWorkloads(this.#link.session, kind, false);
+    const list = this.lists[kind];
+    const names = new Set(vms.map(({ name }) => name));
+    for (const { view } of list.all)
+      if (!names.has(view.name) && view.changedIndex <= (freshness?.appliedIndex ?? Infinity)) list.delete(view.name);
+    for (const view of vms) {
+      const hasBetter = this.#seenMs.has(fullName(kind, view.name));
+      if (!hasBetter || list.get(view.name)?.view.changedIndex !== view.changedIndex) list.set(view);
+    }
+    this.#listReadMs[kind] = Date.now();
+    this.#changed();
+  }
+
+  async #readOne(full: string): Promise<void> {
+    const [kind, name] = [kindOf(full), shortName(full)];
+    const before = this.lists[kind].get(name);
+    const { vm } = await this.#link.session
+      .once((daemon, options) => daemon[kind].get({ name }, options))
+      .catch((error: unknown) => (userErrorOf(error)?.code === "NOT_FOUND" ? { vm: null } : Promise.reject(error)));
+    const now = this.lists[kind].get(name);
+    // Another answer may have come meanwhile.
+    if (vm === null && now === before) this.lists[kind].delete(name);
+    if (vm !== null && (now !== undefined || before === undefined)) this.lists[kind].set(vm);
+    this.#changed();
+  }
+
+  async #pollInSight(): Promise<void> {
+    const isOld = (seenMs: number): boolean => Date.now() - seenMs > inSightMs;
+    for (const [name, seenMs] of this.#seenMs) if (isOld(seenMs)) this.#seenMs.delete(name);
+    for (const [name, { seenMs }] of this.#snapshots) if (isOld(seenMs)) this.#snapshots.delete(name);
+    await inParallel([...this.#seenMs.keys()].slice(0, mostSingleReads), requestsAtOnce, (name) => this.#readOne(name));
+    for (const name of [...this.#snapshots.keys()]) {
+      // A worker that does not answer cannot list them.
+      const listed = await this.#link.session
+        .once((daemon, options) => daemon.vm.listSnapshots({ name }, options), pollMs)
+        .catch(() => null);
+      const known = this.#snapshots.get(name);
+      if (known !== undefined && listed !== null) known.all = listed.snapshots;
+    }
+  }
+}

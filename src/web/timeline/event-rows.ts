@@ -1,0 +1,81 @@
+/** The level "Events", which needs no traces. */
+
+import type { ClusterEvent } from "../../transport/messages.generated.ts";
+import { fullName } from "../../workload-name.ts";
+import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
+import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
+import { type NodeStep, withLanes } from "./step-context.ts";
+
+type NameOf = (node: string) => string;
+
+/** What follows the subject, by the word of the event. `@` stands for its node. */
+const ofWorkloads: Readonly<Record<string, string>> = {
+  ...{ created: "is created on @", placed: "is placed on @", moved: "moves to @", deleted: "is deleted" },
+  ...{ pending: "waits for its start on @", starting: "starts on @", running: "runs on @", stopping: "stops" },
+  ...{ stopped: "has stopped", failed: "has failed", paused: "is paused", "paused-asked": "is to pause" },
+  ...{ "start-asked": "is to start", "stop-asked": "is to stop", "delete-asked": "is to be deleted" },
+  ...{ "disk-added": "gets a disk", "disk-grown": "gets a larger disk", "disk-given-up": "gives up its disk" },
+  ...{ "copy-placed": "gets a second copy", "copy-in-sync": "has its second copy in sync", stays: "stays on @" },
+  ...{ "copy-excluded": "runs without its second copy", "ended-twice": "may have run twice" },
+};
+const ofOthers: Readonly<Record<string, string>> = {
+  ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },
+  ...{ registered: "becomes a worker", joined: "joins the cluster", promoted: "votes", violation: "is violated" },
+  "asserted-off": "is said to be off",
+};
+const bad = ["failed", "violation", "ended-twice", "unhealthy"];
+/** Their texts repeat what the sentence says. */
+const complete = ["created", "moved", "registered", "joined", "promoted"];
+
+export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
+  return kind === "vm" || kind === "service" || kind === "task" ? kind : null;
+}
+
+export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
+  const { kind, what, subject, nodeId, text } = event;
+  if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
+  if (kind === "access") return say`${what} of ${bold(subject)}`;
+  if (kind === "cluster" && what === "initialized") return say`The cluster is created`;
+  const words = workloadKindOf(event) === null ? ofOthers : ofWorkloads;
+  const predicate = (words[what] ?? `is ${what.replaceAll("-", " ")}`).replace(
+    "@",
+    () => nameOf(nodeId) || "no worker",
+  );
+  const noun = ["vm", "worker", "member", "trace", "cluster"].includes(kind) ? "" : `${kind} `;
+  return say`${noun}${bold(subject)} ${predicate}${text === "" || complete.includes(what) ? "" : `: ${text}`}`;
+}
+
+/** `hasDetails`: the rows can be selected. `mayTrace`: the user may read traces. */
+export function eventRows(
+  events: readonly ClusterEvent[],
+  nameOf: NameOf,
+  { hasDetails = false, mayTrace = false } = {},
+): Timeline {
+  const rows = events.map((event): NodeStep => {
+    const { index, place, kind, what, nodeId, timeMs, by, text } = event;
+    const isReport = by === "@local" && ["starting", "running", "stopped", "failed", "paused"].includes(what);
+    const row = {
+      ...{ id: `${index}.${place}`, text: eventSentence(event, nameOf), isBad: bad.includes(what) },
+      ...{ node: nodeId || undefined, by: isReport ? undefined : by || undefined },
+      // An election has the time of an earlier entry.
+      timeMs: kind === "leader" || timeMs === 0 ? undefined : timeMs,
+    };
+    if (!hasDetails) return row;
+    const why = text === "" ? [] : [["Details", text] as const];
+    return { ...row, where: `entry ${index} of the log`, why, links: linksOf(event, mayTrace) };
+  });
+  return withLanes(rows, [], nameOf);
+}
+
+function linksOf(event: ClusterEvent, mayTrace: boolean): readonly Link[] {
+  const { subject, index } = event;
+  const kind = workloadKindOf(event);
+  const about = kind === null ? "" : fullName(kind, subject);
+  const decisions = timelineHref({ about, level: "decisions", step: `${index}:change` });
+  const messages = timelineHref({ about, level: "messages", at: String(index) });
+  return [
+    ...(kind === null || event.what === "deleted" ? [] : [{ label: `Open ${subject}`, href: hrefOf(kind, subject) }]),
+    ...(kind !== null && mayTrace ? [{ label: `All decisions about ${subject}`, href: decisions }] : []),
+    ...(mayTrace ? [{ label: "Every message around this entry", href: messages }] : []),
+  ];
+}

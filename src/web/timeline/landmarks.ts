@@ -1,0 +1,82 @@
+/** Reads the trace of one node line by line, and keeps the few lines that tell the story of one workload. */
+
+import type { TraceLine } from "../../trace/event.ts";
+
+/** The step of a leader that has decided entries, and the followers that had stored them. */
+export interface Commit {
+  readonly line: TraceLine;
+  readonly after: number;
+  readonly upTo: number;
+  readonly matched: ReadonlyMap<string, number>;
+}
+
+/** One start of a daemon. */
+export interface Incarnation {
+  readonly startMs: number;
+  /** The clock of the first line that has received a message. */
+  heardClock: number | null;
+}
+
+export interface Landmark {
+  readonly line: TraceLine;
+  readonly incarnation: Incarnation;
+  /** For `Apply`: the leader as this node knew it, and its own recent decisions if it led. */
+  readonly leader: string;
+  readonly commits: readonly Commit[];
+}
+
+/** `Apply` follows its decision within few steps. */
+const recentCommits = 16;
+const mostLandmarks = 20_000;
+
+export class Landmarks {
+  readonly all: Landmark[] = [];
+  /** The name in the header of the trace. */
+  name = "";
+  readonly #vm: string;
+  #incarnation: Incarnation & { readonly number: number } = { number: 0, startMs: 0, heardClock: null };
+  #leader = "";
+  #commitIndex = 0;
+  #commits: readonly Commit[] = [];
+  readonly #matched = new Map<string, number>();
+
+  /** `vm` is the full name of the workload. */
+  constructor(vm: string) {
+    this.#vm = vm;
+  }
+
+  add(line: TraceLine): void {
+    if (line.event === "Header") {
+      this.name = line.name;
+      if (line.incarnation !== this.#incarnation.number)
+        this.#incarnation = { number: line.incarnation, startMs: line.timeMs, heardClock: null };
+      return;
+    }
+    if ("from" in line) this.#incarnation.heardClock ??= line.clock;
+    this.#followConsensus(line);
+    if (!this.#concerns(line)) return;
+    this.all.push({ line, incarnation: this.#incarnation, leader: this.#leader, commits: this.#commits });
+    if (this.all.length > mostLandmarks) this.all.splice(0, mostLandmarks / 10);
+  }
+
+  #followConsensus(line: TraceLine): void {
+    if (!("role" in line)) return;
+    if (line.event === "BecomeLeader") this.#matched.clear();
+    if (line.event === "HandleAppendEntriesRequest" && line.success) this.#leader = line.from;
+    if (line.event === "HandleAppendEntriesResponse" && line.success)
+      this.#matched.set(line.from, Math.max(line.matchIndex, this.#matched.get(line.from) ?? 0));
+    if (line.role === "Leader") this.#leader = line.node;
+    if (line.event === "AdvanceCommitIndex") {
+      const commit = { line, after: this.#commitIndex, upTo: line.commitIndex, matched: new Map(this.#matched) };
+      this.#commits = [...this.#commits.slice(1 - recentCommits), commit];
+    }
+    this.#commitIndex = line.commitIndex;
+  }
+
+  #concerns(line: TraceLine): boolean {
+    if (line.event === "Apply")
+      return line.leaseChanges !== undefined || line.vmChanges.some(({ vm }) => vm === this.#vm);
+    if (line.event === "Restart") return line.incarnation > 1;
+    return "vm" in line ? line.vm === this.#vm : line.event === "ExpireLease" || line.event === "LoseLease";
+  }
+}

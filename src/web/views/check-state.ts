@@ -1,0 +1,57 @@
+/** What the checks of the traces have found. */
+
+import type { TraceCheck } from "../../transport/messages.generated.ts";
+import type { Frame } from "../page-data.ts";
+import { asSentence, counted } from "../sentence.ts";
+import type { StepContext, Violation } from "../timeline/step-context.ts";
+import { type ClusterState, namesIn } from "./cluster-state.ts";
+
+export interface CheckState extends StepContext {
+  readonly verdict: Frame["verdict"];
+  /** The check has accepted all lines up to its present place, without a gap. */
+  readonly isWhole: boolean;
+}
+
+/** A check that is further behind does not speak for the present. */
+const mostBehindMs = 60_000;
+
+export function checkState(state: ClusterState): CheckState {
+  const checks = [...state.statuses.values()].flatMap((status) => status?.traceCheck ?? []);
+  const check = checks.find((one) => one.state === "violation") ?? checks.find((one) => one.state === "following");
+  const violation = violationIn(state);
+  const nameOf = namesIn(state);
+  const common = {
+    ...{ nameOf, events: state.events, violation, isWhole: false },
+    checked: check === undefined ? null : new Map(check.nodes.map(({ node, seq }) => [node, seq])),
+  };
+  if (violation !== null || check?.state === "violation") {
+    const where =
+      violation && `${violation.law} is violated at line ${violation.seq} of the trace of ${nameOf(violation.node)}`;
+    const text = where === null ? asSentence(check?.detail ?? "") : `${where}: ${violation?.facts}.`;
+    return { ...common, verdict: { tone: "bad", word: "Violation", text } };
+  }
+  if (check === undefined)
+    return { ...common, verdict: { tone: "none", word: "Not checked", text: noCheck(state, checks) } };
+  const steps = `${counted(check.lines, "step")} of ${counted(check.nodes.length, "node")} are checked`;
+  const isCurrent = check.behindMs < mostBehindMs && !check.detail.includes("waiting for") && check.lines > 0;
+  const isWhole = !check.hasGaps;
+  const verdict: Frame["verdict"] =
+    isCurrent && isWhole
+      ? { tone: "good", word: "Verified", text: `${steps}.` }
+      : { tone: "none", word: "Partly checked", text: `${steps}; ${check.detail || "the check is behind"}.` };
+  return { ...common, verdict, isWhole };
+}
+
+function noCheck({ isCheckOn }: ClusterState, [check]: readonly TraceCheck[]): string {
+  if (check?.state === "failed") return `The check has ended, and starts again soon: ${check.detail}`;
+  if (check !== undefined) return "The check is starting.";
+  return isCheckOn
+    ? "No member checks the traces yet. One begins within two minutes after the start of its daemon."
+    : "Start the permanent check with `blixard cluster verify --on`";
+}
+
+function violationIn({ events }: ClusterState): Violation | null {
+  const event = events.findLast(({ kind, what }) => kind === "trace" && what === "violation");
+  const [, seq, facts = ""] = /^line (\d+) of its trace: (.*)$/s.exec(event?.text ?? "") ?? [];
+  return event === undefined ? null : { node: event.nodeId, seq: Number(seq ?? 0), law: event.subject, facts };
+}

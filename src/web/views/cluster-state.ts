@@ -1,0 +1,56 @@
+/** What the server knows about the cluster. All pages are computed from it. */
+
+import type { ClusterEvent, MemberStatus, NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
+import type { Kind } from "../page-data.ts";
+import type { Workloads } from "./workloads.ts";
+
+export interface ClusterState {
+  /** The status of the daemon that the server asks. */
+  readonly own: NodeStatusResponse;
+  /** The last answers of members, by id. Null: the member has not answered. */
+  readonly statuses: ReadonlyMap<string, NodeStatusResponse | null>;
+  readonly workers: readonly WorkerView[];
+  /** Since when workers do not answer the leader, by id. */
+  readonly silentSinceMs: ReadonlyMap<string, number>;
+  readonly workloads: Readonly<Record<Kind, Workloads>>;
+  readonly events: readonly ClusterEvent[];
+  readonly isCheckOn: boolean;
+  /** The lists have been read once. */
+  readonly isRead: boolean;
+  /** No leader is known, and that is more than an election. */
+  readonly lacksLeader: boolean;
+  /** Since when no daemon answers, and why. */
+  readonly lost: { readonly sinceMs: number; readonly reason: string } | null;
+}
+
+/** How the user has started the server. */
+export interface WebSettings {
+  readonly isReadOnly: boolean;
+  readonly context: string | null;
+  readonly commandFlags: readonly string[];
+}
+
+export const kinds: readonly Kind[] = ["vm", "service", "task"];
+
+export function membersOf({ own }: Pick<ClusterState, "own">): readonly MemberStatus[] {
+  return own.groups[0]?.members ?? [];
+}
+
+export const votes = ({ role }: MemberStatus): boolean => role.startsWith("voter");
+
+/** Returns a function that gives the name of a node, and any other text unchanged. */
+export function namesIn(state: ClusterState): (node: string) => string {
+  const names = new Map([
+    ...state.events.filter(({ kind }) => kind === "member").map(({ nodeId, subject }) => [nodeId, subject] as const),
+    ...state.workers.map(({ nodeId, name }) => [nodeId, name] as const),
+    ...membersOf(state).map(({ id, name }) => [id, name] as const),
+  ]);
+  return (node) => names.get(node) ?? node;
+}
+
+/** Returns the members that do not answer the daemon, or the leader. */
+export function silentMembers(state: ClusterState): readonly MemberStatus[] {
+  return membersOf(state).filter(({ id }) => state.statuses.get(id) === null || state.silentSinceMs.has(id));
+}
+
+export const mayTrace = ({ own }: ClusterState): boolean => own.caller?.role !== "viewer";

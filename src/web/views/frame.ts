@@ -1,0 +1,73 @@
+/** What concerns all pages: whether their content can be trusted, and what the user can do. */
+
+import type { Frame } from "../page-data.ts";
+import { bold, counted, listed, say, timelineHref } from "../sentence.ts";
+import { stepId } from "../timeline/step-context.ts";
+import type { CheckState } from "./check-state.ts";
+import { type ClusterState, mayTrace, membersOf, silentMembers, votes, type WebSettings } from "./cluster-state.ts";
+import { isStuck } from "./workloads.ts";
+
+export function frameOf(state: ClusterState, check: CheckState, settings: WebSettings): Frame {
+  return {
+    cluster: settings.context ?? state.own.clusterId,
+    commandFlags: settings.commandFlags,
+    summary: summaryOf(state, check),
+    verdict: check.verdict,
+    notices: [...connectionNotices(state), ...violationNotices(state, check)],
+    refusals: refusalsOf(state, settings),
+  };
+}
+
+function summaryOf(state: ClusterState, { verdict }: CheckState): string {
+  if (state.lost !== null) return "No connection";
+  if (state.lacksLeader) return "No leader";
+  if (verdict.tone === "bad") return "Violation";
+  const { all } = state.workloads.vm;
+  const [waiting, failed] = [all.filter(isStuck).length, all.filter(({ group }) => group === "failed").length];
+  if (waiting > 0) return `${counted(waiting, "VM")} ${waiting === 1 ? "waits" : "wait"}`;
+  if (failed > 0) return `${counted(failed, "VM")} failed`;
+  const silent = silentMembers(state).map(({ name }) => name);
+  return silent.length === 0 ? "" : `${listed(silent)} ${silent.length === 1 ? "is" : "are"} silent`;
+}
+
+function connectionNotices(state: ClusterState): Frame["notices"] {
+  const { own, lost, lacksLeader } = state;
+  if (lost !== null) {
+    const others = membersOf(state).flatMap(({ id, name }) => (id === own.nodeId ? [] : name));
+    const next = others.length === 0 ? "Start its daemon." : `Trying ${listed(others)}…`;
+    const since = say`${bold("No connection")} to ${own.name} since ${{ timeMs: lost.sinceMs }}`;
+    return [{ text: say`${since}. You see the state of that moment. ${next} (${lost.reason})` }];
+  }
+  if (!lacksLeader) return [];
+  const voters = membersOf(state).filter(votes).length;
+  const silent = silentMembers(state).filter(votes);
+  const answering = voters - silent.length;
+  const lacksQuorum = answering * 2 <= voters;
+  const why = lacksQuorum
+    ? `${answering} of ${voters} nodes ${answering === 1 ? "answers" : "answer"}`
+    : "there is no leader";
+  const names = silent.map(({ name }) => name);
+  const next = lacksQuorum ? `Start ${listed(names, "or")}.` : "Look at the network between the nodes.";
+  const vms = "VMs end with their leases, by default within 20 s; those that are bound to their worker run on.";
+  return [{ text: say`${bold("Nothing can be changed:")} ${why}. ${vms} ${next}` }];
+}
+
+function violationNotices(state: ClusterState, { verdict, violation }: CheckState): Frame["notices"] {
+  if (verdict.tone !== "bad") return [];
+  const text = say`${bold("Violation:")} ${verdict.text} The cluster works on. Keep the trace files.`;
+  if (violation === null || !mayTrace(state)) return [{ text }];
+  return [{ text, link: { label: "Show the step", href: timelineHref({ level: "messages", at: stepId(violation) }) } }];
+}
+
+function refusalsOf({ own, lost, lacksLeader }: ClusterState, { isReadOnly }: WebSettings): Frame["refusals"] {
+  const role = own.caller?.role ?? "admin";
+  const needs = (what: string, needed: string): string =>
+    `You are ${role} in this cluster. To ${what}, you need the role ${needed}.`;
+  const closed = isReadOnly ? "This page was started with --read-only." : lost === null ? "" : "No daemon answers.";
+  const stopped = lacksLeader ? "Nothing can be changed without a leader." : "";
+  return {
+    change: closed || (role === "viewer" ? needs("change it", "operator") : stopped),
+    type: closed || (role === "viewer" ? needs("type", "operator") : ""),
+    admin: closed || (role === "admin" ? stopped : needs("add nodes", "admin")),
+  };
+}

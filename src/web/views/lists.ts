@@ -1,0 +1,77 @@
+/** Lists and the search. The browser gets one page of rows, however many there are. */
+
+import type { FindPage, Group, ListPage, Paging, WorkersPage } from "../page-data.ts";
+import { plainText } from "../sentence.ts";
+import { eventRows, eventSentence } from "../timeline/event-rows.ts";
+import { type ClusterState, kinds, namesIn } from "./cluster-state.ts";
+import { workerRows } from "./worker-rows.ts";
+import type { Workload, Workloads } from "./workloads.ts";
+
+const pageSize = 100;
+const mostFound = 20;
+const groups: readonly Group[] = ["failed", "waiting", "running", "stopped"];
+
+/** Equal rows keep the order of their names. */
+const orders = new Map<string, (a: Workload, b: Workload) => number>([
+  ["state", (a, b) => groups.indexOf(a.group) - groups.indexOf(b.group)],
+  ["worker", ({ row: a }, { row: b }) => (a.worker === b.worker ? 0 : a.worker < b.worker ? -1 : 1)],
+  ["cpus", (a, b) => b.view.cpus - a.view.cpus],
+  ["memory", (a, b) => b.view.memoryMib - a.view.memoryMib],
+  ["disk", (a, b) => b.view.diskMib - a.view.diskMib],
+]);
+
+export function listPage({ kind, all }: Workloads, query: URLSearchParams): ListPage {
+  const counts = { all: all.length, running: 0, waiting: 0, failed: 0, stopped: 0 };
+  for (const { group } of all) counts[group] += 1;
+  const wanted = query.get("state");
+  const matches = matcher(query);
+  const chosen = all.filter(({ group, words }) => (wanted === null || group === wanted) && matches(words));
+  const order = orders.get(query.get("sort") ?? "");
+  if (order !== undefined) chosen.sort(order);
+  const paging = pagingOf(chosen.length, query);
+  return {
+    is: "list",
+    kind,
+    counts,
+    paging,
+    rows: chosen.slice(paging.from, paging.from + pageSize).map(({ row }) => row),
+  };
+}
+
+export function workersPage(state: ClusterState, query: URLSearchParams): WorkersPage {
+  const paging = pagingOf(state.workers.length, query);
+  const workers = workerRows(state, state.workers.slice(paging.from, paging.from + pageSize));
+  return { is: "workers", workers, paging, seed: state.own.address };
+}
+
+export function findPage(state: ClusterState, query: URLSearchParams): FindPage {
+  const matches = matcher(query);
+  const nameOf = namesIn(state);
+  const found = kinds.flatMap((kind) => state.workloads[kind].all.filter(({ words }) => matches(words)));
+  const isExact = ({ view }: Workload): number => Number(view.name === query.get("q")?.trim());
+  const events = state.events.filter((event) => matches(plainText(eventSentence(event, nameOf)).toLowerCase()));
+  return {
+    is: "find",
+    rows: found
+      .sort((a, b) => isExact(b) - isExact(a))
+      .slice(0, mostFound)
+      .map(({ row }) => row),
+    total: found.length,
+    workers: state.workers
+      .filter(({ name, labels }) => matches([name, ...labels].join("\n").toLowerCase()))
+      .slice(0, mostFound)
+      .map(({ name }) => name),
+    events: eventRows(events.slice(-mostFound), nameOf),
+  };
+}
+
+/** A text matches if it contains all words of the query. */
+function matcher(query: URLSearchParams): (text: string) => boolean {
+  const words = (query.get("q") ?? "").toLowerCase().split(/\s+/).filter(Boolean);
+  return (text) => words.every((word) => text.includes(word));
+}
+
+function pagingOf(total: number, query: URLSearchParams): Paging {
+  const asked = Math.max(0, Math.min(total - 1, Number(query.get("from")) || 0));
+  return { from: Math.floor(asked / pageSize) * pageSize, size: pageSize, total };
+}

@@ -1,0 +1,185 @@
+/** The first page: whether all is well, and what to do if not. */
+
+import { formatMebibytes } from "../../cli/flags/size.ts";
+import type { Need, OverviewPage } from "../page-data.ts";
+import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
+import { eventRows } from "../timeline/event-rows.ts";
+import { type ClusterState, membersOf, namesIn, silentMembers, votes } from "./cluster-state.ts";
+import { workerRows } from "./worker-rows.ts";
+import { canStartWithoutDisk, isStuck, type Workload } from "./workloads.ts";
+
+const mostWorkers = 20;
+const mostNeeds = 6;
+const latestEvents = 7;
+const notableKinds = ["vm", "service", "worker", "member", "leader", "trace"];
+
+export function overviewPage(state: ClusterState): OverviewPage {
+  const { workers, silentSinceMs } = state;
+  const silentFirst = workers.toSorted(
+    (a, b) => Number(silentSinceMs.has(b.nodeId)) - Number(silentSinceMs.has(a.nodeId)),
+  );
+  const events = state.events.filter(
+    ({ kind, what }) => notableKinds.includes(kind) && !["pending", "starting"].includes(what),
+  );
+  return {
+    is: "overview",
+    ...headOf(state),
+    hasVms: state.workloads.vm.all.length > 0,
+    needs: [...nodeNeeds(state), ...workloadNeeds(state)],
+    workers: workerRows(state, workers.length > mostWorkers ? silentFirst.slice(0, mostWorkers) : workers),
+    moreWorkers: Math.max(0, workers.length - mostWorkers),
+    lately: eventRows(events.slice(-latestEvents), namesIn(state)),
+  };
+}
+
+/** Returns the VMs and services that need the user. */
+export function troubled({ workloads }: ClusterState): readonly Workload[] {
+  const lacksCopy = ({ group, details }: Workload): boolean =>
+    group === "running" && details.secondCopy !== undefined && details.secondCopy.state !== "in-sync";
+  return [workloads.vm, workloads.service].flatMap(({ all }) =>
+    all.filter((one) => isStuck(one) || one.row.state.tone === "bad" || lacksCopy(one)),
+  );
+}
+
+function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
+  const { all } = state.workloads.vm;
+  if (all.length === 0) return { headline: "No VM yet", lead: roomText(state) };
+  const wanted = all.filter(({ group }) => group !== "stopped");
+  const running = wanted.filter(({ row }) => row.state.word === "running").length;
+  const stopped = all.length - wanted.length;
+  const headline = headlineOf(state, wanted, running);
+  const others =
+    running === 0 || / runs?$/.test(headline) ? "" : `${digits(running)} ${running === 1 ? "runs" : "run"}.`;
+  const idle = stopped === 0 ? "" : `${counted(stopped, "VM")} ${stopped === 1 ? "is" : "are"} stopped.`;
+  const lead = [others, idle, riskText(state, wanted)].filter(Boolean).join(" ");
+  // Without a leader nobody knows whether the workers still answer.
+  if (state.lacksLeader)
+    return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
+  return { headline, lead };
+}
+
+function headlineOf(state: ClusterState, wanted: readonly Workload[], running: number): string {
+  const part = (count: number, one: string, many: string): string =>
+    `${digits(count)} of ${counted(wanted.length, "VM")} ${count === 1 ? one : many}`;
+  const isSilent = ({ view }: Workload): boolean => state.silentSinceMs.has(view.ownerId);
+  const stuck = wanted.filter((one) => isStuck(one) || (isSilent(one) && one.group !== "failed"));
+  if (stuck.length > 0) {
+    const owners = [...new Set(stuck.map(({ view }) => view.ownerName))];
+    return `${part(stuck.length, "waits", "wait")}${stuck.every(isSilent) ? ` for ${listed(owners)}` : ""}`;
+  }
+  const count = (word: string): number => wanted.filter(({ row }) => row.state.word === word).length;
+  if (count("failed") > 0) return part(count("failed"), "has failed", "have failed");
+  if (count("unhealthy") > 0) return part(count("unhealthy"), "is unhealthy", "are unhealthy");
+  if (wanted.length === 0) return "No VM runs";
+  if (running < wanted.length) return part(running, "runs", "run");
+  return running === 1
+    ? `${wanted[0]?.view.name} runs`
+    : running === 2
+      ? "Both VMs run"
+      : `All ${digits(running)} VMs run`;
+}
+
+function roomText({ workers }: ClusterState): string {
+  const ready = workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
+  if (workers.length === 0) return "No node takes VMs yet. Run `blixard worker register` on one.";
+  const memory = formatMebibytes(ready.reduce((sum, { freeMemoryMib }) => sum + freeMemoryMib, 0));
+  return `${counted(ready.length, "worker")} ${ready.length === 1 ? "is" : "are"} ready, with ${memory} of memory for VMs.`;
+}
+
+/** Says what the next failure would mean. */
+function riskText(state: ClusterState, wanted: readonly Workload[]): string {
+  const voters = membersOf(state).filter(votes).length;
+  const silent = silentMembers(state).filter(votes).length;
+  if ((voters - silent - 1) * 2 <= voters)
+    return `If ${silent > 0 ? "one more" : "a"} node fails, nothing can be changed until it is back.`;
+  const ready = state.workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
+  const needed = new Map(ready.map(({ nodeId }) => [nodeId, { cpus: 0, memoryMib: 0 }]));
+  for (const { view } of wanted) {
+    const need = view.diskMib === 0 ? needed.get(view.ownerId) : undefined;
+    if (need !== undefined)
+      Object.assign(need, { cpus: need.cpus + view.cpus, memoryMib: need.memoryMib + view.memoryMib });
+  }
+  const [cpus = 0, memoryMib = 0] = (["freeCpus", "freeMemoryMib"] as const).map((key) =>
+    ready.reduce((sum, one) => sum + one[key], 0),
+  );
+  const tooFull = ready.filter(({ nodeId, freeCpus, freeMemoryMib }) => {
+    const need = needed.get(nodeId) ?? { cpus: 0, memoryMib: 0 };
+    return need.cpus > cpus - freeCpus || need.memoryMib > memoryMib - freeMemoryMib;
+  });
+  if (tooFull.length > 0)
+    return `If ${listed(
+      tooFull.map(({ name }) => name),
+      "or",
+    )} fails, the others lack room for its VMs.`;
+  if (ready.length < 2) return "";
+  return `If one of the ${ready.length} workers fails, the others have memory and CPUs for its VMs without a disk.`;
+}
+
+function nodeNeeds(state: ClusterState): readonly Need[] {
+  const silent = silentMembers(state).map(({ id, name }): Need => {
+    const sinceMs = state.silentSinceMs.get(id);
+    const failed = state.events.findLast(
+      ({ kind, what, nodeId }) => kind === "worker" && what === "failed" && nodeId === id,
+    );
+    const isRecent =
+      failed !== undefined && state.workers.some(({ nodeId, health }) => nodeId === id && health === "failed");
+    const moves = state.events.filter(
+      ({ index, what, text }) => isRecent && index >= failed.index && what === "moved" && text.includes(id),
+    );
+    const targets = listed([...new Set(moves.map(({ nodeId }) => nodeId))].map(namesIn(state)));
+    const moved =
+      moves.length === 0
+        ? ""
+        : ` ${digits(moves.length)} of its VMs ${moves.length === 1 ? "has" : "have"} moved to ${targets}.`;
+    return {
+      tone: "bad",
+      text:
+        sinceMs === undefined
+          ? say`${bold(name)} does not answer`
+          : say`${bold(name)} has not answered since ${{ timeMs: sinceMs }}`,
+      advice: `Look at its machine, its network and its daemon.${moved}`,
+      link: { label: "What happened", href: "/timeline" },
+    };
+  });
+  const draining = state.workers
+    .filter(({ staying }) => staying.length > 0)
+    .map(({ name, staying }): Need => ({
+      ...{ tone: "wait", text: say`The drain of ${bold(name)} waits`, advice: asSentence(staying[0]?.reason ?? "") },
+      link: { label: "Workers", href: "/workers" },
+    }));
+  return limited([...silent, ...draining], silent.length + draining.length, "/workers");
+}
+
+function workloadNeeds(state: ClusterState): readonly Need[] {
+  const all = troubled(state);
+  const needs = all.slice(0, mostNeeds).map((one): Need => {
+    const { kind, name, state: shown } = one.row;
+    const link = { label: "Open", href: hrefOf(kind, name) };
+    const advice = asSentence(one.view.advice);
+    if (shown.tone === "good")
+      return {
+        tone: "wait",
+        text: say`${bold(name)} runs without a second copy in sync`,
+        advice: asSentence(one.view.doing),
+        link,
+      };
+    const verb = shown.word === "failed" ? "has" : "is";
+    const predicate = shown.reason.startsWith("waits")
+      ? shown.reason
+      : `${verb} ${shown.word}${shown.reason && `: ${shown.reason}`}`;
+    const text = say`${kind === "vm" ? "" : `${kind} `}${bold(name)} ${predicate}`;
+    return { tone: shown.tone, text, advice, link, ...(canStartWithoutDisk(one) ? { withoutDisk: name } : {}) };
+  });
+  return limited(needs, all.length, "/vms?sort=state");
+}
+
+function limited(needs: readonly Need[], count: number, href: string): readonly Need[] {
+  if (count <= mostNeeds) return needs;
+  const more: Need = {
+    tone: "wait",
+    text: say`${digits(count - mostNeeds)} more`,
+    advice: "",
+    link: { label: "Show all", href },
+  };
+  return [...needs.slice(0, mostNeeds), more];
+}

@@ -1,0 +1,80 @@
+/** Workers with their room. Bars show reservations, because these decide where a VM fits. */
+
+import { formatBytes, formatMebibytes } from "../../cli/flags/size.ts";
+import type { WorkerView } from "../../transport/messages.generated.ts";
+import type { State, WorkerRow } from "../page-data.ts";
+import { digits, hrefOf, listed } from "../sentence.ts";
+import { type ClusterState, kinds, membersOf, votes } from "./cluster-state.ts";
+import type { Workload } from "./workloads.ts";
+
+/** Smaller VMs share one block. */
+const mostBlocks = 24;
+
+export function workerRows(state: ClusterState, shown: readonly WorkerView[]): readonly WorkerRow[] {
+  const owned = new Map(shown.map(({ nodeId }) => [nodeId, [] as Workload[]]));
+  for (const kind of kinds) for (const one of state.workloads[kind].all) owned.get(one.view.ownerId)?.push(one);
+  const largest = Math.max(1, ...state.workers.map(({ memoryMib }) => memoryMib));
+  return shown.map((worker) => {
+    const { nodeId, name, labels, cpus, memoryMib, freeMemoryMib, freeCpus, freeDiskMib } = worker;
+    const workloads = owned.get(nodeId) ?? [];
+    const isSilent = state.silentSinceMs.has(nodeId);
+    const use = state.statuses.get(nodeId)?.use;
+    const free = {
+      memory: formatMebibytes(freeMemoryMib),
+      cpus: `${freeCpus} of ${cpus}`,
+      disk: formatMebibytes(freeDiskMib),
+    };
+    return {
+      ...{ name, isSilent, state: stateOf(worker, isSilent), role: roleOf(state, nodeId), labels: labels.join(", ") },
+      use: use
+        ? `the machine uses ${formatBytes(use.memoryBytes - use.freeMemoryBytes)} of ${formatBytes(use.memoryBytes)}`
+        : "",
+      share: memoryMib / largest,
+      blocks: blocksOf(worker, workloads, isSilent),
+      free: isSilent ? { memory: "", cpus: "", disk: "" } : free,
+      isDraining: worker.admin !== "active",
+      bound: listed(workloads.filter(({ details }) => details.failover === "never").map(({ view }) => view.name)),
+    };
+  });
+}
+
+function stateOf({ health, silentMs, admin, vms, staying }: WorkerView, isSilent: boolean): State {
+  const reason = admin === "active" ? "" : staying[0]?.reason || (vms === 0 ? "" : `${digits(vms)} still to move`);
+  if (isSilent) {
+    const time = silentMs < 120_000 ? `${Math.round(silentMs / 1000)} s` : `${Math.round(silentMs / 60_000)} min`;
+    return {
+      word: health === "unknown" ? "silent" : `silent for ${time}`,
+      tone: health === "degraded" ? "wait" : "bad",
+      reason,
+    };
+  }
+  if (admin !== "active")
+    return vms === 0 ? { word: "drained", tone: "", reason } : { word: "draining", tone: "wait", reason };
+  if (health === "healthy") return { word: health, tone: "good", reason };
+  return { word: "unknown", tone: "wait", reason: "no leader says how it is" };
+}
+
+function roleOf(state: ClusterState, node: string): string {
+  if (state.own.groups[0]?.leaderId === node) return "leads the cluster";
+  const member = membersOf(state).find(({ id }) => id === node);
+  return member === undefined ? "is no member" : votes(member) ? "votes" : "does not vote";
+}
+
+function blocksOf(worker: WorkerView, workloads: readonly Workload[], isSilent: boolean): WorkerRow["blocks"] {
+  const { name, memoryMib, freeMemoryMib } = worker;
+  const reserving = workloads.filter(
+    ({ group, view }) => (group === "running" || group === "waiting") && view.memoryMib > 0,
+  );
+  const largest = reserving.sort((a, b) => b.view.memoryMib - a.view.memoryMib).slice(0, mostBlocks);
+  const blocks = largest.map(({ view, row, group }) => ({
+    ...{ label: view.name, href: hrefOf(row.kind, view.name), share: view.memoryMib / memoryMib },
+    title: `${view.name}: ${row.memory}${group === "running" ? "" : `, ${row.state.word}`}`,
+    waits: isSilent || group === "waiting",
+  }));
+  const restMib = memoryMib - freeMemoryMib - largest.reduce((sum, { view }) => sum + view.memoryMib, 0);
+  if (restMib <= 0) return blocks;
+  const more = reserving.length - largest.length;
+  const label = more === 0 ? "reserved" : `${digits(more)} more`;
+  const title = `${label}: ${formatMebibytes(restMib)}`;
+  return [...blocks, { label, title, href: `/vms?q=${name}`, share: restMib / memoryMib, waits: isSilent }];
+}

@@ -1,0 +1,112 @@
+/** The VMs, services or tasks of the cluster. What lists need of each is computed once, when it changes. */
+
+import { formatPublishedPort } from "../../cli/flags/published-port.ts";
+import { formatMebibytes } from "../../cli/flags/size.ts";
+import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
+import { userAddress } from "../../nic.ts";
+import type { SettingDetails } from "../../node/services/setting-details.ts";
+import type { VmView } from "../../transport/messages.generated.ts";
+import type { Group, Kind, ListRow, State } from "../page-data.ts";
+
+export interface Details extends SettingDetails {
+  readonly state?: string;
+  readonly waiting?: string;
+  readonly health?: string;
+  readonly healthDetail?: string;
+  readonly addresses?: readonly string[];
+  readonly moving?: boolean;
+  readonly createdIndex?: number;
+  readonly secondCopy?: { readonly worker: string; readonly state: string };
+}
+
+export interface Workload {
+  readonly view: VmView;
+  readonly details: Details;
+  readonly group: Group;
+  readonly row: ListRow;
+  /** The texts that a filter compares, in lower case. */
+  readonly words: string;
+}
+
+export class Workloads {
+  readonly kind: Kind;
+  readonly #byName = new Map<string, Workload>();
+  #sorted: Workload[] | null = null;
+
+  constructor(kind: Kind) {
+    this.kind = kind;
+  }
+
+  /** Sorted by name. */
+  get all(): readonly Workload[] {
+    return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.view.name < b.view.name ? -1 : 1)));
+  }
+
+  get(name: string): Workload | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** Ignores a view that is older than the one that it has: answers may overtake each other. */
+  set(view: VmView): void {
+    const known = this.#byName.get(view.name);
+    if (known !== undefined && (known.view.changedIndex > view.changedIndex || isSame(known.view, view))) return;
+    const workload = workloadOf(this.kind, view);
+    this.#byName.set(view.name, workload);
+    if (known === undefined) this.#sorted = null;
+    else if (this.#sorted !== null) this.#sorted[this.#sorted.indexOf(known)] = workload;
+  }
+
+  delete(name: string): void {
+    if (this.#byName.delete(name)) this.#sorted = null;
+  }
+}
+
+const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice"] as const;
+const isSame = (one: VmView, other: VmView): boolean => fields.every((field) => one[field] === other[field]);
+
+function workloadOf(kind: Kind, view: VmView): Workload {
+  const details = detailsIn<Details>(view) ?? {};
+  const { name, ownerName: worker, cpus, memoryMib, diskMib } = view;
+  const { publish = [], addresses = [], labels = [], project = "", description = "" } = details;
+  // One that was never started is pending for its worker.
+  const observed = view.observed === "pending" && view.desired === "stopped" ? "stopped" : view.observed;
+  const word = kind === "task" ? (details.state ?? observed) : observed;
+  const group = groupOf(word);
+  const state = stateOf(word, group, view, details);
+  const reachedAt = [
+    ...publish.map((port) => formatPublishedPort(port).replace(/:\d+$/, "")),
+    ...addresses.filter((address) => address !== userAddress),
+  ].join(", ");
+  const isOver = group === "stopped" || group === "failed";
+  const action = kind !== "task" && isOver ? "start" : kind !== "vm" ? "output" : word === "running" ? "console" : null;
+  const sizes = { memory: formatMebibytes(memoryMib), disk: diskMib === 0 ? "" : formatMebibytes(diskMib) };
+  return {
+    ...{ view, details, group },
+    row: { kind, name, state, worker, reachedAt, cpus, ...sizes, action },
+    words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
+  };
+}
+
+function groupOf(word: string): Group {
+  if (word === "running" || word === "paused") return "running";
+  if (word === "failed" || word === "timed-out") return "failed";
+  return ["stopped", "completed", "cancelled"].includes(word) ? "stopped" : "waiting";
+}
+
+function stateOf(word: string, group: Group, view: VmView, details: Details): State {
+  const { waiting, health, healthDetail = "", moving } = details;
+  if (word === "running" && health === "unhealthy") return { word: health, tone: "bad", reason: healthDetail };
+  const tone =
+    word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
+  const ended = group === "failed" ? (exitText(view.exit) ?? "") : "";
+  const reason = waiting || view.doing || view.failure || ended || (moving === true ? "moves to another worker" : "");
+  return { word, tone, reason };
+}
+
+/** Whether it should run, and cannot start by itself now. */
+export function isStuck({ view, row }: Workload): boolean {
+  return ["waiting", "unreachable", "unknown"].includes(row.state.word) && view.desired !== "deleted";
+}
+
+/** The daemon names the flag in its advice exactly when the flag would help. */
+export const canStartWithoutDisk = ({ view }: Workload): boolean => view.advice.includes("--accept-data-loss");

@@ -1,0 +1,144 @@
+/** Debian's Chromium, and `blixard web` as a process of its own. */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import type { Browser, Locator, Page } from "playwright-core";
+import { programFile } from "./program.ts";
+
+/** Without them, Chromium connects to its maker. */
+const offline = [
+  ...["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync"],
+  ...["--disable-background-networking", "--disable-component-update"],
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+];
+export const patienceMs = 180_000;
+
+export async function launchBrowser(): Promise<Browser> {
+  const { chromium } = await import("playwright-core");
+  const executablePath = (process.env["PATH"] ?? "")
+    .split(":")
+    .map((directory) => join(directory, "chromium"))
+    .find((path) => existsSync(path));
+  if (executablePath === undefined) throw new Error("chromium is not installed");
+  return chromium.launch({ executablePath, args: offline, timeout: patienceMs });
+}
+
+export interface Web {
+  readonly url: string;
+  readonly pid: number;
+  readonly stderr: () => string;
+  /** Resolves to the exit status. */
+  readonly stop: () => Promise<number | null>;
+}
+
+/** The process works in `directory`, so it ends with the run. */
+export async function startWebCommand(directory: string, flags: readonly string[], environment = {}): Promise<Web> {
+  const child = spawn(programFile, ["web", ...flags], { cwd: directory, env: { ...process.env, ...environment } });
+  let stderr = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
+  const ended = once(child, "close").then(([status]) => status as number | null);
+  for await (const url of createInterface(child.stdout))
+    return { url, pid: child.pid ?? 0, stderr: () => stderr, stop: () => (child.kill("SIGINT"), ended) };
+  throw new Error(`blixard web has ended with ${await ended}: ${stderr}`);
+}
+
+export interface Look {
+  readonly width: number;
+  readonly colorScheme: "light" | "dark";
+}
+
+/** A tab that is used by keyboard only. */
+export class Tab {
+  readonly page: Page;
+  /** Errors in the console of the browser. Violations of the content security policy are among them. */
+  readonly errors: string[] = [];
+
+  static async open(browser: Browser, url: string, { width, colorScheme }: Look): Promise<Tab> {
+    const context = await browser.newContext({ viewport: { width, height: 800 }, colorScheme, timezoneId: "UTC" });
+    const tab = new Tab(await context.newPage());
+    await tab.page.goto(url);
+    return tab;
+  }
+
+  private constructor(page: Page) {
+    this.page = page;
+    page.setDefaultTimeout(patienceMs);
+    page.on("console", (message) => void (message.type() === "error" && this.errors.push(message.text())));
+    page.on("pageerror", (error) => this.errors.push(String(error.stack)));
+    page.on(
+      "dialog",
+      (dialog) => void (this.errors.push(`a script has opened: ${dialog.message()}`), dialog.dismiss()),
+    );
+  }
+
+  /** Waits until an element has this text. After a failure, the error has the text of the page. */
+  async sees(text: string | RegExp, selector = "main"): Promise<void> {
+    await this.#appears(this.page.locator(selector, { hasText: text }).first(), `${selector} with ${text}`);
+  }
+
+  /** Goes to an element with the key Tab alone, in the shorter direction. */
+  async reach(target: Locator): Promise<void> {
+    await this.#appears(target.and(this.page.locator(":not(:disabled)")), String(target));
+    for (let presses = 0; presses < 250; presses++) {
+      // 4: the target follows the element with the focus.
+      const key = await target.evaluate((element) => {
+        const { activeElement } = element.ownerDocument;
+        return activeElement === element
+          ? null
+          : activeElement.compareDocumentPosition(element) & 4
+            ? "Tab"
+            : "Shift+Tab";
+      });
+      if (key === null) return;
+      await this.page.keyboard.press(key);
+    }
+    throw new Error(`the keyboard does not reach ${target}`);
+  }
+
+  /** Presses a button or follows a link; those of an open dialog come first. */
+  async press(name: string | RegExp, role: "button" | "link" = "button"): Promise<void> {
+    await this.reach((await this.#scope()).getByRole(role, { name, exact: true }).first());
+    await this.page.keyboard.press("Enter");
+  }
+
+  async fill(label: string | RegExp, text: string): Promise<void> {
+    await this.reach((await this.#scope()).getByRole("textbox", { name: label, exact: true }).first());
+    await this.page.keyboard.press("Control+a");
+    await this.page.keyboard.insertText(text);
+  }
+
+  async find(name: string): Promise<void> {
+    await this.page.keyboard.press("/");
+    await this.page.keyboard.type(name);
+    await this.page.keyboard.press("Enter");
+    await this.sees(new RegExp(`^${name}$`), "h1");
+  }
+
+  async closed(): Promise<void> {
+    await this.page
+      .locator("dialog")
+      .waitFor({ state: "detached" })
+      .catch(() => this.#fail("the dialog stays open"));
+  }
+
+  /** Returns by how many pixels the page is wider than the window. */
+  overflow(): Promise<number> {
+    return this.page.locator("html").evaluate((html) => html.scrollWidth - html.clientWidth);
+  }
+
+  async #scope(): Promise<Locator> {
+    return this.page.locator((await this.page.locator("dialog").count()) > 0 ? "dialog" : "body");
+  }
+
+  async #appears(target: Locator, what: string): Promise<void> {
+    await target.waitFor({ state: "attached" }).catch(() => this.#fail(`the page has no ${what}`));
+  }
+
+  async #fail(what: string): Promise<never> {
+    const text = await this.page.locator("body").innerText();
+    throw new Error(`${what}\n${this.page.url()}\n${text.slice(0, 3_000)}\n${this.errors.join("\n")}`);
+  }
+}
