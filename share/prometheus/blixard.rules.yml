@@ -49,6 +49,14 @@ groups:
         annotations:
           summary: A {{ $labels.kind }} that should run has not run for {{ $value | humanizeDuration }}.
           next: Run `blixard vm list` or `blixard service list`; `blixard vm status` says why.
+      - alert: BlixardKeysNearLimit
+        expr: max without (instance) (blixard_keys_bytes) / (max without (instance) (blixard_keys_limit_bytes) > 0) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The keys take over 80 % of their limit. At the limit, writes that make them larger are refused.
+          next: Find the program that writes them with `blixard kv watch /`, or raise the limit with `blixard kv limit`.
       - alert: BlixardCopyNotInSync
         expr: max without (instance) (blixard_cluster_vms_without_copy) > 0
         for: 15m

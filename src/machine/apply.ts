@@ -54,6 +54,9 @@ import { decideProject, withinLimits } from "./decisions/project.ts";
 import type { ProjectCommand } from "./model/project-record.ts";
 import { decideNetwork } from "./decisions/network.ts";
 import type { NetworkCommand } from "./model/network-record.ts";
+import { decideRegion } from "./decisions/region.ts";
+import { decideTreeLimit } from "./decisions/tree-limit.ts";
+import type { SettingCommand } from "./model/cluster-settings.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -299,14 +302,12 @@ function decideOther(
     | AddressReport
     | ProjectCommand
     | NetworkCommand
+    | SettingCommand
     | TraceCommand
     | TraceViolation
     | UserCommand
     | VolumeCommand
-    | Extract<
-        Command,
-        { kind: "vm-set" | "vm-rename" | "voters-set" | "worker-report" | "lease-off" | "survivor-report" }
-      >,
+    | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "lease-off" | "survivor-report" }>,
   moment: Moment,
 ): Decision {
   switch (command.kind) {
@@ -329,6 +330,10 @@ function decideOther(
       return decideWorker(state, command, moment.index);
     case "voters-set":
       return decideVoters(command);
+    case "tree-limit":
+      return decideTreeLimit(state, command);
+    case "region-prefer":
+      return decideRegion(state, command);
     case "access":
       return accept({}, recordEvent({ ...command, kind: "access", text: "" }));
     case "project-create":

@@ -32,7 +32,7 @@ import {
 } from "./model/check-value.ts";
 import { credentialShapes } from "./model/credential-record.ts";
 import { imageShapes, manifestProblem } from "./model/image-record.ts";
-import { isLabels } from "./model/labels.ts";
+import { isLabels, isRegion } from "./model/labels.ts";
 import { isKnownAt, lastLevel, laterFields, overlayLevel, patchLevel } from "./model/level.ts";
 import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
@@ -252,6 +252,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["worker-remove", shape({ kind: isKind, node: isIdentifier })],
   ["cluster-init", shape({ kind: isKind, clusterId: isIdentifier }, { level: isCount(1) })],
   ["cluster-level", shape({ kind: isKind, level: isCount(1) })],
+  ["tree-limit", shape({ kind: isKind, limitMib: isCount(0, 2 ** 20) })],
+  ["region-prefer", shape({ kind: isKind }, { region: isRegion })],
   ["voters-set", shape({ kind: isKind, count: isCount(1, voterLimit), isHeld: isBoolean })],
   [
     "token-create",

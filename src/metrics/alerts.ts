@@ -68,6 +68,14 @@ export const alerts: readonly Alert[] = [
     next: "Run `blixard vm list` or `blixard service list`; `blixard vm status` says why.",
   },
   {
+    name: "BlixardKeysNearLimit",
+    severity: "warning",
+    expression: `${ofCluster("blixard_keys_bytes")} / (${ofCluster("blixard_keys_limit_bytes")} > 0) > 0.8`,
+    for: "5m",
+    summary: "The keys take over 80 % of their limit. At the limit, writes that make them larger are refused.",
+    next: "Find the program that writes them with `blixard kv watch /`, or raise the limit with `blixard kv limit`.",
+  },
+  {
     name: "BlixardCopyNotInSync",
     severity: "warning",
     expression: `${ofCluster("blixard_cluster_vms_without_copy")} > 0`,

@@ -28,7 +28,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 95;
+const methods = 96;
 const streams = 25;
 
 export const sections = {
@@ -56,6 +56,24 @@ export const sections = {
       from: "node",
       labels: { group: groups },
       help: "Index of the last entry that the node has applied.",
+    },
+    blixard_raft_lag_seconds: {
+      type: "gauge",
+      from: "node",
+      labels: { group: groups },
+      help: "Time since the latest message of the leader whose commit index the node has applied.",
+    },
+    blixard_keys_bytes: {
+      type: "gauge",
+      from: "node",
+      labels: { group: groups },
+      help: "Size of the keys and values, as `kv limit` counts it.",
+    },
+    blixard_keys_limit_bytes: {
+      type: "gauge",
+      from: "node",
+      labels: { group: groups },
+      help: "Limit of this size; 0 if there is none.",
     },
     blixard_raft_proposals_total: {
       type: "counter",

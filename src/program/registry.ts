@@ -42,6 +42,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "kv:cas": () => import("../commands/kv/cas.ts"),
   "kv:delete": () => import("../commands/kv/delete.ts"),
   "kv:get": () => import("../commands/kv/get.ts"),
+  "kv:limit": () => import("../commands/kv/limit.ts"),
   "kv:ls": () => import("../commands/kv/ls.ts"),
   "kv:put": () => import("../commands/kv/put.ts"),
   "kv:put-if-absent": () => import("../commands/kv/put-if-absent.ts"),

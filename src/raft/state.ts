@@ -252,7 +252,7 @@ export function membersWithoutTurns(state: RaftState): readonly Member[] {
 const longestTickMs = 20;
 
 /** Returns how long this node may wait for its turn; 0 if it does not take turns. */
-function longestTurnMs(state: RaftState): number {
+export function longestTurnMs(state: RaftState): number {
   const { configuration } = configurationInForce(state);
   if (!learnersTakeTurns(state) || isVoter(configuration, state.self)) return 0;
   return Math.ceil(configuration.learners.length / state.options.learnersPerTick) * longestTickMs;

@@ -34,6 +34,7 @@ import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
 import { configurationsIn, tracedLeases, tracedStep, tracedVms } from "./traced.ts";
 import { Waiters } from "./waiters.ts";
+import { Lag } from "./lag.ts";
 
 export type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
 export type { Output } from "./output.ts";
@@ -60,6 +61,7 @@ export class Replica {
   #members: readonly PlacedMember[];
   readonly #waiters = new Waiters();
   readonly #unread = new UnreadRows();
+  readonly #lag = new Lag();
   #reads: { id: number; index: number }[] = [];
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
@@ -118,6 +120,11 @@ export class Replica {
     return this.#applied.index;
   }
 
+  /** Returns how old the applied state may be. Null: it has not been current since the start. */
+  lagMs(nowMs: number): number | null {
+    return this.#lag.at(this.raft, this.#applied.index, nowMs);
+  }
+
   /**
    * Passes an event to consensus. Returns the actions that the caller must carry out; afterwards the caller must call
    * `applyCommitted`.
@@ -130,6 +137,7 @@ export class Replica {
     if (event.kind === "tick") this.raft.relaysEntries = levelOf(this.#machine) >= relayLevel;
     this.#carryOut(step(this.raft, event, nowMs), nowMs);
     this.#informWorkers(nowMs);
+    this.#lag.note(this.raft, event, this.#applied.index);
     if (event.kind === "tick" && !this.#write.writesRows) this.packing.tick(this.#machine, this.raft.rowsDurable);
     return this.#drainOutputs();
   }

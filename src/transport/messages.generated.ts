@@ -2175,16 +2175,19 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
 export interface CallerStatus {
   readonly name: string;
   readonly role: string;
+  readonly tree: TreeSize | null;
 }
 
 export function writeCallerStatus(writer: Writer, message: Init<CallerStatus>): void {
   if (message.name) writer.string(10, message.name);
   if (message.role) writer.string(18, message.role);
+  if (message.tree !== undefined && message.tree !== null) writer.nested(218, writeTreeSize, message.tree);
 }
 
 export function readCallerStatus(reader: Reader, end: number): CallerStatus {
   let name: string = "";
   let role: string = "";
+  let tree: TreeSize | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2194,12 +2197,15 @@ export function readCallerStatus(reader: Reader, end: number): CallerStatus {
       case 18:
         role = reader.string("role");
         break;
+      case 218:
+        tree = reader.nested(readTreeSize);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, role };
+  return { name, role, tree };
 }
 
 export interface SecondCopyStatus {
@@ -2480,6 +2486,9 @@ export interface GroupStatus {
   readonly configurationIndex: number;
   readonly firstLogIndex: number;
   readonly joint: boolean;
+  readonly lagMs: number | null;
+  readonly electionTimeoutMs: number;
+  readonly preferredRegion: string;
 }
 
 export function writeGroupStatus(writer: Writer, message: Init<GroupStatus>): void {
@@ -2496,6 +2505,9 @@ export function writeGroupStatus(writer: Writer, message: Init<GroupStatus>): vo
   if (message.configurationIndex) writer.uint(88, message.configurationIndex);
   if (message.firstLogIndex) writer.uint(96, message.firstLogIndex);
   if (message.joint) writer.bool(104, message.joint);
+  if (message.lagMs !== undefined && message.lagMs !== null) writer.uint(112, message.lagMs);
+  if (message.electionTimeoutMs) writer.uint(120, message.electionTimeoutMs);
+  if (message.preferredRegion) writer.string(130, message.preferredRegion);
 }
 
 export function readGroupStatus(reader: Reader, end: number): GroupStatus {
@@ -2512,6 +2524,9 @@ export function readGroupStatus(reader: Reader, end: number): GroupStatus {
   let configurationIndex: number = 0;
   let firstLogIndex: number = 0;
   let joint: boolean = false;
+  let lagMs: number | null = null;
+  let electionTimeoutMs: number = 0;
+  let preferredRegion: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2554,12 +2569,21 @@ export function readGroupStatus(reader: Reader, end: number): GroupStatus {
       case 104:
         joint = reader.bool();
         break;
+      case 112:
+        lagMs = reader.uint();
+        break;
+      case 120:
+        electionTimeoutMs = reader.uint();
+        break;
+      case 130:
+        preferredRegion = reader.string("preferred_region");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { group, role, term, leaderId, leaderAddress, lastLogIndex, commitIndex, appliedIndex, digest, members: members ?? none, configurationIndex, firstLogIndex, joint };
+  return { group, role, term, leaderId, leaderAddress, lastLogIndex, commitIndex, appliedIndex, digest, members: members ?? none, configurationIndex, firstLogIndex, joint, lagMs, electionTimeoutMs, preferredRegion };
 }
 
 export interface MemberStatus {
@@ -2572,6 +2596,8 @@ export interface MemberStatus {
   readonly preferred: boolean;
   readonly program: ProgramLevels | null;
   readonly lostMs: number | null;
+  readonly region: string;
+  readonly roundTripMs: number;
 }
 
 export function writeMemberStatus(writer: Writer, message: Init<MemberStatus>): void {
@@ -2584,6 +2610,8 @@ export function writeMemberStatus(writer: Writer, message: Init<MemberStatus>): 
   if (message.preferred) writer.bool(56, message.preferred);
   if (message.program !== undefined && message.program !== null) writer.nested(66, writeProgramLevels, message.program);
   if (message.lostMs !== undefined && message.lostMs !== null) writer.uint(72, message.lostMs);
+  if (message.region) writer.string(82, message.region);
+  if (message.roundTripMs) writer.uint(88, message.roundTripMs);
 }
 
 export function readMemberStatus(reader: Reader, end: number): MemberStatus {
@@ -2596,6 +2624,8 @@ export function readMemberStatus(reader: Reader, end: number): MemberStatus {
   let preferred: boolean = false;
   let program: ProgramLevels | null = null;
   let lostMs: number | null = null;
+  let region: string = "";
+  let roundTripMs: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2626,12 +2656,18 @@ export function readMemberStatus(reader: Reader, end: number): MemberStatus {
       case 72:
         lostMs = reader.uint();
         break;
+      case 82:
+        region = reader.string("region");
+        break;
+      case 88:
+        roundTripMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { id, name, address, role, matchIndex, heardMs, preferred, program, lostMs };
+  return { id, name, address, role, matchIndex, heardMs, preferred, program, lostMs, region, roundTripMs };
 }
 
 export interface StopNodeRequest {
@@ -3202,41 +3238,50 @@ export function readPromoteMemberResponse(reader: Reader, end: number): PromoteM
 
 export interface PreferLeaderRequest {
   readonly node: string;
+  readonly region: string;
 }
 
 export function writePreferLeaderRequest(writer: Writer, message: Init<PreferLeaderRequest>): void {
   if (message.node) writer.string(10, message.node);
+  if (message.region) writer.string(18, message.region);
 }
 
 export function readPreferLeaderRequest(reader: Reader, end: number): PreferLeaderRequest {
   let node: string = "";
+  let region: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         node = reader.string("node");
         break;
+      case 18:
+        region = reader.string("region");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { node };
+  return { node, region };
 }
 
 export interface PreferLeaderResponse {
   readonly nodeId: string;
   readonly configurationIndex: number;
+  readonly region: string;
 }
 
 export function writePreferLeaderResponse(writer: Writer, message: Init<PreferLeaderResponse>): void {
   if (message.nodeId) writer.string(10, message.nodeId);
   if (message.configurationIndex) writer.uint(16, message.configurationIndex);
+  if (message.region) writer.string(26, message.region);
 }
 
 export function readPreferLeaderResponse(reader: Reader, end: number): PreferLeaderResponse {
   let nodeId: string = "";
   let configurationIndex: number = 0;
+  let region: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -3246,12 +3291,105 @@ export function readPreferLeaderResponse(reader: Reader, end: number): PreferLea
       case 16:
         configurationIndex = reader.uint();
         break;
+      case 26:
+        region = reader.string("region");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, configurationIndex };
+  return { nodeId, configurationIndex, region };
+}
+
+export interface SetTreeLimitRequest {
+  readonly request: RequestId | null;
+  readonly limitMib: number;
+}
+
+export function writeSetTreeLimitRequest(writer: Writer, message: Init<SetTreeLimitRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.limitMib) writer.uint(16, message.limitMib);
+}
+
+export function readSetTreeLimitRequest(reader: Reader, end: number): SetTreeLimitRequest {
+  let request: RequestId | null = null;
+  let limitMib: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 16:
+        limitMib = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, limitMib };
+}
+
+export interface SetTreeLimitResponse {
+  readonly tree: TreeSize | null;
+}
+
+export function writeSetTreeLimitResponse(writer: Writer, message: Init<SetTreeLimitResponse>): void {
+  if (message.tree !== undefined && message.tree !== null) writer.nested(10, writeTreeSize, message.tree);
+}
+
+export function readSetTreeLimitResponse(reader: Reader, end: number): SetTreeLimitResponse {
+  let tree: TreeSize | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        tree = reader.nested(readTreeSize);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { tree };
+}
+
+export interface TreeSize {
+  readonly keys: number;
+  readonly bytes: number;
+  readonly limitBytes: number;
+}
+
+export function writeTreeSize(writer: Writer, message: Init<TreeSize>): void {
+  if (message.keys) writer.uint(8, message.keys);
+  if (message.bytes) writer.uint(16, message.bytes);
+  if (message.limitBytes) writer.uint(24, message.limitBytes);
+}
+
+export function readTreeSize(reader: Reader, end: number): TreeSize {
+  let keys: number = 0;
+  let bytes: number = 0;
+  let limitBytes: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        keys = reader.uint();
+        break;
+      case 16:
+        bytes = reader.uint();
+        break;
+      case 24:
+        limitBytes = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { keys, bytes, limitBytes };
 }
 
 export interface SetVotersRequest {
@@ -3524,6 +3662,7 @@ export interface ClusterStatusResponse {
   readonly wantedVoters: number;
   readonly votersHeld: boolean;
   readonly checkOn: boolean;
+  readonly tree: TreeSize | null;
 }
 
 export function writeClusterStatusResponse(writer: Writer, message: Init<ClusterStatusResponse>): void {
@@ -3536,6 +3675,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   if (message.wantedVoters) writer.uint(56, message.wantedVoters);
   if (message.votersHeld) writer.bool(64, message.votersHeld);
   if (message.checkOn) writer.bool(72, message.checkOn);
+  if (message.tree !== undefined && message.tree !== null) writer.nested(82, writeTreeSize, message.tree);
 }
 
 export function readClusterStatusResponse(reader: Reader, end: number): ClusterStatusResponse {
@@ -3548,6 +3688,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let wantedVoters: number = 0;
   let votersHeld: boolean = false;
   let checkOn: boolean = false;
+  let tree: TreeSize | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -3578,12 +3719,15 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 72:
         checkOn = reader.bool();
         break;
+      case 82:
+        tree = reader.nested(readTreeSize);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree };
 }
 
 export interface TraceRequest {
@@ -4272,44 +4416,53 @@ export function readRequestId(reader: Reader, end: number): RequestId {
 
 export interface Read {
   readonly consistent: boolean;
+  readonly maxAgeMs: number;
 }
 
 export function writeRead(writer: Writer, message: Init<Read>): void {
   if (message.consistent) writer.bool(8, message.consistent);
+  if (message.maxAgeMs) writer.uint(16, message.maxAgeMs);
 }
 
 export function readRead(reader: Reader, end: number): Read {
   let consistent: boolean = false;
+  let maxAgeMs: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 8:
         consistent = reader.bool();
         break;
+      case 16:
+        maxAgeMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { consistent };
+  return { consistent, maxAgeMs };
 }
 
 export interface Freshness {
   readonly nodeId: string;
   readonly appliedIndex: number;
   readonly stale: boolean;
+  readonly lagMs: number | null;
 }
 
 export function writeFreshness(writer: Writer, message: Init<Freshness>): void {
   if (message.nodeId) writer.string(10, message.nodeId);
   if (message.appliedIndex) writer.uint(16, message.appliedIndex);
   if (message.stale) writer.bool(24, message.stale);
+  if (message.lagMs !== undefined && message.lagMs !== null) writer.uint(32, message.lagMs);
 }
 
 export function readFreshness(reader: Reader, end: number): Freshness {
   let nodeId: string = "";
   let appliedIndex: number = 0;
   let stale: boolean = false;
+  let lagMs: number | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4322,12 +4475,15 @@ export function readFreshness(reader: Reader, end: number): Freshness {
       case 24:
         stale = reader.bool();
         break;
+      case 32:
+        lagMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, appliedIndex, stale };
+  return { nodeId, appliedIndex, stale, lagMs };
 }
 
 export interface KvPutRequest {
@@ -9324,6 +9480,13 @@ export const clusterMethods = {
     [false, false] as const,
     [writeSetVotersRequest, readSetVotersRequest],
     [writeSetVotersResponse, readSetVotersResponse],
+  ),
+  setTreeLimit: method(
+    "/blixard.v1.Cluster/SetTreeLimit",
+    ["admin"],
+    [false, false] as const,
+    [writeSetTreeLimitRequest, readSetTreeLimitRequest],
+    [writeSetTreeLimitResponse, readSetTreeLimitResponse],
   ),
   transferLeadership: method(
     "/blixard.v1.Cluster/TransferLeadership",

@@ -101,6 +101,7 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   const checkpoint = { ...newId(), hash: randomBytes(32).toString("hex"), nodes: [{ node: node.id, seq: 1 }] };
   await row("Cluster.RecordCheckpoint", () => cluster.recordCheckpoint(checkpoint));
   await row("Cluster.ReadCheckpoint", () => refused(all(cluster.readCheckpoint(checkpoint)), "NOT_FOUND"));
+  await row("Cluster.SetTreeLimit", () => cluster.setTreeLimit({ ...newId(), limitMib: 4_096 }));
   await row("Cluster.SetCheck", () => cluster.setCheck({ ...newId(), on: true }));
   const violation = { ...newId(), nodeId: node.id, seq: 1, law: "Example", detail: name };
   await row("Cluster.ReportViolation", () => cluster.reportViolation(violation));

@@ -74,6 +74,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["kv cas /a 2 --if-version 1", { version: 2 }],
     ["kv put-if-absent /b 1", { version: 1 }],
     ["kv ls /", { items: [{ key: "/a" }, { key: "/b" }] }],
+    ["kv limit 1GiB", { keys: 2, limitBytes: 2 ** 30 }],
     ["kv delete /b", { key: "/b" }],
     [`kv batch ${batch}`, { written: true }],
     ["kv watch / --since 1", [{ changes: [{ key: "/a" }] }, {}, {}, {}, { progress: true }]],

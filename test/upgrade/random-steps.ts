@@ -282,6 +282,8 @@ const draws: Readonly<Record<CommandKind, Draw>> = {
     admin: chance.pick(["active", "active", "draining", "drained"]),
   }),
   "voters-set": (_, chance) => ({ kind: "voters-set", count: chance.pick([3, 5]), isHeld: chance.happens(0.2) }),
+  "tree-limit": (_, chance) => ({ kind: "tree-limit", limitMib: chance.pick([0, 1, 64]) }),
+  "region-prefer": (_, chance) => ({ kind: "region-prefer", ...(chance.happens(0.7) && { region: "eu" }) }),
   "check-set": (_, chance) => ({ kind: "check-set", isOn: chance.happens(0.5) }),
   "trace-use": (_, chance) => {
     const node = chance.pick(nodes);

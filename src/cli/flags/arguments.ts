@@ -63,6 +63,13 @@ export const consistentFlag = Flags.boolean({
   description: "Read the latest committed state instead of the state that this daemon has applied.",
 });
 
+export const maxLagFlag = Flags.custom<number>({ parse: async (text) => Math.max(1, Math.round(parseDuration(text))) })(
+  {
+    description: "Read as with --consistent if the state of this daemon may be older than this.",
+    helpValue: "DURATION",
+  },
+);
+
 export const waitFlag = Flags.boolean({
   description: "Wait until the wanted state is reached, with progress on stderr.",
   allowNo: true,

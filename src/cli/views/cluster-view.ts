@@ -32,16 +32,20 @@ export function clusterStatus({ clusterId, epoch, level, group, freshness }: Clu
   };
 }
 
-export function clusterMembers({ clusterId, group, freshness }: ClusterStatusResponse, choice: Choice = {}): Answer {
+export function clusterMembers(
+  { clusterId, group, freshness }: ClusterStatusResponse,
+  choice: Choice = {},
+  lags?: MemberLags,
+): Answer {
   const { configurationIndex = 0, joint = false } = group ?? {};
-  const listing = memberListing(group?.leaderId ?? "");
+  const listing = memberListing(group?.leaderId ?? "", lags);
   const members = chosenRows(listing, group?.members ?? [], choice);
   return {
     json: {
       clusterId: clusterId || null,
       configurationIndex,
       joint,
-      members: members.map(memberJson),
+      members: members.map((one) => ({ ...memberJson(one), ...(lags && { lagMs: lags.get(one.id) ?? null }) })),
       freshness: freshnessJson(freshness),
     },
     notes: [...freshnessNotes(freshness), ...jointNotes(joint)],
@@ -65,13 +69,14 @@ export function raftStatus(groups: readonly GroupStatus[]): Answer {
 
 /** Returns a group for programs. A missing leader is null, never 0 or ""; an unknown role is `unknown`. */
 export function groupJson(group: GroupStatus): Record<string, unknown> {
-  const { role, leaderId, leaderAddress, digest, members, ...rest } = group;
+  const { role, leaderId, leaderAddress, digest, members, preferredRegion, ...rest } = group;
   return {
     ...rest,
     role: role || "unknown",
     leaderId: leaderId || null,
     leaderAddress: leaderAddress || null,
     digest: digest || null,
+    preferredRegion: preferredRegion || null,
     members: members.map(memberJson),
   };
 }
@@ -93,13 +98,19 @@ function groupFields(group: GroupStatus): readonly (readonly [string, Cell])[] {
     ["log", `${group.firstLogIndex} to ${group.lastLogIndex}`],
     ["commit", group.commitIndex],
     ["applied", group.appliedIndex],
+    ["lag", group.lagMs == null ? null : formatDuration(group.lagMs)],
+    ["leader's region", group.preferredRegion || null],
     ["configuration", `index ${group.configurationIndex}`],
     ["digest", group.digest || null],
   ];
 }
 
+/** The lag that each member reports, by its id. */
+export type MemberLags = ReadonlyMap<string, number | null>;
+
 /** The columns of `cluster members`. */
-export function memberListing(leaderId: string): Listing<MemberStatus> {
+export function memberListing(leaderId: string, lags?: MemberLags): Listing<MemberStatus> {
+  const lagOf = ({ id }: MemberStatus): number | null => lags?.get(id) ?? null;
   return {
     what: "member",
     columns: {
@@ -112,10 +123,19 @@ export function memberListing(leaderId: string): Listing<MemberStatus> {
         sortBy: ({ heardMs }) => heardMs,
         right: true,
       },
+      region: { cell: ({ region }) => region || null },
+      lag: {
+        cell: (one) => (lagOf(one) === null ? null : formatDuration(lagOf(one) ?? 0)),
+        sortBy: lagOf,
+        right: true,
+      },
       id: { cell: ({ id }) => id },
     },
-    usual: () => ["name", "role", "address", "match", "heard", "id"],
-    filters: ["name", "role", "address", "id"],
+    usual: (members) => [
+      ...["name", "role", "address", ...(members.some(({ region }) => region) ? ["region"] : [])],
+      ...["match", "heard", ...(lags === undefined ? [] : ["lag"]), "id"],
+    ],
+    filters: ["name", "role", "address", "region", "id"],
   };
 }
 
@@ -142,6 +162,7 @@ function memberJson({
   preferred,
   matchIndex,
   heardMs,
+  region,
 }: MemberStatus): Record<string, unknown> {
-  return { id, name, address, role: role || "unknown", preferred, matchIndex, heardMs };
+  return { id, name, address, role: role || "unknown", preferred, matchIndex, heardMs, ...(region ? { region } : {}) };
 }

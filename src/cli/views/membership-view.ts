@@ -134,13 +134,17 @@ export function preferredNode(node: string | undefined, none = false): string {
   return node ?? "";
 }
 
-export function preferred({ nodeId, configurationIndex }: PreferLeaderResponse): Answer {
+export function requireRegions({ group }: ClusterStatusResponse): void {
+  if (group?.electionTimeoutMs === 0)
+    throw new UserError("WRONG_STATE", "this daemon knows no regions", { next: "Upgrade it." });
+}
+
+export function preferred({ nodeId, configurationIndex, region }: PreferLeaderResponse): Answer {
+  const ofNode = `node ${nodeId} is preferred as leader, configuration ${configurationIndex}`;
+  const other = region === "" ? "no voter is preferred as leader" : `the voters in ${region} are preferred as leader`;
   return {
-    json: { nodeId: nodeId || null, configurationIndex },
-    text: () =>
-      nodeId === ""
-        ? "no voter is preferred as leader"
-        : `node ${nodeId} is preferred as leader, configuration ${configurationIndex}`,
+    json: { nodeId: nodeId || null, configurationIndex, ...(region === "" ? {} : { region }) },
+    text: () => (nodeId === "" ? other : ofNode),
   };
 }
 

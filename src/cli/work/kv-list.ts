@@ -2,11 +2,13 @@
 
 import type { Freshness, KvItem } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
+import { requireAge } from "../views/freshness.ts";
 
 export interface KvListOptions {
   readonly prefix: string;
   readonly limit: number;
   readonly consistent: boolean;
+  readonly maxAgeMs?: number;
 }
 
 export interface KvListing {
@@ -23,15 +25,16 @@ export interface KvListing {
 
 export async function listKeys(
   daemon: DaemonSession,
-  { prefix, limit, consistent }: KvListOptions,
+  { prefix, limit, consistent, maxAgeMs = 0 }: KvListOptions,
 ): Promise<KvListing> {
   const items: KvItem[] = [];
   let freshness: Freshness | null = null;
   for (;;) {
     const after = items.at(-1)?.key ?? "";
     const page = await daemon.read((asked, options) =>
-      asked.kv.list({ prefix, limit: limit - items.length, after, read: { consistent } }, options),
+      asked.kv.list({ prefix, limit: limit - items.length, after, read: { consistent, maxAgeMs } }, options),
     );
+    requireAge(page.freshness, maxAgeMs);
     const first = page.items[0];
     if (after !== "" && first !== undefined && first.key <= after) {
       const advice = `more keys follow, but the daemon at ${daemon.address} runs an older version, which lists only the first ${items.length}: give a longer prefix, or upgrade the daemon`;

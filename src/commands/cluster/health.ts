@@ -2,6 +2,8 @@ import { expiryWarnings, signingWarnings } from "../../cli/work/certificate-expi
 import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyCluster } from "../../cli/work/cluster-wait.ts";
+import { treeWarnings } from "../../cli/views/tree-size-view.ts";
+import { regionWarnings } from "../../cli/work/region-warnings.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
@@ -14,6 +16,8 @@ export default class ClusterHealth extends DaemonCommand {
     const survey = await this.daemon(flags).read(surveyCluster);
     const { nodes } = survey;
     const warnings = [...signingWarnings(nodes), ...expiryWarnings(nodes, this.ownCertificate, Date.now())];
+    const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
+    warnings.push(...treeWarnings(leader?.tree), ...regionWarnings(leader?.groups[0]));
     const { answer, exit } = clusterHealth(survey, warnings);
     await this.print(flags, answer);
     return exit;

@@ -2,6 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
 import { joined } from "../../cli/views/membership-view.ts";
+import { regionWarnings } from "../../cli/work/region-warnings.ts";
 
 export default class ClusterJoin extends DaemonCommand {
   static override summary = "Join a cluster with this daemon, which must be new.";
@@ -34,6 +35,16 @@ export default class ClusterJoin extends DaemonCommand {
       (daemon, options) => daemon.cluster.joinCluster({ seedAddress: args.seed, token, standby }, options),
       defaultWaitMs,
     );
-    await this.print(flags, joined(answer, standby));
+    const status = await this.daemon(flags)
+      .once((daemon, options) => daemon.cluster.clusterStatus({}, options))
+      .catch(() => null); // the node has joined all the same
+    const shown = joined(answer, standby);
+    // The new member has no region before it registers as a worker.
+    const group = status?.group && {
+      ...status.group,
+      members: status.group.members.filter(({ id }) => id !== answer.nodeId),
+    };
+    const warnings = regionWarnings(group).map((text) => `warning: ${text}`);
+    await this.print(flags, { ...shown, notes: [...(shown.notes ?? []), ...warnings] });
   }
 }

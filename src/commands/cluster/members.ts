@@ -1,7 +1,9 @@
+import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { clusterMembers, memberListing } from "../../cli/views/cluster-view.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
+import { surveyCluster } from "../../cli/work/cluster-wait.ts";
 
 export default class ClusterMembers extends ListCommand {
   static override summary = "List the members of the committed configuration.";
@@ -9,7 +11,11 @@ export default class ClusterMembers extends ListCommand {
     "<%= config.bin %> cluster members",
     "<%= config.bin %> cluster members --consistent --json",
   ];
-  static override flags = { ...listingFlags(memberListing("")), consistent: consistentFlag };
+  static override flags = {
+    ...listingFlags(memberListing("")),
+    consistent: consistentFlag,
+    lag: Flags.boolean({ description: "Ask every member how old its state may be." }),
+  };
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(ClusterMembers);
@@ -18,7 +24,13 @@ export default class ClusterMembers extends ListCommand {
       const answer = await this.daemon(flags).read((daemon, options) =>
         daemon.cluster.clusterStatus({ read: { consistent } }, options),
       );
-      return clusterMembers(answer, flags);
+      if (!flags.lag) return clusterMembers(answer, flags);
+      const { nodes } = await this.daemon(flags).read(surveyCluster);
+      return clusterMembers(
+        answer,
+        flags,
+        new Map(nodes.map(({ id, status }) => [id, status?.groups[0]?.lagMs ?? null])),
+      );
     });
   }
 }

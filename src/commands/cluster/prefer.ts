@@ -1,21 +1,31 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { preferred, preferredNode } from "../../cli/views/membership-view.ts";
+import { preferred, preferredNode, requireRegions } from "../../cli/views/membership-view.ts";
 
 export default class ClusterPrefer extends DaemonCommand {
   static override summary = "Set the voter that should lead when it is able to.";
   static override description =
-    "The leader hands over leadership when this voter has been connected and caught up for some time. At most one voter is preferred.";
-  static override examples = ["<%= config.bin %> cluster prefer n2", "<%= config.bin %> cluster prefer --none"];
+    "The leader hands over leadership when this voter has been connected and caught up for some time. At most one voter is preferred. With --region, the leader gives this mark to a voter there that answers (`worker register --label region=eu`).";
+  static override examples = [
+    "<%= config.bin %> cluster prefer n2",
+    "<%= config.bin %> cluster prefer --region eu",
+    "<%= config.bin %> cluster prefer --none",
+  ];
   static override args = { node: nodeArgument({ description: "The voter, by name or id." }) };
-  static override flags = { none: Flags.boolean({ description: "Remove the preference." }) };
+  static override flags = {
+    none: Flags.boolean({ description: "Remove the preference." }),
+    region: Flags.string({ description: "Prefer any voter of this region.", helpValue: "NAME", exclusive: ["none"] }),
+  };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterPrefer);
-    const answer = await this.daemon(flags).once((daemon, options) =>
-      daemon.cluster.preferLeader({ node: preferredNode(args.node, flags.none) }, options),
-    );
+    const { region = "" } = flags;
+    const node = region === "" ? preferredNode(args.node, flags.none) : (args.node ?? "");
+    const daemon = this.daemon(flags);
+    // A former daemon would take the request for --none.
+    if (region !== "") requireRegions(await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options)));
+    const answer = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, region }, options));
     await this.print(flags, preferred(answer));
   }
 }

@@ -1,6 +1,7 @@
-import { consistentFlag, keyArgument } from "../../cli/flags/arguments.ts";
+import { consistentFlag, keyArgument, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { kvItem } from "../../cli/views/kv-view.ts";
+import { requireAge } from "../../cli/views/freshness.ts";
 
 export default class KvGet extends DaemonCommand {
   static override summary = "Print the value of a key.";
@@ -9,14 +10,15 @@ export default class KvGet extends DaemonCommand {
     "<%= config.bin %> kv get /config/limits --consistent --json",
   ];
   static override args = { key: keyArgument };
-  static override flags = { consistent: consistentFlag };
+  static override flags = { consistent: consistentFlag, "max-lag": maxLagFlag };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(KvGet);
-    const { consistent } = flags;
+    const { consistent, "max-lag": maxAgeMs = 0 } = flags;
     const found = await this.daemon(flags).read((daemon, options) =>
-      daemon.kv.get({ key: args.key, read: { consistent } }, options),
+      daemon.kv.get({ key: args.key, read: { consistent, maxAgeMs } }, options),
     );
+    requireAge(found.freshness, maxAgeMs);
     await this.print(flags, kvItem(args.key, found));
   }
 }

@@ -1,5 +1,5 @@
 import { Args, Flags } from "@oclif/core";
-import { consistentFlag } from "../../cli/flags/arguments.ts";
+import { consistentFlag, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { listKeys } from "../../cli/work/kv-list.ts";
 import { kvList } from "../../cli/views/kv-view.ts";
@@ -13,6 +13,7 @@ export default class KvLs extends DaemonCommand {
   };
   static override flags = {
     consistent: consistentFlag,
+    "max-lag": maxLagFlag,
     limit: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a limit", 1, 10_000_000) })({
       description: "Maximum number of keys.",
       default: 1000,
@@ -22,7 +23,10 @@ export default class KvLs extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(KvLs);
-    const { consistent, limit } = flags;
-    await this.print(flags, kvList(await listKeys(this.daemon(flags), { prefix: args.prefix, limit, consistent })));
+    const { consistent, limit, "max-lag": maxAgeMs = 0 } = flags;
+    await this.print(
+      flags,
+      kvList(await listKeys(this.daemon(flags), { prefix: args.prefix, limit, consistent, maxAgeMs })),
+    );
   }
 }

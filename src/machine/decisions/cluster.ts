@@ -1,15 +1,16 @@
 /** Decisions about the identity of the cluster (row P2), its level, and join tokens (row O6). */
 
 import { present } from "../../assert.ts";
-import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated, VoterCommand } from "../model/commands.ts";
+import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";
-import { checkLevel, levelOf } from "../model/level.ts";
+import { checkLevel, treeLimitLevel, levelOf } from "../model/level.ts";
 import type { TokenRecord } from "../model/records.ts";
 import { type CredentialCommand, nodeSubject } from "../model/credential-record.ts";
 import { clusterKey, type MachineState } from "../state/state.ts";
 import { decideCredential, keyWrite } from "./credential.ts";
 import type { Moment } from "../model/moment.ts";
+import type { VoterCommand } from "../model/cluster-settings.ts";
 
 type Command<K extends ClusterCommand["kind"]> = Extract<ClusterCommand, { kind: K }>;
 
@@ -66,6 +67,8 @@ function decideLevel(state: MachineState, { level }: Command<"cluster-level">, n
     { table: "mark", key: "level", record: level },
     // An upgrade starts no check: the nodes would then remove old traces, which they have kept so far.
     ...(level === checkLevel ? [{ table: "mark", key: "checkOff", record: 1 } as const] : []),
+    // Nor does it set a limit, which might refuse writes of programs that have worked so far.
+    ...(level === treeLimitLevel ? [{ table: "mark", key: "treeLimitMib", record: 0 } as const] : []),
     event,
   );
 }

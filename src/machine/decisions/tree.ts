@@ -11,6 +11,7 @@ import type { MachineState } from "../state/state.ts";
 import { UnreadPut } from "../tables/unread-value.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { excessOfTree, isFarFromLimit } from "./tree-limit.ts";
 
 /** Maximum number of operations in a batch, which limits the cost of applying an entry. */
 export const batchLimit = 1_024;
@@ -21,6 +22,8 @@ export function decideOperation(state: MachineState, operation: KvOperation, ind
   const refused = conditionRefused(operation, now);
   if (refused !== null) return refused;
   const record = outcomeOf(operation, now, index);
+  const excess = isFarFromLimit(state, record) ? null : excessOfTree(state, [[operation.key, record]]);
+  if (excess !== null) return excess;
   const formerVersion = now?.version ?? 0;
   const value: KvWritten | KvDeleted = { version: record?.version ?? formerVersion };
   return { accepted: true, value, writes: [{ table: "kv", key: now?.key ?? operation.key, record, formerVersion }] };
@@ -51,7 +54,11 @@ export function decideBatch(state: MachineState, batch: BatchCommand, index: num
         : { outcome: "written", version: record.version },
     );
   }
-  if (firstRefused === null) return accept({ items }, ...writesOf(state, written));
+  if (firstRefused === null) {
+    const excess = excessOfTree(state, written);
+    if (excess === null) return accept({ items }, ...writesOf(state, written));
+    return { ...excess, items: items.map(() => ({ outcome: "withheld" })) };
+  }
   const { place, refused } = firstRefused;
   const message = phrase("batch-refused", place, items.length, refused.message);
   const withheld = items.map((item): BatchItem<Phrase> =>

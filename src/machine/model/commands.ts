@@ -22,6 +22,7 @@ import type {
 } from "./records.ts";
 import type { ProjectCommand } from "./project-record.ts";
 import type { NetworkCommand } from "./network-record.ts";
+import type { SettingCommand } from "./cluster-settings.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -335,13 +336,6 @@ export type ClusterCommand =
       readonly publicKey?: string;
     };
 
-/** Sets how many members vote. `isHeld`: voters that fail are not replaced. */
-export interface VoterCommand {
-  readonly kind: "voters-set";
-  readonly count: number;
-  readonly isHeld: boolean;
-}
-
 /** Applies its operations atomically: all or none, with a result for each (row S2). */
 export type BatchCommand = { readonly kind: "kv-batch"; readonly operations: readonly KvOperation[] };
 
@@ -371,7 +365,7 @@ export type Command =
   | LeaseCommand
   | SurvivorReport
   | ClusterCommand
-  | VoterCommand
+  | SettingCommand
   | ImageCommand
   | CredentialCommand
   | ProjectCommand

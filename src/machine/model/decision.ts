@@ -48,6 +48,8 @@ export type Write =
   | { readonly table: "mark"; readonly key: "turn" | "voters" | "votersHeld"; readonly record: number }
   /** The number of the network that was created last. */
   | { readonly table: "mark"; readonly key: "network"; readonly record: number }
+  /** The limit for the size of the tree; 0: none. */
+  | { readonly table: "mark"; readonly key: "treeLimitMib"; readonly record: number }
   /** 1: the permanent check of the traces is off. */
   | { readonly table: "mark"; readonly key: "checkOff"; readonly record: number }
   /** The level of the cluster; see `level.ts`. */

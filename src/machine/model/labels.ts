@@ -13,6 +13,9 @@ export const isLabel: Check = (value) =>
     ? null
     : "must be KEY=VALUE of letters, digits, '.', '_' and '-', such as zone=a";
 
+export const isRegion: Check = (value) =>
+  typeof value === "string" && labelPattern.test(`region=${value}`) ? null : "must be the value of a label, such as eu";
+
 export const isLabelKey: Check = (value) =>
   typeof value === "string" && keyPattern.test(value) ? null : "must be the key of a label, such as zone";
 

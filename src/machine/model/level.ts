@@ -97,7 +97,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, projects have limits, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a second copy, projects and keys have limits, a region can have the leader, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -106,6 +106,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "volume-in-sync",
       "volume-exclude",
       "check-set",
+      "tree-limit",
+      "region-prefer",
       "project-create",
       "project-set",
       "project-delete",
@@ -202,3 +204,9 @@ export function laterFields(level: number, kind: string): readonly string[] {
   const added = Object.entries(levels).flatMap(([other, { fields }]) => (Number(other) > level ? fields : []));
   return added.filter((path) => path.startsWith(`${kind}.`)).map((path) => path.slice(kind.length + 1));
 }
+
+/** From this level on, the tree of keys can have a limit. */
+export const treeLimitLevel = 5;
+
+/** From this level on, a region can be preferred for the leader. */
+export const regionLevel = 5;

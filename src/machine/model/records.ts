@@ -359,6 +359,8 @@ export interface KvRecord {
 export interface ClusterRecord {
   readonly clusterId: string;
   readonly createdIndex: number;
+  /** The region that should have the leader. */
+  readonly preferredRegion?: string;
 }
 
 /** A join token. Only the hash of the secret is stored. */

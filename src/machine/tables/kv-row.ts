@@ -3,14 +3,14 @@
 import { absorb, absorbAscii, absorbNumber, beginHash, beyondAscii, endHash, type Lanes } from "./hash.ts";
 import type { KvRecord } from "../model/records.ts";
 import { Row, type RowCodec } from "./table.ts";
-import { recordOf, sourceOf, UnreadRecord } from "./unread-value.ts";
+import { recordOf, sourceOf, UnreadRecord, valueSize } from "./unread-value.ts";
 
 /**
  * Format of a row of the tree. It does not use `JSON.stringify`, because puts are the hot path: the text does not
  * repeat the key, and the hash is calculated from the fields, since the text is a rope that would have to be flattened
  * first.
  */
-export const kvCodec: RowCodec<KvRecord> = {
+export const kvCodec: Required<RowCodec<KvRecord>> = {
   encode: ({ value, version, createdIndex, changedIndex }) =>
     `[${version},${createdIndex},${changedIndex},${quote(value)}]`,
   decode: (key, text) => {
@@ -39,7 +39,24 @@ export const kvCodec: RowCodec<KvRecord> = {
     endHash(into);
     return true;
   },
+  bytesOf: (record) =>
+    bytesPerKey +
+    record.key.length +
+    (record instanceof UnreadRecord ? record.valueBytes : Buffer.byteLength(record.value)),
+  bytesOfPacked(bytes, { keyAt, keyEnd, valueEnd }) {
+    let quoted = keyEnd;
+    while (bytes[quoted] !== 0x22) quoted += 1;
+    return bytesPerKey + (keyEnd - keyAt) + (valueEnd - 3 - quoted);
+  },
 };
+
+/** The memory for a row apart from its key and value. Decisions depend on this number, so it cannot change. */
+const bytesPerKey = 512;
+
+/** Returns at least `bytesOf`, without reading the value. */
+export function mostBytesOf(record: KvRecord): number {
+  return bytesPerKey + record.key.length + 3 * valueSize(record);
+}
 
 /**
  * Is 0 for bytes that JSON stores unchanged between quotes. Text of only these bytes needs no decoding and has no other

@@ -16,11 +16,17 @@ export interface RowCodec<R> {
   hash(into: Lanes, seed: Lanes, key: string, record: R): void;
   /** Calculates the hash of a packed row. Returns false if the record must be decoded first. */
   hashPacked?(into: Lanes, seed: Lanes, bytes: Buffer, place: PackedPlace): boolean;
+  /** Returns what the row adds to `bytes` of its table. */
+  bytesOf?(record: R): number;
+  /** Returns the same for a row for which `hashPacked` is true. */
+  bytesOfPacked?(bytes: Buffer, place: PackedPlace): number;
 }
 
 /** The read access to a table. */
 export interface ReadableTable<R> {
   readonly size: number;
+  /** The sum of `RowCodec.bytesOf` for all rows. */
+  readonly bytes: number;
   get(key: string): R | undefined;
   /** Returns the same as `get`, but does not unpack the row. Use it to read many rows once. */
   peek(key: string): R | undefined;
@@ -36,6 +42,7 @@ export interface ReadableTable<R> {
 export class Row<R> extends StoredRow implements Lanes {
   low = 0;
   high = 0;
+  bytes = 0;
   readonly table: string;
   readonly key: string;
   #kept: R | undefined;
@@ -83,6 +90,7 @@ const isAscii = /^[\0-\x7f]*$/;
  */
 export class Table<R> implements ReadableTable<R> {
   readonly name: string;
+  bytes = 0;
   /** Not `#rows`, because a planted bug of the simulator reads the order of this map. */
   protected readonly rows: TextMap<Row<R>>;
   readonly #codec: RowCodec<R>;
@@ -163,6 +171,7 @@ export class Table<R> implements ReadableTable<R> {
   delete(key: string): RowChange {
     const row = present(this.rows.get(key) ?? this.#unpack(key), "only a row that is there is deleted");
     subtractLanes(this.#sum, row);
+    this.bytes -= row.bytes;
     this.rows.delete(key);
     this.#keys = undefined;
     this.#asked = undefined;
@@ -176,6 +185,7 @@ export class Table<R> implements ReadableTable<R> {
     const row = this.#createRow(key, text);
     assert(this.size > before && this.#packed?.has(key) !== true, "each row is stored once");
     addLanes(this.#sum, row);
+    this.bytes += row.bytes;
     return row.record as R;
   }
 
@@ -187,14 +197,13 @@ export class Table<R> implements ReadableTable<R> {
     this.#packed ??= new PackedTexts();
     const hash = { low: 0, high: 0 };
     this.#packed.add(rows, from, to, (bytes, place) => {
-      if (this.#codec.hashPacked?.(hash, this.#seed, bytes, place) !== true) {
+      if (this.#codec.hashPacked?.(hash, this.#seed, bytes, place) === true)
+        this.bytes += this.#codec.bytesOfPacked?.(bytes, place) ?? 0;
+      else {
         const key = bytes.toString("latin1", place.keyAt, place.keyEnd);
-        this.#codec.hash(
-          hash,
-          this.#seed,
-          key,
-          this.#codec.decode(key, bytes.toString("latin1", place.keyEnd + 1, place.valueEnd)),
-        );
+        const record = this.#codec.decode(key, bytes.toString("latin1", place.keyEnd + 1, place.valueEnd));
+        this.#codec.hash(hash, this.#seed, key, record);
+        this.bytes += this.#codec.bytesOf?.(record) ?? 0;
       }
       addLanes(this.#sum, hash);
     });
@@ -242,6 +251,7 @@ export class Table<R> implements ReadableTable<R> {
     this.rows.set(key, row);
     this.#keys = undefined;
     this.#codec.hash(row, this.#seed, key, record);
+    row.bytes = this.#codec.bytesOf?.(record) ?? 0;
     row.release();
     return row;
   }
@@ -263,6 +273,9 @@ export class Table<R> implements ReadableTable<R> {
     row.record = record;
     this.#codec.hash(row, this.#seed, key, record);
     addLanes(this.#sum, row);
+    const bytes = this.#codec.bytesOf?.(record) ?? 0;
+    this.bytes += bytes - row.bytes;
+    row.bytes = bytes;
     return row;
   }
 }

@@ -4,6 +4,7 @@
  * becomes a string only when it is read.
  */
 
+import { isAscii } from "node:buffer";
 import { valueBytesLimit } from "../model/check-value.ts";
 import type { KvOperation } from "../model/commands.ts";
 import { absorb, absorbAscii, type Lanes } from "./hash.ts";
@@ -98,6 +99,13 @@ export class UnreadRecord implements KvRecord {
 
   get end(): number {
     return this.#end;
+  }
+
+  /** The size of the value in UTF-8. Bytes that are no UTF-8 become longer when they are decoded. */
+  get valueBytes(): number {
+    return isAscii(this.#run.subarray(this.#start, this.#end))
+      ? this.#end - this.#start
+      : Buffer.byteLength(this.value);
   }
 
   /** Does the same as `absorb` with the value. */

@@ -23,6 +23,7 @@ import { networkWordings } from "./network-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { projectWordings } from "./project-wording.ts";
+import { treeLimitWordings } from "./tree-limit-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -35,6 +36,7 @@ const wordings = {
   ...traceWordings,
   ...processorWordings,
   ...projectWordings,
+  ...treeLimitWordings,
 };
 
 /** Wordings of the first release that differ from the present ones, for clusters at level 1. Never change them. */

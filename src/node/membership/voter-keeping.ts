@@ -1,5 +1,6 @@
-/** On the leader: keeps the number of voters, and replaces those that fail (`voter-plan.ts`). */
+/** On the leader: keeps the number of voters, replaces those that fail, and prefers one in the wanted region. */
 
+import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, getWorker, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -10,7 +11,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type VoterChange, nextVoterChange } from "./voter-plan.ts";
+import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange } from "./voter-plan.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };
@@ -20,6 +21,7 @@ export interface VoterKeepingOptions {
 }
 
 const changeWithinMs = 5_000;
+const changeTexts = { promote: "promoted to voter", demote: "made a learner", prefer: "preferred as leader" } as const;
 const zoneLabel = "zone=";
 
 export class VoterKeeping {
@@ -49,11 +51,11 @@ export class VoterKeeping {
     const { configuration } = committedConfiguration(replica.raft);
     const { length } = configuration.voters;
     // While a voter is being replaced, one more votes. So write down their number before. An older cluster keeps it.
-    if (hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
+    if (change.kind !== "prefer" && hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
       return setVoters(requests, { count: length, isHeld: false }, changeWithinMs);
     await requests.change(change, changeWithinMs);
     const name = members(configuration).find(({ id }) => id === change.id)?.name;
-    log.info(change.kind === "promote" ? "promoted to voter" : "made a learner", { member: change.id, name });
+    log.info(changeTexts[change.kind], { member: change.id, name });
   }
 
   #next(): VoterChange | null {
@@ -62,14 +64,17 @@ export class VoterKeeping {
     const { configuration, index } = configurationInForce(raft);
     if (index > raft.commitIndex || !isVoter(configuration, self.id)) return null;
     const isLimited = levelOf(machine) >= voterLevel;
-    return nextVoterChange({
+    const options: VoterOptions = {
       configuration,
       self: self.id,
       ...(isLimited ? wantedVoters(machine) : { count: Infinity, isHeld: true }),
       silentMs: (id) => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs),
       hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
       zoneOf: (id) => getWorker(machine, id)?.worker.labels?.find((label) => label.startsWith(zoneLabel)) ?? "",
-    });
+    };
+    const region = preferredRegionOf(machine);
+    const preferred = region === "" ? null : nextPreferred(options, (id) => regionOf(machine, id) === region);
+    return nextVoterChange(options) ?? (preferred === null ? null : { kind: "prefer", id: preferred });
   }
 }
 

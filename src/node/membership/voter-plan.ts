@@ -21,7 +21,7 @@ export interface VoterOptions {
   readonly zoneOf: (id: NodeId) => string;
 }
 
-export type VoterChange = { readonly kind: "promote" | "demote"; readonly id: NodeId };
+export type VoterChange = { readonly kind: "promote" | "demote" | "prefer"; readonly id: NodeId };
 
 /** A machine that restarts is back before this. */
 export const replacedAfterMs = 300_000;
@@ -43,6 +43,20 @@ export function nextVoterChange(options: VoterOptions): VoterChange | null {
   if (voters.length > count) return leaving === undefined ? null : { kind: "demote", id: leaving.id };
   if (isHeld || learner === undefined) return null;
   return silent !== undefined || isBetterSpread(options, learner, leaving) ? promote(learner) : null;
+}
+
+/**
+ * Returns the voter that must get the mark `preferred`, so that one of these candidates has it and answers. Null if
+ * one has it, or none answers.
+ */
+export function nextPreferred(
+  { configuration, self, silentMs, hasCaughtUp }: VoterOptions,
+  isCandidate: (id: NodeId) => boolean,
+): NodeId | null {
+  if (isJoint(configuration)) return null;
+  const able = configuration.voters.filter(({ id }) => isCandidate(id) && silentMs(id) < heardWithinMs);
+  if (able.some(({ preferred }) => preferred === true)) return null;
+  return (able.find(({ id }) => id === self) ?? able.find(({ id }) => hasCaughtUp(id)))?.id ?? null;
 }
 
 const promote = (learner: Member | undefined): VoterChange | null =>

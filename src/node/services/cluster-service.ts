@@ -20,7 +20,7 @@ import type { Certificates } from "../membership/certificates.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { levelOf, voterLevel } from "../../machine/model/level.ts";
+import { levelOf, treeLimitLevel, voterLevel } from "../../machine/model/level.ts";
 import { isCheckOn, listCheckpoints, wantedVoters } from "../../machine/state/query.ts";
 import { recordAccess } from "./access-record.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
@@ -32,9 +32,10 @@ import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./watch-service.ts";
-import { groupStatus } from "./views.ts";
+import { groupStatus, treeSizeOf } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
 import type { NetworkHandlers } from "./network-service.ts";
+import { preferLeader } from "./region-service.ts";
 
 export interface ClusterServiceParts extends BackupParts {
   readonly membership: () => Membership;
@@ -111,6 +112,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         ...votersOf(parts),
         checkpoints: listCheckpoints(replica.machine),
         checkOn: isCheckOn(replica.machine),
+        tree: treeSizeOf(replica.machine),
       };
     },
     ...traceChecks(parts),
@@ -256,7 +258,10 @@ function votersOf({
 /** Handlers of changes to existing members. */
 function memberChanges(
   parts: ClusterServiceParts,
-): Pick<ServiceHandlers["cluster"], "replaceMembers" | "promoteMember" | "preferLeader" | "setVoters"> {
+): Pick<
+  ServiceHandlers["cluster"],
+  "replaceMembers" | "promoteMember" | "preferLeader" | "setVoters" | "setTreeLimit"
+> {
   return {
     async replaceMembers({ leaving, entering }, context) {
       requireCluster(parts);
@@ -280,11 +285,16 @@ function memberChanges(
       await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
       return { count };
     },
-    async preferLeader({ node }, context) {
+    async setTreeLimit(asked, context) {
+      requireLevel(parts, treeLimitLevel, "its keys can have a limit");
+      const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
+      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      return { tree: treeSizeOf(parts.replica.machine) };
+    },
+    async preferLeader(asked, context) {
       requireCluster(parts);
-      await recordAccess(parts, context, "cluster-prefer", node || "none");
-      const { id, index } = await parts.membership().changes.prefer(node === "" ? null : node, timeoutOf(context));
-      return { nodeId: id ?? "", configurationIndex: index };
+      await recordAccess(parts, context, "cluster-prefer", asked.node || (asked.region === "" ? "none" : "a region"));
+      return preferLeader(parts, parts.membership().changes, asked, context);
     },
   };
 }

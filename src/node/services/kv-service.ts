@@ -27,7 +27,7 @@ import { maxMessageBytes } from "../host/concrete.ts";
 import { envelopeOf, hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { watchKeys } from "./watch-service.ts";
-import { freshness } from "./views.ts";
+import { freshness, needsLeader } from "./views.ts";
 
 const listLimit = 1_000;
 /** Maximum size of a response without its keys. */
@@ -167,7 +167,7 @@ class ProgramSession implements SessionHandler {
       case "delete":
         return this.#write(request, deletionOf(operation.value));
       case "get":
-        return this.#read(sequence, operation.value.key, operation.value.read?.consistent ?? false);
+        return this.#read(sequence, operation.value.key, needsLeader(this.#parts.replica, operation.value.read));
     }
   }
 

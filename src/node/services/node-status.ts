@@ -18,7 +18,7 @@ import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { groupStatus } from "./views.ts";
+import { groupStatus, treeSizeOf } from "./views.ts";
 
 export interface StatusParts {
   readonly config: Pick<DaemonConfig, "dataDir">;
@@ -61,6 +61,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     writeP99Ms,
     traceCheck: parts.checkDuty.status,
     certificates: certificatesOf(parts.keys),
+    tree: treeSizeOf(replica.machine),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     canSign: parts.certificates.canSign,
     drivers: [...probes].map(([name, { available, reason, version: of, accel }]) => {

@@ -14,7 +14,7 @@ import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";
 import type { Followers } from "../requests/followers.ts";
 import type { Requests } from "../requests/requests.ts";
-import { freshness } from "./views.ts";
+import { freshness, needsLeader } from "./views.ts";
 
 export interface ServiceParts {
   readonly replica: Replica;
@@ -94,9 +94,13 @@ export function requireLevel(parts: ServiceParts, level: number, what: string): 
  * For a consistent read, waits until this node has applied everything committed before the call. Returns the freshness
  * for the response.
  */
-export async function readAs(parts: ServiceParts, read: Read | null, context: CallContext): Promise<Init<Freshness>> {
+export async function readAs(
+  parts: ServiceParts,
+  read: Partial<Read> | null,
+  context: CallContext,
+): Promise<Init<Freshness>> {
   requireCluster(parts);
-  const consistent = read?.consistent ?? false;
+  const consistent = needsLeader(parts.replica, read);
   if (consistent) await parts.requests.linearize(timeoutOf(context));
   return freshness(parts.replica, consistent);
 }

@@ -21,6 +21,7 @@ import type { CheckDuty } from "../membership/check-duty.ts";
 import { stateInWords } from "./views.ts";
 import type { WaitingVms } from "./waiting-vms.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { lagOf, treeSizeOf } from "./views.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
@@ -50,13 +51,18 @@ export function reportState(parts: ReportParts, report: Report): void {
   if (replica.raft.role === "Leader") reportWorkers(parts, report);
 }
 
-function reportGroup({ raft, appliedIndex }: Replica, report: Report): void {
+function reportGroup(replica: Replica, report: Report): void {
+  const { raft, appliedIndex } = replica;
   const { group } = raft;
   const { configuration } = committedConfiguration(raft);
   report("blixard_raft_has_leader", { group }, raft.leader === null ? 0 : 1);
   report("blixard_raft_is_leader", { group }, raft.role === "Leader" ? 1 : 0);
   report("blixard_raft_term", { group }, raft.currentTerm);
   report("blixard_raft_applied_index", { group }, appliedIndex);
+  const [lagMs, tree] = [lagOf(replica), treeSizeOf(replica.machine)];
+  if (lagMs !== null) report("blixard_raft_lag_seconds", { group }, lagMs / 1000);
+  report("blixard_keys_bytes", { group }, tree.bytes);
+  report("blixard_keys_limit_bytes", { group }, tree.limitBytes);
   const roles = { voter: 0, learner: 0, standby: 0 };
   for (const member of members(configuration))
     roles[isVoter(configuration, member.id) ? "voter" : member.standby === true ? "standby" : "learner"] += 1;

@@ -28,7 +28,9 @@ import type { Replica } from "../../replica/replica.ts";
 import type {
   Freshness,
   GroupStatus,
+  Read,
   ReservationView,
+  TreeSize,
   VmView,
   WorkerQemu as QemuView,
   WorkerView,
@@ -38,6 +40,9 @@ import { kindOf, shortName } from "../../workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { secondCopyOf } from "../../machine/state/query.ts";
+import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
+import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
+import { monotonicClock } from "../host/concrete.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -76,20 +81,50 @@ export function groupStatus(replica: Replica): Init<GroupStatus> {
     digest: digest(machine),
     configurationIndex: index,
     joint: isJoint(configuration),
+    lagMs: lagOf(replica),
+    electionTimeoutMs: raft.options.electionTimeoutMs,
+    preferredRegion: preferredRegionOf(machine),
     members: all.map((member) => {
       const progress = raft.progress.get(member.id);
       const known =
         progress === undefined
           ? {}
-          : { matchIndex: progress.matchIndex, heardMs: Math.round(raft.nowMs - progress.heardMs) };
+          : {
+              matchIndex: progress.matchIndex,
+              heardMs: Math.round(raft.nowMs - progress.heardMs),
+              roundTripMs: Math.round(progress.delayMs),
+            };
       const { id, name, address, preferred = false } = member;
-      return { id, name, address, role: memberRole(configuration, member), preferred, ...known };
+      return {
+        id,
+        name,
+        address,
+        role: memberRole(configuration, member),
+        preferred,
+        region: regionOf(machine, id),
+        ...known,
+      };
     }),
   };
 }
 
 export function freshness(replica: Replica, consistent: boolean): Init<Freshness> {
-  return { nodeId: replica.raft.self, appliedIndex: replica.appliedIndex, stale: !consistent };
+  const { raft, appliedIndex } = replica;
+  return { nodeId: raft.self, appliedIndex, stale: !consistent, lagMs: consistent ? null : lagOf(replica) };
+}
+
+export function lagOf(replica: Replica): number | null {
+  return replica.lagMs(monotonicClock());
+}
+
+/** Returns whether this read must wait for the leader. */
+export function needsLeader(replica: Replica, read: Partial<Read> | null): boolean {
+  const maxAgeMs = read?.maxAgeMs ?? 0;
+  return read?.consistent === true || (maxAgeMs > 0 && (lagOf(replica) ?? Infinity) > maxAgeMs);
+}
+
+export function treeSizeOf(machine: MachineState): TreeSize {
+  return { keys: machine.kv.size, bytes: machine.kv.bytes, limitBytes: treeLimitOf(machine) };
 }
 
 export interface Silence {

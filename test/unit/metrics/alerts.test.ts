@@ -72,6 +72,12 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     labels: { kind: "vm" },
     summary: "A vm that should run has not run for 6m 0s.",
   },
+  BlixardKeysNearLimit: {
+    series: { 'blixard_keys_bytes{instance="a"}': "81x80", 'blixard_keys_limit_bytes{instance="a"}': "100x80" },
+    at: "6m",
+    labels: {},
+    summary: "The keys take over 80 % of their limit. At the limit, writes that make them larger are refused.",
+  },
   BlixardCopyNotInSync: {
     series: { 'blixard_cluster_vms_without_copy{instance="a"}': "2x80" },
     at: "16m",

@@ -33,7 +33,7 @@ const promised = {
   ],
   context: ["list", "remove"],
   image: ["import", "inspect", "list", "pull", "remove"],
-  kv: ["batch", "cas", "delete", "get", "ls", "put", "put-if-absent", "watch"],
+  kv: ["batch", "cas", "delete", "get", "limit", "ls", "put", "put-if-absent", "watch"],
   network: ["create", "delete", "list", "status"],
   node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
   project: ["create", "set", "list", "delete"],

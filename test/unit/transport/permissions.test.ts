@@ -45,7 +45,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [users]: "Events Contacts NodeSettings ListUsers ListProjects ListNetworks",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation",
     [admins]:
-      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters SetCheck RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
+      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters SetTreeLimit SetCheck RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

@@ -1,7 +1,12 @@
 /** Which members vote (`src/node/membership/voter-plan.ts`). Members have names such as `a1`: the first letter is the zone. */
 
 import { expect, test } from "vitest";
-import { type VoterOptions, nextVoterChange, replacedAfterMs } from "../../../../src/node/membership/voter-plan.ts";
+import {
+  type VoterOptions,
+  nextPreferred,
+  nextVoterChange,
+  replacedAfterMs,
+} from "../../../../src/node/membership/voter-plan.ts";
 import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
 import { seededRandom } from "../../../../src/raft/random.ts";
@@ -91,4 +96,14 @@ test("a voter is replaced after five minutes of silence, by a learner that was h
   expect(change({ a2: 299_999, a4: 4_999 })).toBeNull();
   expect(change({ a2: 300_000, a4: 5_000 })).toBeNull();
   expect(change({ a1: 300_000 })).toBeNull();
+});
+
+test("a voter of the region that answers is preferred, the leader first, and keeps the mark", () => {
+  const next = (voters: string, more: More = {}, marked = "") => {
+    const all = listOf(voters).map((one) => (one.id === marked ? { ...one, preferred: true as const } : one));
+    return nextPreferred(optionsFor({ voters: all, learners: listOf("b9") }, more), (id) => id.startsWith("b"));
+  };
+  expect([next("a1 b1 b2"), next("a1 b1 b2", { self: "b2" }), next("a1 b1 b2", {}, "a1")]).toEqual(["b1", "b2", "b1"]);
+  expect([next("a1 b1 b2", {}, "b2"), next("a1 b1 b2", { silent: "b1" }, "b1")]).toEqual([null, "b2"]);
+  expect([next("a1 a2 b1", { silent: "b1" }), next("a1 b1 a2", { hasCaughtUp: () => false })]).toEqual([null, null]);
 });

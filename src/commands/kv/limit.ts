@@ -1,0 +1,26 @@
+import { Args } from "@oclif/core";
+import { parseMebibytes } from "../../cli/flags/size.ts";
+import { DaemonCommand } from "../../cli/session/command.ts";
+import { treeSize } from "../../cli/views/tree-size-view.ts";
+
+export default class KvLimit extends DaemonCommand {
+  static override summary = "Show how much memory the keys take, or set its limit.";
+  static override description =
+    "Each key counts with its name, its value and 512 bytes. A write that would exceed the limit is refused. A limit below the present size deletes nothing.";
+  static override examples = ["<%= config.bin %> kv limit", "<%= config.bin %> kv limit 512MiB"];
+  static override args = {
+    size: Args.custom<number>({
+      parse: async (text) => (text === "none" ? 0 : parseMebibytes(text, { least: 1, most: 2 ** 20 })),
+    })({ description: "The limit, or `none`." }),
+  };
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parse(KvLimit);
+    const { size: limitMib } = args;
+    const daemon = this.daemon(flags);
+    const { tree } = await (limitMib === undefined
+      ? daemon.read((node, options) => node.cluster.clusterStatus({}, options))
+      : daemon.write((node, request, options) => node.cluster.setTreeLimit({ request, limitMib }, options)));
+    await this.print(flags, treeSize(tree));
+  }
+}
