@@ -2025,6 +2025,7 @@ export interface NodeStatusResponse {
   readonly canSign: boolean | null;
   readonly secondCopies: readonly SecondCopyStatus[];
   readonly caller: CallerStatus | null;
+  readonly tree: TreeSize | null;
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -2054,6 +2055,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   if (message.canSign !== undefined && message.canSign !== null) writer.bool(192, message.canSign);
   for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
+  if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -2083,6 +2085,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let canSign: boolean | null = null;
   let secondCopies: SecondCopyStatus[] | undefined;
   let caller: CallerStatus | null = null;
+  let tree: TreeSize | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2164,30 +2167,30 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 242:
         caller = reader.nested(readCallerStatus);
         break;
+      case 250:
+        tree = reader.nested(readTreeSize);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, caller };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, caller, tree };
 }
 
 export interface CallerStatus {
   readonly name: string;
   readonly role: string;
-  readonly tree: TreeSize | null;
 }
 
 export function writeCallerStatus(writer: Writer, message: Init<CallerStatus>): void {
   if (message.name) writer.string(10, message.name);
   if (message.role) writer.string(18, message.role);
-  if (message.tree !== undefined && message.tree !== null) writer.nested(218, writeTreeSize, message.tree);
 }
 
 export function readCallerStatus(reader: Reader, end: number): CallerStatus {
   let name: string = "";
   let role: string = "";
-  let tree: TreeSize | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2197,15 +2200,12 @@ export function readCallerStatus(reader: Reader, end: number): CallerStatus {
       case 18:
         role = reader.string("role");
         break;
-      case 218:
-        tree = reader.nested(readTreeSize);
-        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, role, tree };
+  return { name, role };
 }
 
 export interface SecondCopyStatus {
