@@ -44,6 +44,7 @@ const longest = [
   "e2e/migration",
   "e2e/machine-restart",
   "e2e/vm-backup",
+  "e2e/scheduled-backups",
   "e2e/follower-killed",
   "e2e/leader-killed",
   "e2e/compressed-traces",

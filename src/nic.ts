@@ -10,8 +10,9 @@ export const userAddress = "10.0.2.15";
 export const derivedMacPrefix = "52:56:";
 
 /** Returns the network interfaces of a VM. A VM that names none has one on QEMU's user network. */
-export function nicsOf({ driver, network, nics }: Pick<VmSpec, "driver" | "network" | "nics">): readonly Nic[] {
-  if (driver !== "qemu") return [];
+export function nicsOf(spec: Pick<VmSpec, "driver" | "network" | "nics" | "offline">): readonly Nic[] {
+  const { driver, network, nics, offline } = spec;
+  if (driver !== "qemu" || offline === true) return [];
   if (nics !== undefined) return nics;
   if (network === undefined) return [{}];
   const { bridge, address, gateway } = network;

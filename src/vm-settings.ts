@@ -93,10 +93,14 @@ const table = {
     remark: "With 1, the second copy is kept as an older one.",
   },
   network: {
-    ...{ fields: ["network", "nics"], needs: "next-start", value: nicsOf },
+    ...{ fields: ["network", "nics"], needs: "next-start", value: (spec) => nicsOf({ ...spec, offline: false }) },
     remark: "The worker must have the bridges. cloud-init sets fixed addresses at the first boot only.",
   },
   publish: { fields: ["publish"], needs: "next-start" },
+  offline: {
+    ...{ fields: ["offline"], needs: "next-start", type: { kind: "switch" } },
+    help: "Give the guest no network interface.",
+  },
   share: { fields: ["folders"], needs: "next-start" },
   device: { fields: ["devices"], needs: "next-start" },
   restart: {

@@ -54,6 +54,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   raft: { uses: [], types: [] },
   machine: { uses: [], types: ["raft"] },
   tla: { uses: [], types: [] },
+  backup: { uses: [], types: ["machine"] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
   replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
   shell: { uses: ["raft", "machine", "worker", "replica"], types: ["storage", "trace", "transport"] },
@@ -64,10 +65,10 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   verify: { uses: ["tla", "trace"], types: [] },
   sim: { uses: ["raft", "machine", "worker", "replica", "shell", "trace", "storage"], types: ["transport"] },
   node: {
-    uses: ["raft", "machine", "worker", "replica", "shell", "storage", "transport", "vm", "trace", "metrics"],
+    uses: ["raft", "machine", "worker", "replica", "shell", "storage", "transport", "vm", "trace", "metrics", "backup"],
     types: [],
   },
-  cli: { uses: ["transport", "metrics"], types: ["machine", "node"] },
+  cli: { uses: ["transport", "metrics", "backup"], types: ["machine", "node"] },
   checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
   web: { uses: ["cli", "trace"], types: ["machine", "node", "transport"] },
   commands: { uses: ["cli", "checks", "web", "verify", "sim", "node", "trace", "transport"], types: ["machine"] },
@@ -210,7 +211,7 @@ describe("folders", () => {
 
 describe("pure folders", () => {
   const pure = handwritten.filter(({ path }) =>
-    ["raft", "machine", "worker", "tla", "replica", "shell"].includes(folderOf(path)),
+    ["raft", "machine", "worker", "tla", "replica", "shell", "backup"].includes(folderOf(path)),
   );
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],

@@ -65,6 +65,14 @@ groups:
         annotations:
           summary: "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync."
           next: Run `blixard volume list`; `blixard vm status` says why.
+      - alert: BlixardBackupFailed
+        expr: max without (instance) (blixard_cluster_backups{state=~"failed|missing"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} scheduled backups are in the state {{ $labels.state }}."
+          next: "Run `blixard backup list`: it says why. Then `blixard backup run` tries again."
       - alert: BlixardNoSpareCapacity
         expr: max without (instance) (blixard_cluster_spare_memory_bytes) < 0
         for: 10m

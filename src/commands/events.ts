@@ -7,6 +7,7 @@ import { UserError } from "../errors.ts";
 
 const kinds = [
   "access",
+  "backup",
   "key",
   "cluster",
   "member",

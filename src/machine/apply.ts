@@ -50,6 +50,8 @@ import {
 } from "./state/write.ts";
 import type { Moment } from "./model/moment.ts";
 import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
+import { decideBackup } from "./decisions/backup.ts";
+import { isBackupCommand } from "./model/schedule-record.ts";
 import { decideProject, withinLimits } from "./decisions/project.ts";
 import type { ProjectCommand } from "./model/project-record.ts";
 import { decideNetwork } from "./decisions/network.ts";
@@ -150,6 +152,7 @@ const timedKinds: ReadonlySet<Command["kind"]> = new Set([
   "user-add",
   "user-token",
   "user-login",
+  ...(["backup-schedule", "backup-run", "backup-advance", "backup-report"] as const),
 ]);
 
 function isHeld({ state }: ReservationChange): boolean {
@@ -291,7 +294,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
     case "token-use":
       return decideCluster(state, command, moment, newest);
     default:
-      return decideOther(state, command, moment);
+      return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);
   }
 }
 

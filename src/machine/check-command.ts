@@ -53,6 +53,7 @@ import {
   specProblem,
   specShape,
 } from "./decisions/vm-spec.ts";
+import { backupShapes } from "./model/schedule-record.ts";
 import { projectShapes } from "./model/project-record.ts";
 import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
 
@@ -87,6 +88,7 @@ const operationShapes: ReadonlyMap<unknown, Shape> = new Map([
 export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...operationShapes,
   ...imageShapes,
+  ...backupShapes,
   ...credentialShapes,
   ...projectShapes,
   ...networkShapes,

@@ -84,6 +84,14 @@ export const alerts: readonly Alert[] = [
     next: "Run `blixard volume list`; `blixard vm status` says why.",
   },
   {
+    name: "BlixardBackupFailed",
+    severity: "warning",
+    expression: `${ofCluster("blixard_cluster_backups", '{state=~"failed|missing"}')} > 0`,
+    for: "15m",
+    summary: "{{ $value }} scheduled backups are in the state {{ $labels.state }}.",
+    next: "Run `blixard backup list`: it says why. Then `blixard backup run` tries again.",
+  },
+  {
     name: "BlixardNoSpareCapacity",
     severity: "warning",
     expression: `${ofCluster("blixard_cluster_spare_memory_bytes")} < 0`,

@@ -28,7 +28,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 96;
+const methods = 101;
 const streams = 25;
 
 export const sections = {
@@ -231,6 +231,18 @@ export const sections = {
       from: "cluster",
       labels: { state: 8 },
       help: "Copies of disks besides the disk of the VM: copying, complete, failed (of a move), kept (from before a move), only (with data that the VM lacks); empty, behind, in-sync (second copies).",
+    },
+    blixard_cluster_backups: {
+      type: "gauge",
+      from: "cluster",
+      labels: { state: 4 },
+      help: "Scheduled backups, one for each schedule and VM, by their latest run: good, pending, failed, missing.",
+    },
+    blixard_cluster_oldest_backup_timestamp_seconds: {
+      type: "gauge",
+      from: "cluster",
+      labels: {},
+      help: "The oldest among the last good backups of all VMs with a schedule, in seconds since 1970.",
     },
     blixard_cluster_vms_without_copy: {
       type: "gauge",

@@ -47,6 +47,7 @@ import { Monitoring } from "./monitoring.ts";
 import { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { TraceReading } from "./services/trace-reading.ts";
+import { BackupDuty } from "./worker/backup-duty.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
 import { LocalNetworks } from "./worker/local-networks.ts";
@@ -159,7 +160,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     stopSoon: (reason, exit) => daemon.stopSoon(reason, exit),
     removed: (configurationIndex) => daemon.leave(configurationIndex),
   });
-  const daemon: RunningDaemon = new RunningDaemon({ ...parts, network });
+  const daemon: RunningDaemon = new RunningDaemon({ ...parts, network, backupDuty: new BackupDuty(parts) });
   monitoring.start({ ...parts, ...network, health: leases.duties.health }, () => daemon.isEnding);
   return daemon;
 }

@@ -29,6 +29,7 @@ import { fetchSnapshot } from "./peers.ts";
 import type { Attempts } from "../shell/attempts.ts";
 import type { Requests } from "./requests/requests.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
+import type { BackupDuty } from "./worker/backup-duty.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalNetworks } from "./worker/local-networks.ts";
@@ -74,6 +75,7 @@ export interface RunningParts {
   readonly network: Network;
   readonly traceReading: TraceReading;
   readonly checkDuty: CheckDuty;
+  readonly backupDuty: BackupDuty;
   readonly monitoring: Monitoring;
   readonly reload: Reload;
 }
@@ -117,6 +119,7 @@ export class RunningDaemon implements Daemon {
     images.start();
     executor.start().catch((error: unknown) => void this.fail(error));
     checkDuty.start(network.bound);
+    this.#parts.backupDuty.start(network.bound);
     const adapt = adaptTo(replica.raft, replica.packing);
     this.#endHousekeeping = every(housekeepingEveryMs, () => {
       monitoring.passTime(housekeepingEveryMs);
@@ -126,6 +129,7 @@ export class RunningDaemon implements Daemon {
       certificates.maintain();
       traceKeeping.maintain();
       checkDuty.maintain();
+      this.#parts.backupDuty.maintain();
       qemu.maintain();
       overlay.maintain();
       networks.maintain();
@@ -215,6 +219,7 @@ export class RunningDaemon implements Daemon {
     log.info("stopping", { reason: ended.reason });
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     executor.stop();
+    this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
     network.server.setServing(false);
     const { raft } = replica;
@@ -236,6 +241,7 @@ export class RunningDaemon implements Daemon {
   /** Ends the daemon after an error with which it cannot continue. First of all it stops writing and sending. */
   async fail(error: unknown): Promise<void> {
     const { storage, loop, leases, network, checkDuty, traceReading, monitoring } = this.#parts;
+    this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
     monitoring.close();
     const ended = this.#report(error);

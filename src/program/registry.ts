@@ -6,6 +6,11 @@ export type LoadCommand = () => Promise<{ readonly default: Command.Class }>;
 
 export const registry: Readonly<Record<string, LoadCommand>> = {
   apply: () => import("../commands/apply.ts"),
+  "backup:list": () => import("../commands/backup/list.ts"),
+  "backup:remove": () => import("../commands/backup/remove.ts"),
+  "backup:run": () => import("../commands/backup/run.ts"),
+  "backup:schedule": () => import("../commands/backup/schedule.ts"),
+  "backup:test": () => import("../commands/backup/test.ts"),
   "cluster:backup": () => import("../commands/cluster/backup.ts"),
   "cluster:health": () => import("../commands/cluster/health.ts"),
   "cluster:init": () => import("../commands/cluster/init.ts"),
@@ -142,6 +147,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
 
 /** Topics in the help. */
 export const topics = [
+  { name: "backup", description: "Backups that the cluster writes by a schedule." },
   { name: "cluster", description: "Found, join, watch and change a cluster." },
   { name: "context", description: "Clusters to which you have logged in." },
   { name: "image", description: "What VMs boot." },

@@ -549,6 +549,474 @@ export function readSnapshotChunk(reader: Reader, end: number): SnapshotChunk {
   return { applied, rows, last, checksum, number, snapshot, packed };
 }
 
+export interface ScheduleView {
+  readonly name: string;
+  readonly all: boolean;
+  readonly vms: readonly string[];
+  readonly cluster: boolean;
+  readonly minutes: readonly number[];
+  readonly zone: string;
+  readonly to: string;
+  readonly local: boolean;
+  readonly endpoint: string;
+  readonly region: string;
+  readonly keep: KeepCounts | null;
+  readonly nextRunMs: number;
+}
+
+export function writeScheduleView(writer: Writer, message: Init<ScheduleView>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.all) writer.bool(16, message.all);
+  for (const item of message.vms ?? []) writer.string(26, item);
+  if (message.cluster) writer.bool(32, message.cluster);
+  for (const item of message.minutes ?? []) writer.uint(40, item);
+  if (message.zone) writer.string(50, message.zone);
+  if (message.to) writer.string(58, message.to);
+  if (message.local) writer.bool(64, message.local);
+  if (message.endpoint) writer.string(74, message.endpoint);
+  if (message.region) writer.string(82, message.region);
+  if (message.keep !== undefined && message.keep !== null) writer.nested(90, writeKeepCounts, message.keep);
+  if (message.nextRunMs) writer.uint(96, message.nextRunMs);
+}
+
+export function readScheduleView(reader: Reader, end: number): ScheduleView {
+  let name: string = "";
+  let all: boolean = false;
+  let vms: string[] | undefined;
+  let cluster: boolean = false;
+  let minutes: number[] | undefined;
+  let zone: string = "";
+  let to: string = "";
+  let local: boolean = false;
+  let endpoint: string = "";
+  let region: string = "";
+  let keep: KeepCounts | null = null;
+  let nextRunMs: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 16:
+        all = reader.bool();
+        break;
+      case 26:
+        (vms ??= []).push(reader.string("vms"));
+        break;
+      case 32:
+        cluster = reader.bool();
+        break;
+      case 40:
+        (minutes ??= []).push(reader.uint());
+        break;
+      case 50:
+        zone = reader.string("zone");
+        break;
+      case 58:
+        to = reader.string("to");
+        break;
+      case 64:
+        local = reader.bool();
+        break;
+      case 74:
+        endpoint = reader.string("endpoint");
+        break;
+      case 82:
+        region = reader.string("region");
+        break;
+      case 90:
+        keep = reader.nested(readKeepCounts);
+        break;
+      case 96:
+        nextRunMs = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, all, vms: vms ?? none, cluster, minutes: minutes ?? none, zone, to, local, endpoint, region, keep, nextRunMs };
+}
+
+export interface KeepCounts {
+  readonly latest: number;
+  readonly days: number;
+  readonly weeks: number;
+  readonly months: number;
+  readonly years: number;
+}
+
+export function writeKeepCounts(writer: Writer, message: Init<KeepCounts>): void {
+  if (message.latest) writer.uint(8, message.latest);
+  if (message.days) writer.uint(16, message.days);
+  if (message.weeks) writer.uint(24, message.weeks);
+  if (message.months) writer.uint(32, message.months);
+  if (message.years) writer.uint(40, message.years);
+}
+
+export function readKeepCounts(reader: Reader, end: number): KeepCounts {
+  let latest: number = 0;
+  let days: number = 0;
+  let weeks: number = 0;
+  let months: number = 0;
+  let years: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        latest = reader.uint();
+        break;
+      case 16:
+        days = reader.uint();
+        break;
+      case 24:
+        weeks = reader.uint();
+        break;
+      case 32:
+        months = reader.uint();
+        break;
+      case 40:
+        years = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { latest, days, weeks, months, years };
+}
+
+export interface S3Key {
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
+export function writeS3Key(writer: Writer, message: Init<S3Key>): void {
+  if (message.accessKey) writer.string(10, message.accessKey);
+  if (message.secretKey) writer.string(18, message.secretKey);
+}
+
+export function readS3Key(reader: Reader, end: number): S3Key {
+  let accessKey: string = "";
+  let secretKey: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        accessKey = reader.string("access_key");
+        break;
+      case 18:
+        secretKey = reader.string("secret_key");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { accessKey, secretKey };
+}
+
+export interface SetScheduleRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+  readonly schedule: ScheduleView | null;
+  readonly key: S3Key | null;
+}
+
+export function writeSetScheduleRequest(writer: Writer, message: Init<SetScheduleRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+  if (message.schedule !== undefined && message.schedule !== null) writer.nested(26, writeScheduleView, message.schedule);
+  if (message.key !== undefined && message.key !== null) writer.nested(34, writeS3Key, message.key);
+}
+
+export function readSetScheduleRequest(reader: Reader, end: number): SetScheduleRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  let schedule: ScheduleView | null = null;
+  let key: S3Key | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        schedule = reader.nested(readScheduleView);
+        break;
+      case 34:
+        key = reader.nested(readS3Key);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name, schedule, key };
+}
+
+export interface ScheduleRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+}
+
+export function writeScheduleRequest(writer: Writer, message: Init<ScheduleRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+}
+
+export function readScheduleRequest(reader: Reader, end: number): ScheduleRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name };
+}
+
+export interface ScheduleResponse {
+  readonly index: number;
+  readonly changed: boolean;
+  readonly schedule: ScheduleView | null;
+  readonly runMs: number;
+}
+
+export function writeScheduleResponse(writer: Writer, message: Init<ScheduleResponse>): void {
+  if (message.index) writer.uint(8, message.index);
+  if (message.changed) writer.bool(16, message.changed);
+  if (message.schedule !== undefined && message.schedule !== null) writer.nested(26, writeScheduleView, message.schedule);
+  if (message.runMs) writer.uint(32, message.runMs);
+}
+
+export function readScheduleResponse(reader: Reader, end: number): ScheduleResponse {
+  let index: number = 0;
+  let changed: boolean = false;
+  let schedule: ScheduleView | null = null;
+  let runMs: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        index = reader.uint();
+        break;
+      case 16:
+        changed = reader.bool();
+        break;
+      case 26:
+        schedule = reader.nested(readScheduleView);
+        break;
+      case 32:
+        runMs = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { index, changed, schedule, runMs };
+}
+
+export interface ListBackupsRequest {
+  readonly read: Read | null;
+  readonly prefix: string;
+  readonly after: string;
+  readonly onlyProblems: boolean;
+}
+
+export function writeListBackupsRequest(writer: Writer, message: Init<ListBackupsRequest>): void {
+  if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.prefix) writer.string(18, message.prefix);
+  if (message.after) writer.string(26, message.after);
+  if (message.onlyProblems) writer.bool(32, message.onlyProblems);
+}
+
+export function readListBackupsRequest(reader: Reader, end: number): ListBackupsRequest {
+  let read: Read | null = null;
+  let prefix: string = "";
+  let after: string = "";
+  let onlyProblems: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        read = reader.nested(readRead);
+        break;
+      case 18:
+        prefix = reader.string("prefix");
+        break;
+      case 26:
+        after = reader.string("after");
+        break;
+      case 32:
+        onlyProblems = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { read, prefix, after, onlyProblems };
+}
+
+export interface ListBackupsResponse {
+  readonly freshness: Freshness | null;
+  readonly schedules: readonly ScheduleView[];
+  readonly backups: readonly BackupView[];
+  readonly truncated: boolean;
+}
+
+export function writeListBackupsResponse(writer: Writer, message: Init<ListBackupsResponse>): void {
+  if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
+  for (const item of message.schedules ?? []) writer.nested(18, writeScheduleView, item);
+  for (const item of message.backups ?? []) writer.nested(26, writeBackupView, item);
+  if (message.truncated) writer.bool(32, message.truncated);
+}
+
+export function readListBackupsResponse(reader: Reader, end: number): ListBackupsResponse {
+  let freshness: Freshness | null = null;
+  let schedules: ScheduleView[] | undefined;
+  let backups: BackupView[] | undefined;
+  let truncated: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        freshness = reader.nested(readFreshness);
+        break;
+      case 18:
+        (schedules ??= []).push(reader.nested(readScheduleView));
+        break;
+      case 26:
+        (backups ??= []).push(reader.nested(readBackupView));
+        break;
+      case 32:
+        truncated = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { freshness, schedules: schedules ?? none, backups: backups ?? none, truncated };
+}
+
+export interface BackupView {
+  readonly key: string;
+  readonly schedule: string;
+  readonly vm: string;
+  readonly uuid: string;
+  readonly runMs: number;
+  readonly state: string;
+  readonly turn: number;
+  readonly worker: string;
+  readonly problem: string;
+  readonly why: string;
+  readonly file: string;
+  readonly takenMs: number;
+  readonly bytes: number;
+  readonly isBlocked: boolean;
+}
+
+export function writeBackupView(writer: Writer, message: Init<BackupView>): void {
+  if (message.key) writer.string(10, message.key);
+  if (message.schedule) writer.string(18, message.schedule);
+  if (message.vm) writer.string(26, message.vm);
+  if (message.uuid) writer.string(34, message.uuid);
+  if (message.runMs) writer.uint(40, message.runMs);
+  if (message.state) writer.string(50, message.state);
+  if (message.turn) writer.uint(56, message.turn);
+  if (message.worker) writer.string(66, message.worker);
+  if (message.problem) writer.string(74, message.problem);
+  if (message.why) writer.string(82, message.why);
+  if (message.file) writer.string(90, message.file);
+  if (message.takenMs) writer.uint(96, message.takenMs);
+  if (message.bytes) writer.uint(104, message.bytes);
+  if (message.isBlocked) writer.bool(112, message.isBlocked);
+}
+
+export function readBackupView(reader: Reader, end: number): BackupView {
+  let key: string = "";
+  let schedule: string = "";
+  let vm: string = "";
+  let uuid: string = "";
+  let runMs: number = 0;
+  let state: string = "";
+  let turn: number = 0;
+  let worker: string = "";
+  let problem: string = "";
+  let why: string = "";
+  let file: string = "";
+  let takenMs: number = 0;
+  let bytes: number = 0;
+  let isBlocked: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        key = reader.string("key");
+        break;
+      case 18:
+        schedule = reader.string("schedule");
+        break;
+      case 26:
+        vm = reader.string("vm");
+        break;
+      case 34:
+        uuid = reader.string("uuid");
+        break;
+      case 40:
+        runMs = reader.uint();
+        break;
+      case 50:
+        state = reader.string("state");
+        break;
+      case 56:
+        turn = reader.uint();
+        break;
+      case 66:
+        worker = reader.string("worker");
+        break;
+      case 74:
+        problem = reader.string("problem");
+        break;
+      case 82:
+        why = reader.string("why");
+        break;
+      case 90:
+        file = reader.string("file");
+        break;
+      case 96:
+        takenMs = reader.uint();
+        break;
+      case 104:
+        bytes = reader.uint();
+        break;
+      case 112:
+        isBlocked = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { key, schedule, vm, uuid, runMs, state, turn, worker, problem, why, file, takenMs, bytes, isBlocked };
+}
+
 export interface AddUserRequest {
   readonly request: RequestId | null;
   readonly name: string;
@@ -5366,6 +5834,7 @@ export interface VmCreateRequest {
   readonly failover: string;
   readonly bindsDisk: boolean;
   readonly replicas: number;
+  readonly offline: boolean;
   readonly project: string;
 }
 
@@ -5404,6 +5873,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.failover) writer.string(442, message.failover);
   if (message.bindsDisk) writer.bool(448, message.bindsDisk);
   if (message.replicas) writer.uint(456, message.replicas);
+  if (message.offline) writer.bool(560, message.offline);
   if (message.project) writer.string(466, message.project);
 }
 
@@ -5442,6 +5912,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let failover: string = "";
   let bindsDisk: boolean = false;
   let replicas: number = 0;
+  let offline: boolean = false;
   let project: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
@@ -5548,6 +6019,9 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 456:
         replicas = reader.uint();
         break;
+      case 560:
+        offline = reader.bool();
+        break;
       case 466:
         project = reader.string("project");
         break;
@@ -5556,7 +6030,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, project };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, offline, project };
 }
 
 export interface SharedFolder {
@@ -9683,6 +10157,41 @@ export const clusterMethods = {
     [false, true] as const,
     [writeBackupRequest, readBackupRequest],
     [writeBackupChunk, readBackupChunk],
+  ),
+  setSchedule: method(
+    "/blixard.v1.Cluster/SetSchedule",
+    ["admin"],
+    [false, false] as const,
+    [writeSetScheduleRequest, readSetScheduleRequest],
+    [writeScheduleResponse, readScheduleResponse],
+  ),
+  removeSchedule: method(
+    "/blixard.v1.Cluster/RemoveSchedule",
+    ["admin"],
+    [false, false] as const,
+    [writeScheduleRequest, readScheduleRequest],
+    [writeScheduleResponse, readScheduleResponse],
+  ),
+  runSchedule: method(
+    "/blixard.v1.Cluster/RunSchedule",
+    ["operator"],
+    [false, false] as const,
+    [writeScheduleRequest, readScheduleRequest],
+    [writeScheduleResponse, readScheduleResponse],
+  ),
+  listBackups: method(
+    "/blixard.v1.Cluster/ListBackups",
+    ["viewer"],
+    [false, false] as const,
+    [writeListBackupsRequest, readListBackupsRequest],
+    [writeListBackupsResponse, readListBackupsResponse],
+  ),
+  readScheduleKey: method(
+    "/blixard.v1.Cluster/ReadScheduleKey",
+    ["admin"],
+    [false, false] as const,
+    [writeScheduleRequest, readScheduleRequest],
+    [writeS3Key, readS3Key],
   ),
 };
 

@@ -135,6 +135,17 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.ListNetworks", () => cluster.listNetworks({ read }));
   await row("Cluster.NetworkStatus", () => cluster.networkStatus({ name }));
   await row("Cluster.DeleteNetwork", () => cluster.deleteNetwork({ ...newId(), name }));
+  // It is for a VM that does not exist, so no worker asks the endpoint.
+  const schedule = { vms: ["nothing"], minutes: [0], zone: "Europe/Berlin", to: "s3://none", region: "none" };
+  const target = {
+    schedule: { ...schedule, endpoint: `http://${node.address}` },
+    key: { accessKey: "a", secretKey: "s" },
+  };
+  await row("Cluster.SetSchedule", () => cluster.setSchedule({ ...newId(), name, ...target }));
+  await row("Cluster.RunSchedule", () => cluster.runSchedule({ ...newId(), name }));
+  await row("Cluster.ListBackups", () => cluster.listBackups({ read }));
+  await row("Cluster.ReadScheduleKey", () => cluster.readScheduleKey({ name }));
+  await row("Cluster.RemoveSchedule", () => cluster.removeSchedule({ ...newId(), name }));
   await row("Cluster.RemoveUser", () => cluster.removeUser({ ...newId(), name }));
 }
 

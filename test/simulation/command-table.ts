@@ -135,6 +135,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),
   ...row(notAboutVms, "tree-limit", "region-prefer"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
+  ...row(notAboutVms, "backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"),
   ...row(notAboutVms, "authority-add", "authority-remove", "credential-set"),
   ...row(notAboutVms, "user-add", "user-token", "user-login", "user-role", "user-remove"),
   ...row(notAboutVms, "network-create", "network-delete"),

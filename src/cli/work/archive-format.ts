@@ -36,6 +36,8 @@ export interface ArchiveHead {
   /** The image of the VM, if the archive contains it. */
   readonly image?: { readonly name: string; readonly digest: string; readonly manifest: ImageManifest };
   readonly base?: { readonly file: string; readonly id: string };
+  /** The schedule that has written it, and the time of its run. */
+  readonly schedule?: { readonly id: string; readonly runMs: number };
 }
 
 /** `disk` is that of the VM; the other files are those of its image. */

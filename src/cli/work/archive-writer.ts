@@ -15,32 +15,33 @@ import {
   sha256Of,
   writeEntry,
 } from "./archive-format.ts";
-import { writeAll } from "../../write-all.ts";
-import { NewFile } from "./new-file.ts";
+import type { Progress } from "../terminal/progress.ts";
+import type { Draft, FileStore } from "./file-store.ts";
 import { VmArchive } from "./vm-archive.ts";
 
 const deflate = promisify(deflateRaw);
 
 export class ArchiveWriter {
-  readonly #file: NewFile;
+  readonly #file: Draft;
+  readonly #store: FileStore;
   readonly #head: ArchiveHead;
   readonly #headLine: Buffer;
   readonly #table: Buffer;
   /** Pieces of the image. The disk of the VM is a changed copy of the image, so equal pieces are stored once. */
   readonly #shared = new Map<string, Entry>();
-  #position: number;
+  #position = 0;
 
-  private constructor(file: NewFile, head: ArchiveHead) {
+  private constructor(store: FileStore, file: Draft, head: ArchiveHead) {
+    this.#store = store;
     this.#file = file;
     this.#head = head;
     this.#headLine = Buffer.from(`${JSON.stringify(head)}\n`);
     this.#table = Buffer.alloc((firstEntries(head.files).at(-1) ?? 0) * entryBytes);
-    this.#position = this.#headLine.length;
   }
 
   /** Creates a file that only the user can read. An existing file is replaced only if `replace` is set. */
-  static async create(path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
-    return new ArchiveWriter(await NewFile.create(path, replace), head);
+  static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
+    return new ArchiveWriter(store, await store.create(path, replace), head);
   }
 
   /** Number of bytes written. */
@@ -55,9 +56,8 @@ export class ArchiveWriter {
     const compressed = await deflate(content, { level: 1 });
     const isCompressed = compressed.length < content.length;
     const stored = isCompressed ? compressed : content;
-    const entry = { sha256: Buffer.from(sha256), offset: this.#position, length: stored.length, isCompressed };
-    await writeAll(this.#file.handle, stored, this.#position);
-    this.#position += stored.length;
+    const offset = await this.#append(stored);
+    const entry = { sha256: Buffer.from(sha256), offset, length: stored.length, isCompressed };
     this.#setEntry(part, place, entry);
     if (part === "image-disk") this.#shared.set(sha256.toString("latin1"), entry);
   }
@@ -74,26 +74,32 @@ export class ArchiveWriter {
     return sha256Of(...hashes);
   }
 
-  /** Verifies the archive as it is on disk, and gives it its final name. */
-  async finish(): Promise<void> {
+  /**
+   * Verifies the archive as it is stored, and gives it its final name. A schedule deletes older archives after that, so
+   * it also reads what this one needs of its bases.
+   */
+  async finish(progress: Progress): Promise<void> {
     const sha256 = sha256Of(this.#headLine, this.#table).toString("hex");
     const end = Buffer.from(`\n${JSON.stringify({ table: this.#table.length, sha256 })}\n`);
-    await writeAll(this.#file.handle, this.#headLine, 0);
-    await writeAll(this.#file.handle, Buffer.concat([this.#table, end]), this.#position);
-    this.#position += this.#table.length + end.length;
-    await this.#file.handle.sync();
-    const written = await VmArchive.open(this.#file.partialPath);
-    try {
-      await written.verify();
-    } finally {
-      await written.close();
-    }
-    await this.#file.publish();
+    await this.#append(Buffer.concat([this.#table, end]));
+    await this.#file.publish(async (path) => {
+      const written = await VmArchive.open(path, this.#store);
+      await written.verify(this.#head.schedule !== undefined, progress).finally(() => written.close());
+    });
   }
 
   /** Deletes the file unless it is finished. */
   close(): Promise<void> {
     return this.#file.close();
+  }
+
+  /** Returns the offset of the data. */
+  async #append(data: Buffer): Promise<number> {
+    if (this.#position === 0) await this.#file.append(this.#headLine);
+    const offset = this.#position || this.#headLine.length;
+    await this.#file.append(data);
+    this.#position = offset + data.length;
+    return offset;
   }
 
   #firstOf(part: ArchivedFile["part"]): number {

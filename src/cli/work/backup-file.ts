@@ -9,7 +9,7 @@ import { UserError } from "../../errors.ts";
 import type { BackupHead } from "../../node/services/backup-head.ts";
 import type { BackupChunk } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { NewFile } from "./new-file.ts";
+import { directoryStore, type Draft, type FileStore } from "./file-store.ts";
 
 interface Row {
   readonly table: string;
@@ -25,7 +25,18 @@ export interface Backup {
 
 /** Writes a file that only its owner can read. An existing file is replaced only if `replace` is set. */
 export async function writeBackup(path: string, chunks: AsyncIterable<BackupChunk>, replace: boolean): Promise<Answer> {
-  const file = await NewFile.create(path, replace);
+  const file = await directoryStore().create(path, replace);
+  const { head, rows, bytes } = await writeBackupFile(file, chunks, {}, async () => {});
+  return backedUp(path, head, rows, bytes);
+}
+
+/** `more` is added to the head. */
+export async function writeBackupFile(
+  file: Draft,
+  chunks: AsyncIterable<BackupChunk>,
+  more: object,
+  verify: (path: string) => Promise<void>,
+): Promise<{ readonly head: BackupHead; readonly rows: number; readonly bytes: number }> {
   try {
     const hash = createHash("sha256");
     let [bytes, rows, last] = [0, 0, false];
@@ -34,12 +45,12 @@ export async function writeBackup(path: string, chunks: AsyncIterable<BackupChun
       const data = Buffer.from(`${text}\n`);
       hash.update(data);
       bytes += data.length;
-      await file.handle.writeFile(data);
+      await file.append(data);
     };
     for await (const chunk of chunks) {
       if (chunk.head.length > 0) {
         head = JSON.parse(chunk.head.toString()) as BackupHead;
-        await line(JSON.stringify({ blixard: "backup", ...head }));
+        await line(JSON.stringify({ blixard: "backup", ...head, ...more }));
         continue;
       }
       const page = chunk.rows.toString();
@@ -49,10 +60,9 @@ export async function writeBackup(path: string, chunks: AsyncIterable<BackupChun
     }
     if (head === null || !last)
       throw new UserError("UNREACHABLE", "the backup ended before its last page", { next: "Try again." });
-    await file.handle.writeFile(`${JSON.stringify({ rows, sha256: hash.digest("hex") })}\n`);
-    await file.handle.sync();
-    await file.publish();
-    return backedUp(path, head, rows, bytes);
+    await file.append(Buffer.from(`${JSON.stringify({ rows, sha256: hash.digest("hex") })}\n`));
+    await file.publish(verify);
+    return { head, rows, bytes };
   } finally {
     await file.close();
   }
@@ -68,13 +78,15 @@ function backedUp(path: string, head: BackupHead, rows: number, bytes: number): 
 }
 
 /** Reads and verifies a whole backup. `UserError BACKUP_DAMAGED` says what is wrong. */
-export async function readBackup(path: string): Promise<Backup> {
+export async function readBackup(path: string, store?: FileStore): Promise<Backup> {
   const damaged = (what: string): UserError => {
     return new UserError("BACKUP_DAMAGED", `${path} cannot be restored: ${what}`, {
       next: "Nothing was changed. Use another backup.",
     });
   };
-  const data = await readFile(path);
+  // A path of a user may be a pipe, which has no size.
+  const file = await store?.open(path);
+  const data = await (file?.read(0, file.bytes).finally(() => file.close()) ?? readFile(path));
   const body = data.subarray(0, data.lastIndexOf(10, data.length - 2) + 1);
   const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
   if (body.length === 0 || typeof end?.sha256 !== "string") throw damaged("its end is missing");

@@ -55,6 +55,8 @@ async function ask(daemon: Connection, kind: Exclude<NameKind, "context">, prefi
       return (await daemon.image.list(local)).images.map(({ name }) => name);
     case "network":
       return (await daemon.cluster.listNetworks(local)).networks.map(({ name }) => name);
+    case "schedule":
+      return (await daemon.cluster.listBackups({ ...local, prefix: "/" })).schedules.map(({ name }) => name);
     case "node":
       return ((await daemon.cluster.clusterStatus(local)).group?.members ?? []).map(({ name }) => name);
     case "key":

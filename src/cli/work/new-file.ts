@@ -30,6 +30,11 @@ export class NewFile {
     return new NewFile(path, partialPath, await open(partialPath, "wx", 0o600), replace);
   }
 
+  /** Returns the name that an incomplete file would get; null for any other file. */
+  static nameOfPartial(name: string): string | null {
+    return /^(.+)\.[\da-f]{8}\.partial$/.exec(name)?.[1] ?? null;
+  }
+
   /** Gives the complete file its name. Call `handle.sync` before. */
   async publish(): Promise<void> {
     if (this.#replace || !(await this.#link())) await rename(this.partialPath, this.path);

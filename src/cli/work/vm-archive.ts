@@ -1,11 +1,12 @@
 /** Reads archives of VMs. Everything that it returns has been verified. */
 
-import { type FileHandle, open, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { inflateRaw } from "node:zlib";
 import { UserError } from "../../errors.ts";
 import { userErrorOf } from "../session/failure.ts";
+import { type Progress, shareDone } from "../terminal/progress.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
@@ -19,9 +20,9 @@ import {
   readEntry,
   sha256Of,
 } from "./archive-format.ts";
+import { beside, directoryStore, type FileStore, firstLine, isMissing, type StoredFile } from "./file-store.ts";
 
 const inflate = promisify(inflateRaw);
-const headLimitBytes = 1024 * 1024;
 const endLimitBytes = 256;
 /** Maximum number of archives that build on one another. */
 const longestChain = 1_000;
@@ -32,11 +33,11 @@ export const archiveEnding = ".vmbackup";
 export class VmArchive {
   readonly path: string;
   readonly head: ArchiveHead;
-  readonly #file: FileHandle;
+  readonly #file: StoredFile;
   readonly #table: Buffer;
   readonly #base: VmArchive | null;
 
-  private constructor(path: string, file: FileHandle, head: ArchiveHead, table: Buffer, base: VmArchive | null) {
+  private constructor(path: string, file: StoredFile, head: ArchiveHead, table: Buffer, base: VmArchive | null) {
     this.path = path;
     this.#file = file;
     this.head = head;
@@ -45,12 +46,12 @@ export class VmArchive {
   }
 
   /** Opens an archive with all archives on which it builds. Throws `BACKUP_DAMAGED` if one is damaged or missing. */
-  static async open(path: string, chain = 1): Promise<VmArchive> {
-    const file = await open(path, "r");
+  static async open(path: string, store = directoryStore(), chain = 1): Promise<VmArchive> {
+    const file = await store.open(path);
     try {
       const { head, bytes: headLine } = await readHead(file, path);
       const table = await readTable(file, path, head, headLine);
-      return new VmArchive(path, file, head, table, await openBase(path, head, chain));
+      return new VmArchive(path, file, head, table, await openBase(path, head, store, chain));
     } catch (error) {
       await file.close();
       throw error;
@@ -86,11 +87,13 @@ export class VmArchive {
     return isHole(entry.sha256) ? null : this.#content(part, place, entry.sha256);
   }
 
-  /** Reads and verifies all pieces that are in this file itself. */
-  async verify(): Promise<void> {
+  /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
+  async verify(withBases: boolean, progress: Progress): Promise<void> {
     for (const file of this.head.files)
-      for (let place = 0; place < piecesOf(file); place += 1)
-        if ((this.#entryOf(file.part, place)?.length ?? 0) > 0) await this.read(file.part, place);
+      for (let place = 0; place < piecesOf(file); place += 1) {
+        progress.show(`verifying the ${file.part}`, shareDone(place * pieceBytes, file.bytes));
+        if (withBases || (this.#entryOf(file.part, place)?.length ?? 0) > 0) await this.read(file.part, place);
+      }
   }
 
   #entryOf(part: ArchivedFile["part"], place: number): Entry | null {
@@ -108,7 +111,7 @@ export class VmArchive {
       if (this.#base === null) throw wrong;
       return this.#base.#content(part, place, sha256);
     }
-    const stored = await readAt(this.#file, entry.offset, entry.length);
+    const stored = await this.#file.read(entry.offset, entry.length);
     const content = entry.isCompressed
       ? await inflate(stored, { maxOutputLength: pieceBytes }).catch(() => Buffer.alloc(0))
       : stored;
@@ -157,7 +160,7 @@ async function archivesBeside(file: string): Promise<readonly FoundArchive[]> {
 }
 
 async function headAt(path: string): Promise<ArchiveHead | null> {
-  const file = await open(path, "r");
+  const file = await directoryStore().open(path);
   try {
     return (await readHead(file, path)).head;
   } catch (error) {
@@ -167,17 +170,22 @@ async function headAt(path: string): Promise<ArchiveHead | null> {
   }
 }
 
-function ignoreDamage(error: unknown): null {
+export function ignoreDamage(error: unknown): null {
   if (userErrorOf(error)?.code === "BACKUP_DAMAGED") return null;
   throw error;
 }
 
-async function openBase(path: string, { base }: ArchiveHead, chain: number): Promise<VmArchive | null> {
+async function openBase(
+  path: string,
+  { base }: ArchiveHead,
+  store: FileStore,
+  chain: number,
+): Promise<VmArchive | null> {
   if (base === undefined) return null;
-  const at = join(dirname(path), basename(base.file));
+  const at = beside(path, basename(base.file));
   if (chain >= longestChain) throw damaged(path, `it builds on more than ${longestChain} others`);
-  const opened = await VmArchive.open(at, chain + 1).catch((error: NodeJS.ErrnoException) => {
-    throw error.code === "ENOENT" ? damaged(path, `it builds on ${at}, which is missing`) : error;
+  const opened = await VmArchive.open(at, store, chain + 1).catch((error: unknown) => {
+    throw isMissing(error) ? damaged(path, `it builds on ${at}, which is missing`) : error;
   });
   if (opened.head.id === base.id) return opened;
   await opened.close();
@@ -185,11 +193,10 @@ async function openBase(path: string, { base }: ArchiveHead, chain: number): Pro
 }
 
 async function readHead(
-  file: FileHandle,
+  file: StoredFile,
   path: string,
 ): Promise<{ readonly head: ArchiveHead; readonly bytes: Buffer }> {
-  const start = await readAt(file, 0, headLimitBytes);
-  const bytes = start.subarray(0, start.indexOf("\n") + 1);
+  const bytes = await firstLine(file);
   const head = parsed(bytes) as ArchiveHead | undefined;
   if ((head?.blixard as string | undefined) === "backup")
     throw new UserError("INVALID_ARGUMENT", `${path} is a backup of the state of a cluster, not of a VM`, {
@@ -202,29 +209,18 @@ async function readHead(
 }
 
 /** Reads the table, and verifies it together with the head. A file that was cut off has no end. */
-async function readTable(file: FileHandle, path: string, head: ArchiveHead, headLine: Buffer): Promise<Buffer> {
-  const { size } = await file.stat();
-  const tail = await readAt(file, Math.max(0, size - endLimitBytes), endLimitBytes);
+async function readTable(file: StoredFile, path: string, head: ArchiveHead, headLine: Buffer): Promise<Buffer> {
+  const size = file.bytes;
+  const tail = await file.read(Math.max(0, size - endLimitBytes), endLimitBytes);
   const line = tail.subarray(tail.lastIndexOf(10, tail.length - 2) + 1);
   const end = (line.at(-1) === 10 ? parsed(line) : undefined) as { table?: unknown; sha256?: unknown } | undefined;
   if (typeof end?.table !== "number" || !(end.table >= 0 && end.table < size))
     throw damaged(path, "its end is missing");
-  const table = await readAt(file, Math.max(0, size - line.length - 1 - end.table), end.table);
+  const table = await file.read(Math.max(0, size - line.length - 1 - end.table), end.table);
   const isWhole = sha256Of(headLine, table).toString("hex") === end.sha256;
   if (!isWhole || table.length !== (firstEntries(head.files).at(-1) ?? 0) * entryBytes)
     throw damaged(path, "its checksum is wrong");
   return table;
-}
-
-async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
-  const buffer = Buffer.alloc(length);
-  let done = 0;
-  while (done < length) {
-    const { bytesRead } = await file.read(buffer, done, length - done, position + done);
-    if (bytesRead === 0) break;
-    done += bytesRead;
-  }
-  return buffer.subarray(0, done);
 }
 
 function parsed(line: Buffer): unknown {

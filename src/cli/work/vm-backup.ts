@@ -11,7 +11,9 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
 import { type ArchivedFile, type ArchiveHead, hashBytes, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { ArchiveWriter } from "./archive-writer.ts";
+import { directoryStore, type FileStore, isMissing } from "./file-store.ts";
 import { refuseExisting } from "./new-file.ts";
+import { stampOf } from "./schedule-folder.ts";
 import { archiveEnding, latestArchive, refuseNeeded, type VmArchive } from "./vm-archive.ts";
 
 /** Number of pieces in one request to the worker. */
@@ -47,7 +49,12 @@ export interface VmBackup {
 type ImagePart = "kernel" | "initrd" | "disk" | "iso";
 type ArchivedImage = NonNullable<ArchiveHead["image"]>;
 
-/** The worker holds the disk while the stream of the daemon is open. */
+/** Where and how an archive is written. */
+interface Destination extends Pick<BackupOptions, "path" | "withImage" | "replace">, Pick<ArchiveHead, "schedule"> {
+  readonly store: FileStore;
+  readonly base: VmArchive | null;
+}
+
 export async function backUpVm(
   daemon: DaemonSession,
   options: BackupOptions,
@@ -59,12 +66,26 @@ export async function backUpVm(
     () => false,
   );
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
-  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm }, options))) {
-    const takenMs = Date.now();
+  return writeArchive(daemon, vm, progress, async (held, takenMs) => {
     const file = isDirectory ? join(path, `${vm}-${stampOf(takenMs)}${archiveEnding}`) : path;
     const base = options.incremental === true ? await latestArchive(resolve(file), held.uuid) : null;
+    return { ...options, store: directoryStore(), path: file, base };
+  });
+}
+
+/** The worker holds the disk while the stream of the daemon is open. */
+export async function writeArchive(
+  daemon: DaemonSession,
+  vm: string,
+  progress: Progress,
+  destinationOf: (held: HeldDisk, takenMs: number) => Promise<Destination>,
+): Promise<VmBackup> {
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm }, options))) {
+    const takenMs = Date.now();
+    const destination = await destinationOf(held, takenMs);
+    const { base } = destination;
     try {
-      return await new VmReader(daemon, held, base, progress).write({ ...options, path: file }, takenMs);
+      return await new VmReader(daemon, held, base, progress).write(vm, destination, takenMs);
     } finally {
       progress.end();
       await base?.close();
@@ -73,11 +94,6 @@ export async function backUpVm(
   throw new UserError("UNREACHABLE", `the daemon ended the stream before it described VM ${vm}`, {
     next: "Try again.",
   });
-}
-
-/** `2026-03-02T07-30-00Z` */
-function stampOf(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace(/\.\d+/, "").replaceAll(":", "-");
 }
 
 class VmReader {
@@ -93,24 +109,32 @@ class VmReader {
     this.#progress = progress;
   }
 
-  async write({ vm, path, withImage, replace = false }: BackupOptions, takenMs: number): Promise<VmBackup> {
-    const { uuid, bytes: diskBytes, frozen, warning } = this.#held;
+  async write(vm: string, destination: Destination, takenMs: number): Promise<VmBackup> {
+    const { store, path, withImage, schedule, replace = false } = destination;
+    const { uuid, bytes: diskBytes, frozen } = this.#held;
+    let { warning } = this.#held;
     const spec = JSON.parse(this.#held.spec) as VmSpec;
-    const image = withImage === true ? await this.#imageOf(spec) : null;
+    const withoutImage = (error: unknown): null => {
+      // For a schedule, a disk without its image is better than no backup.
+      if (schedule === undefined || !isMissing(error)) throw error;
+      warning = [warning, `it lacks the image ${spec.image}, which was removed`].filter(Boolean).join("; ");
+      return null;
+    };
+    const image = withImage === true ? await this.#imageOf(spec).catch(withoutImage) : null;
     const base = this.#base;
     const head: ArchiveHead = {
       ...{ blixard: "vm", format: 1, id: randomUUID(), takenMs, uuid, spec, frozen },
       files: [...imageFiles(image), ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
+      ...(schedule === undefined ? {} : { schedule }),
     };
-    const writer = await ArchiveWriter.create(path, head, replace);
+    const writer = await ArchiveWriter.create(store, path, head, replace);
     try {
       for (const file of head.files)
         if (file.part === "disk") await this.#copyDisk(writer, file);
         else await this.#copyImageFile(writer, file, image);
-      this.#progress.show(`verifying ${path}`, "");
-      await writer.finish();
+      await writer.finish(this.#progress);
     } finally {
       await writer.close();
     }
@@ -144,6 +168,11 @@ class VmReader {
 
   async #copyImageFile(writer: ArchiveWriter, file: ArchivedFile, image: ArchivedImage | null): Promise<void> {
     const sha256 = blobOf(image, file.part)?.sha256 ?? "";
+    if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256) {
+      for (let place = 0; place < piecesOf(file); place += 1)
+        writer.keep(file.part, place, this.#base.hashesOf(file.part, place, 1));
+      return;
+    }
     let place = 0;
     let rest: Buffer = Buffer.alloc(0);
     const add = async (content: Buffer): Promise<void> => {

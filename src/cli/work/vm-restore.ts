@@ -6,6 +6,7 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
 import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { createVmWithVolume, renamed } from "./volume-sending.ts";
+import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "./image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "./vm-wait.ts";
@@ -19,6 +20,8 @@ interface RestoreOptions {
   readonly publish: boolean;
   /** Keep the fixed addresses that the original VM had on bridges. */
   readonly address: boolean;
+  /** Changes the settings of the new VM. */
+  readonly adapt?: (spec: VmSpec) => VmSpec;
 }
 
 interface CreateFlags {
@@ -36,8 +39,9 @@ export async function createFromArchive(
   waiting: () => DaemonSession,
   path: string,
   { name: chosen, node = "", publish, address, start, wait }: CreateFlags,
+  store?: FileStore,
 ): Promise<{ readonly name: string; readonly created: VmResponse }> {
-  const archive = await VmArchive.open(path);
+  const archive = await VmArchive.open(path, store);
   try {
     const name = chosen ?? archive.head.spec.name;
     const created = await restoreVm(daemon, archive, { name, node, publish, address, start });
@@ -49,15 +53,16 @@ export async function createFromArchive(
 
 type ArchivedImage = NonNullable<ArchiveHead["image"]>;
 
-async function restoreVm(
+export async function restoreVm(
   daemon: DaemonSession,
   archive: VmArchive,
   options: RestoreOptions,
   progress = new Progress(),
 ): Promise<VmResponse> {
   const { image } = archive.head;
+  const { adapt = (spec) => spec } = options;
   const spec: VmSpec = {
-    ...renamed(archive.head.spec, options.name, options),
+    ...adapt(renamed(archive.head.spec, options.name, options)),
     ...(image === undefined ? {} : await provideImage(daemon, archive, image, progress)),
   };
   const places = dataPlaces(archive);

@@ -1,9 +1,14 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
+import { accessOf, atFlag, fromFlags, parseBackupTime } from "../../cli/flags/backup-flags.ts";
 import { readBackup } from "../../cli/work/backup-file.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { founded } from "../../cli/views/recovery-view.ts";
+import { chosenLine } from "../../cli/views/schedule-view.ts";
+import { notify } from "../../cli/terminal/output.ts";
+import { backupAt, filesInTarget } from "../../cli/work/backup-search.ts";
+import { UserError } from "../../errors.ts";
 
 export default class ClusterRestore extends LocalCommand {
   static override summary = "Restore a cluster from a backup, with a new node as its only member.";
@@ -11,8 +16,9 @@ export default class ClusterRestore extends LocalCommand {
     "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. A damaged file is refused before anything is written.";
   static override examples = [
     "<%= config.bin %> cluster restore monday.backup --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
+    "<%= config.bin %> cluster restore --from /mnt/backups --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
   ];
-  static override args = { file: Args.string({ required: true, description: "A file that `cluster backup` wrote." }) };
+  static override args = { file: Args.string({ description: "A file that `cluster backup` wrote. Not with --from." }) };
   static override flags = {
     "data-dir": Flags.string({ description: "Data directory of the new node.", required: true, helpValue: "DIR" }),
     id: Flags.custom<string>({ parse: async (text) => parseName(text, "node") })({
@@ -25,11 +31,22 @@ export default class ClusterRestore extends LocalCommand {
       required: true,
       helpValue: "HOST:PORT",
     }),
+    ...fromFlags,
+    at: atFlag,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterRestore);
-    const { head, rows } = await readBackup(args.file);
+    const { from, at } = flags;
+    if (args.file === undefined ? from === undefined : (from ?? at) !== undefined)
+      throw new UserError("INVALID_ARGUMENT", "name either a file or a target", {
+        next: "Give `cluster restore FILE`, or `cluster restore --from TARGET` with or without --at.",
+      });
+    const s3 = accessOf(from ?? "", flags);
+    const found =
+      from === undefined ? undefined : backupAt(await filesInTarget(from, s3), "", at ?? parseBackupTime("latest"));
+    if (found !== undefined) notify(chosenLine(found));
+    const { head, rows } = await readBackup(found?.file ?? args.file ?? "", found?.store);
     const { restoreIn } = await import("../../node/host/offline.ts");
     const target = { dataDir: resolve(flags["data-dir"]), name: flags.id, address: flags.address };
     await this.print(flags, founded(await restoreIn(target, head, rows, Date.now()), "restored", null));

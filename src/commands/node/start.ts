@@ -198,6 +198,7 @@ export default class NodeStart extends LocalCommand {
       isolateGuests: flags["isolate-guests"],
       ...(advertise === undefined ? {} : { advertise }),
       checkCommand,
+      backupCommand: [...thisProgram(), "backup", "run", "--json", "--of-daemon"],
       ...(flags.verify ? { traceCheck: checkCommand } : {}),
       ...givenOptions(flags),
     };

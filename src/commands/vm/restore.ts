@@ -1,25 +1,40 @@
 import { Args } from "@oclif/core";
+import { atFlag, fromFlags, parseBackupTime, scheduleFlag } from "../../cli/flags/backup-flags.ts";
+import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { chosenLine } from "../../cli/views/schedule-view.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
+import { backupAt, findBackups, type FoundBackup } from "../../cli/work/backup-search.ts";
 import { createFromArchive } from "../../cli/work/vm-restore.ts";
 import { startWaitMs } from "../../cli/work/vm-wait.ts";
 
 export default class VmRestore extends DaemonCommand {
   static override summary = "Create a VM from a backup.";
   static override description =
-    "The new VM has the settings and the disk of the backup. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster. An incremental backup needs the files on which it builds, in the same directory.";
+    "The new VM has the settings and the disk of the backup. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster, unless a schedule has written the backup. An incremental backup needs the files on which it builds, in the same directory. With --at or --from, the argument is the name of a VM, and the command finds its scheduled backup; this machine must reach the target.";
   static override examples = [
     "<%= config.bin %> vm restore db.vmbackup --name db-monday",
     "<%= config.bin %> vm restore db.vmbackup --name db-monday --no-publish --start --wait",
+    "<%= config.bin %> vm restore db --at yesterday --name db-yesterday",
+    "<%= config.bin %> vm restore db --from /mnt/backups",
   ];
-  static override args = { file: Args.string({ required: true, description: "File of `vm backup`." }) };
-  static override flags = restoreFlags;
+  static override args = {
+    file: Args.string({ required: true, description: "File of `vm backup`; with --at or --from, the name of a VM." }),
+  };
+  static override flags = { ...restoreFlags, at: atFlag, schedule: scheduleFlag, ...fromFlags };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestore);
     const waiting = () => this.waitingDaemon(flags, startWaitMs());
-    const { name, created } = await createFromArchive(this.daemon(flags), waiting, args.file, flags);
+    const daemon = this.daemon(flags);
+    let found: FoundBackup | undefined;
+    if ((flags.at ?? flags.from ?? flags.schedule ?? flags.endpoint) !== undefined) {
+      const vm = parseName(args.file, "VM");
+      found = backupAt(await findBackups(() => daemon, flags), vm, flags.at ?? parseBackupTime("latest"));
+      this.notify(chosenLine(found));
+    }
+    const { name, created } = await createFromArchive(daemon, waiting, found?.file ?? args.file, flags, found?.store);
     await this.print(flags, vmChanged(name, "restored", created));
   }
 }

@@ -20,6 +20,7 @@ import type {
   VmSpec,
   WorkerOverlay,
 } from "./records.ts";
+import type { BackupCommand } from "./schedule-record.ts";
 import type { ProjectCommand } from "./project-record.ts";
 import type { NetworkCommand } from "./network-record.ts";
 import type { SettingCommand } from "./cluster-settings.ts";
@@ -368,6 +369,7 @@ export type Command =
   | SettingCommand
   | ImageCommand
   | CredentialCommand
+  | BackupCommand
   | ProjectCommand
   | NetworkCommand
   | UserCommand;

@@ -10,6 +10,7 @@ import type { ImageRecord } from "./image-record.ts";
 import type { Phrase, Value } from "../texts/phrase.ts";
 import type { ReservationRecord } from "./reservation.ts";
 import type { CopyRecord } from "./volume-record.ts";
+import type { BackupRecord, ScheduleRecord } from "./schedule-record.ts";
 import type {
   ClusterRecord,
   Happening,
@@ -39,6 +40,8 @@ export type Write =
   | { readonly table: "credential"; readonly key: string; readonly record: CredentialRecord | null }
   | { readonly table: "authority"; readonly key: string; readonly record: AuthorityRecord | null }
   | { readonly table: "checkpoint"; readonly key: string; readonly record: CheckpointRecord | null }
+  | { readonly table: "schedule"; readonly key: string; readonly record: ScheduleRecord | null }
+  | { readonly table: "backup"; readonly key: string; readonly record: BackupRecord | null }
   | { readonly table: "lease"; readonly key: NodeId; readonly record: LeaseRecord }
   /** Derived from the row of the VM. `apply` writes it, not a decision. */
   | { readonly table: "reservation"; readonly key: string; readonly record: ReservationRecord | null }

@@ -97,7 +97,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, projects and keys have limits, a region can have the leader, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a second copy, projects and keys have limits, a region can have the leader, backups have schedules, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -105,6 +105,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "volume-place",
       "volume-in-sync",
       "volume-exclude",
+      ...(["backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"] as const),
       "check-set",
       "tree-limit",
       "region-prefer",
@@ -118,6 +119,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-report.interrupted",
       "vm-create.spec.cpu",
       "vm-create.spec.failover",
+      "vm-create.spec.offline",
       "vm-create.spec.project",
       "vm-create.spec.replicas",
       "vm-set.settings",
@@ -126,7 +128,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "worker-register.qemu",
       "worker-register.overlay",
     ],
-    tables: ["project", "network"],
+    tables: ["backup", "schedule", "project", "network"],
     entryKinds: [],
   },
 };
@@ -172,6 +174,9 @@ export const volumeTraceLevel = 5;
 
 /** From this level on, a member checks the traces of the cluster, unless that is switched off. */
 export const checkLevel = 5;
+
+/** From this level on, backups can have schedules (`schedule-record.ts`). */
+export const backupLevel = 5;
 
 /** From this level on, workloads can belong to projects (`project-record.ts`). */
 export const projectLevel = 5;

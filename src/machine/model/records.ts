@@ -61,6 +61,8 @@ export interface VmSpec {
   readonly replicas?: number;
   /** The project against whose limits it counts. */
   readonly project?: string;
+  /** The guest has no network interface. */
+  readonly offline?: boolean;
   /** What the guest sets up at its first boot, if its image has cloud-init. */
   readonly cloudInit?: CloudInit;
   /** The VM has no image: it boots from its own disk. `image` is `default`, and means nothing. */
@@ -388,6 +390,7 @@ export type EventKind =
   | "user"
   | "project"
   | "network"
+  | "backup"
   | "access"
   | "key";
 

@@ -87,6 +87,8 @@ export const areNics: Check = isListOf(
 /** Checks the network together with the driver and the published ports. */
 export function networkProblem(spec: VmSpec): string | null {
   const { network, nics, driver, publish = [] } = spec;
+  if (spec.offline === true && (driver !== "qemu" || (network ?? nics) !== undefined || publish.length > 0))
+    return "can be offline only with the driver qemu, and without networks and published ports";
   if (network === undefined && nics === undefined) return null;
   const networks = (nics ?? []).flatMap((nic) => nic.network ?? []);
   if (driver !== "qemu")

@@ -29,6 +29,7 @@ import type { ReservationRecord } from "../model/reservation.ts";
 import type { AuthorityRecord, CredentialRecord } from "../model/credential-record.ts";
 import type { CheckpointRecord } from "../model/checkpoint-record.ts";
 import type { CopyRecord } from "../model/volume-record.ts";
+import type { BackupRecord, ScheduleRecord } from "../model/schedule-record.ts";
 import { loadChunk, settleSessions, sessionRows, type Session } from "./session.ts";
 import { SortedKeys } from "../tables/sorted-keys.ts";
 import { SplitMap } from "../tables/split-map.ts";
@@ -72,6 +73,10 @@ export interface MachineState {
   readonly authorities: ReadableTable<AuthorityRecord>;
   /** The latest checkpoints of the traces, by `checkpointKey`. */
   readonly checkpoints: ReadableTable<CheckpointRecord>;
+  /** Schedules of backups, by name. */
+  readonly schedules: ReadableTable<ScheduleRecord>;
+  /** By `backupKey`. */
+  readonly backups: ReadableTable<BackupRecord>;
   readonly events: ReadableTable<EventRecord>;
   readonly eventKeys: { from(start: string): Iterable<string> };
   /**
@@ -138,6 +143,8 @@ export interface Store extends MachineState {
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
   readonly checkpoints: Table<CheckpointRecord>;
+  readonly schedules: Table<ScheduleRecord>;
+  readonly backups: Table<BackupRecord>;
   readonly events: Table<EventRecord>;
   readonly eventKeys: SortedKeys;
   readonly marks: Table<number>;
@@ -256,6 +263,7 @@ export function* rowsOf(state: MachineState): Generator<RowText> {
   const store = state as Store;
   for (const table of [
     store.authorities,
+    store.backups,
     store.checkpoints,
     store.cluster,
     store.copies,
@@ -269,6 +277,7 @@ export function* rowsOf(state: MachineState): Generator<RowText> {
     store.networks,
     store.projects,
     store.reservations,
+    store.schedules,
   ])
     yield* table.stored();
   yield* sessionRows(store);
@@ -302,6 +311,8 @@ function emptyStore(): Store {
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),
     checkpoints: new Table("checkpoint", json<CheckpointRecord>(), sum),
+    schedules: new Table("schedule", json<ScheduleRecord>(), sum),
+    backups: new Table("backup", json<BackupRecord>(), sum),
     events: new Table("event", eventCodec, sum),
     eventKeys: new SortedKeys(),
     marks: new Table("mark", json<number>(), sum),
@@ -377,6 +388,10 @@ function loadRow(store: Store, table: string, key: string, text: string): void {
     case "checkpoint":
       store.checkpoints.load(key, text);
       return;
+    case "schedule":
+      return void store.schedules.load(key, text);
+    case "backup":
+      return void store.backups.load(key, text);
     case "mark":
       store.marks.load(key, text);
       return;

@@ -5,6 +5,7 @@ import { type Bond, bondOf } from "../model/bond.ts";
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
+import type { Table } from "../tables/table.ts";
 import type { Store } from "./state.ts";
 import { type ReservationRecord, startWithinMs } from "../model/reservation.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
@@ -67,6 +68,10 @@ export function writeLeaf(store: Store, { key, record, formerVersion }: Extract<
   return store.kv.set(key, record);
 }
 
+function put<R>(table: Table<R>, { key, record }: { readonly key: string; readonly record: R | null }): RowChange {
+  return record === null ? table.delete(key) : table.set(key, record);
+}
+
 /** Writes one row and updates the views. */
 export function carryOut(store: Store, write: Write, changes: RowChange[]): void {
   const { key } = write;
@@ -96,14 +101,15 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
       changes.push(write.record === null ? store.projects.delete(key) : store.projects.set(key, write.record));
       return;
     case "credential":
-      changes.push(write.record === null ? store.credentials.delete(key) : store.credentials.set(key, write.record));
-      return;
+      return void changes.push(put(store.credentials, write));
     case "authority":
-      changes.push(write.record === null ? store.authorities.delete(key) : store.authorities.set(key, write.record));
-      return;
+      return void changes.push(put(store.authorities, write));
     case "checkpoint":
-      changes.push(write.record === null ? store.checkpoints.delete(key) : store.checkpoints.set(key, write.record));
-      return;
+      return void changes.push(put(store.checkpoints, write));
+    case "schedule":
+      return void changes.push(put(store.schedules, write));
+    case "backup":
+      return void changes.push(put(store.backups, write));
     case "lease":
       changes.push(store.leases.set(key, write.record));
       return;
@@ -112,8 +118,7 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
       changes.push(write.record === null ? store.reservations.delete(key) : store.reservations.set(key, write.record));
       return;
     case "token":
-      changes.push(write.record === null ? store.tokens.delete(key) : store.tokens.set(key, write.record));
-      return;
+      return void changes.push(put(store.tokens, write));
     case "cluster":
       changes.push(store.cluster.set(key, write.record));
       return;

@@ -20,6 +20,7 @@ import { refusalWordings } from "./refusal-wording.ts";
 import { settingsWordings } from "./settings-wording.ts";
 import { traceWordings } from "./trace-wording.ts";
 import { networkWordings } from "./network-wording.ts";
+import { backupWordings } from "./backup-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { projectWordings } from "./project-wording.ts";
@@ -34,6 +35,7 @@ const wordings = {
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,
+  ...backupWordings,
   ...processorWordings,
   ...projectWordings,
   ...treeLimitWordings,

@@ -76,6 +76,8 @@ export interface DaemonOptions {
   readonly checkCommand?: readonly string[];
   /** Time after the start before the node takes that turn. */
   readonly checkAfterMs?: number;
+  /** The command that writes a scheduled backup. Default: none, so these backups fail. */
+  readonly backupCommand?: readonly string[];
   /** Size in MiB at which a trace file is closed and the next one begun. */
   readonly traceFileMib?: number;
   /** Size in MiB of all trace files at which the oldest are removed. Default: a tenth of the file system. */
@@ -118,6 +120,7 @@ export interface DaemonConfig {
   readonly traceCheck: readonly string[] | null;
   readonly checkCommand: readonly string[] | null;
   readonly checkAfterMs: number;
+  readonly backupCommand: readonly string[];
   readonly traceRotateBytes: number;
   /** Null: a tenth of the file system. */
   readonly traceBudgetBytes: number | null;
@@ -161,6 +164,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     stopGraceMs: 10_000,
     traceCheck: options.traceCheck ?? null,
     checkCommand: options.checkCommand ?? null,
+    backupCommand: options.backupCommand ?? ["false"],
     checkAfterMs: options.checkAfterMs ?? 60_000,
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,

@@ -29,6 +29,7 @@ import type { BackupParts } from "./backup-service.ts";
 import { StopNotice } from "./stop-notice.ts";
 import type { TraceReading } from "./trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
+import type { ScheduleHandlers } from "./schedule-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./watch-service.ts";
@@ -56,7 +57,7 @@ export interface ClusterServiceParts extends BackupParts {
 
 type ClusterHandlers = Omit<
   ServiceHandlers["cluster"],
-  keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers | "networkStatus"
+  keyof ScheduleHandlers | keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers | "networkStatus"
 >;
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {

@@ -33,6 +33,7 @@ import type { BackupParts } from "./backup-service.ts";
 import { serviceService, taskService } from "./program-service.ts";
 import type { VmHere } from "../peers.ts";
 import type { TraceReading } from "./trace-reading.ts";
+import { scheduleHandlers } from "./schedule-service.ts";
 import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
@@ -93,6 +94,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
   return {
     cluster: {
       ...clusterService(parts),
+      ...scheduleHandlers(parts),
       ...userHandlers(parts),
       ...projectHandlers(parts),
       ...networkHandlers(parts),

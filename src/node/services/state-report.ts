@@ -113,7 +113,20 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
     (vm) => wantsSecondCopy(vm.spec) && vm.desired === "running" && !copyInSync(machine, vm),
   );
   report("blixard_cluster_vms_without_copy", {}, unprotected.length);
+  reportBackups(machine, report);
   reportRoom(listWorkers(machine), report);
+}
+
+function reportBackups({ backups }: MachineState, report: Report): void {
+  const counts = { good: 0, pending: 0, failed: 0, missing: 0 };
+  let oldestMs = Infinity;
+  for (const key of backups.keys()) {
+    const { state, problem, good } = backups.peek(key) ?? {};
+    counts[problem?.kind ?? (state === "done" ? "good" : "pending")] += 1;
+    oldestMs = Math.min(oldestMs, good?.takenMs ?? Infinity);
+  }
+  for (const [state, count] of Object.entries(counts)) report("blixard_cluster_backups", { state }, count);
+  if (oldestMs < Infinity) report("blixard_cluster_oldest_backup_timestamp_seconds", {}, oldestMs / 1000);
 }
 
 /** Counts the copies of volumes other than the primary ones. */

@@ -84,6 +84,15 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     labels: {},
     summary: "2 VMs would not survive the loss of their machine: their second copy is not in sync.",
   },
+  BlixardBackupFailed: {
+    series: {
+      'blixard_cluster_backups{instance="a",state="missing"}': "2x80",
+      'blixard_cluster_backups{instance="a",state="good"}': "5x80",
+    },
+    at: "16m",
+    labels: { state: "missing" },
+    summary: "2 scheduled backups are in the state missing.",
+  },
   BlixardNoSpareCapacity: {
     series: { 'blixard_cluster_spare_memory_bytes{instance="a"}': "-1073741824x60" },
     at: "12m",

@@ -8,6 +8,7 @@ import { blixard, root } from "../cli/captured.ts";
 
 /** The commands that row O1 requires. */
 const promised = {
+  backup: ["list", "remove", "run", "schedule", "test"],
   cluster: [
     "backup",
     "health",

@@ -42,10 +42,10 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus",
     [`node ${operators}`]: "Trace",
     "node open": "ReadCheckpoint",
-    [users]: "Events Contacts NodeSettings ListUsers ListProjects ListNetworks",
-    [operators]: "TransferLeadership RecordCheckpoint ReportViolation",
+    [users]: "Events Contacts NodeSettings ListUsers ListProjects ListNetworks ListBackups",
+    [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
     [admins]:
-      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters SetTreeLimit SetCheck RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup AddUser CreateUserToken SetUserRole RemoveUser CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
+      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember PreferLeader SetVoters SetTreeLimit SetCheck RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken SetUserRole RemoveUser CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

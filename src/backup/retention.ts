@@ -1,0 +1,73 @@
+/** Decides which backups of one VM a schedule deletes. */
+
+import type { KeepRule } from "../machine/model/schedule-record.ts";
+import type { TimeZone } from "./time-zone.ts";
+
+export interface KnownFile {
+  readonly name: string;
+  readonly takenMs: number;
+  /** Name of the file on which it builds. */
+  readonly base: string | null;
+  /** Whether this schedule has written it for this VM. Other files always stay. */
+  readonly isOwn: boolean;
+}
+
+/**
+ * Returns the names of the files to delete. A file comes before its base, so an interruption leaves whole chains.
+ * `good` is the file that was just verified.
+ *
+ * A rule counts the periods that have a backup, not those of the calendar. So neither a long failure nor a wrong
+ * clock deletes the older backups.
+ */
+export function expiredFiles(
+  files: readonly KnownFile[],
+  good: string,
+  rule: KeepRule,
+  zone: TimeZone,
+): readonly string[] {
+  const byName = new Map(files.map((file) => [file.name, file]));
+  if (!byName.has(good) || Object.keys(rule).length === 0) return [];
+  const chains = new Map(files.map((file) => [file.name, chainOf(file, byName)]));
+  const chain = ({ name }: KnownFile): readonly KnownFile[] => chains.get(name) ?? [];
+  // A file whose base is missing takes no place of a usable one. It stays, because somebody may bring the base back.
+  const usable = files
+    .filter((file) => file.isOwn && chain(file).at(-1)?.base === null)
+    .sort((one, other) => other.takenMs - one.takenMs || Number(other.name === good) - Number(one.name === good));
+  const wanted = new Set(wantedBy(rule, usable, zone));
+  const candidates = new Set(usable.filter((file) => file.name !== good && !wanted.has(file)));
+  const needed = new Set(files.filter((file) => !candidates.has(file)).flatMap(chain));
+  return [...candidates]
+    .filter((file) => !needed.has(file))
+    .sort((one, other) => chain(other).length - chain(one).length)
+    .map(({ name }) => name);
+}
+
+/** Returns the file, its base, and so on, as far as they exist. */
+function chainOf(file: KnownFile, byName: ReadonlyMap<string, KnownFile>): readonly KnownFile[] {
+  const chain = new Set([file]);
+  for (const { base } of chain) {
+    const next = base === null ? undefined : byName.get(base);
+    if (next !== undefined) chain.add(next);
+  }
+  return [...chain];
+}
+
+/** Returns the newest file of each of the latest periods. `files` has the newest first. */
+function wantedBy(rule: KeepRule, files: readonly KnownFile[], zone: TimeZone): readonly KnownFile[] {
+  const newestOf = (count = 0, periodOf: (timeMs: number) => number): readonly KnownFile[] => {
+    const newest = new Map<number, KnownFile>();
+    for (const file of files) {
+      if (newest.size === count) break;
+      const period = periodOf(file.takenMs);
+      if (!newest.has(period)) newest.set(period, file);
+    }
+    return [...newest.values()];
+  };
+  return [
+    ...files.slice(0, rule.latest ?? 0),
+    ...newestOf(rule.days, (ms) => zone.dayOf(ms)),
+    ...newestOf(rule.weeks, (ms) => zone.weekOf(ms)),
+    ...newestOf(rule.months, (ms) => zone.monthOf(ms)),
+    ...newestOf(rule.years, (ms) => zone.yearOf(ms)),
+  ];
+}

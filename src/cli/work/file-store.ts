@@ -1,0 +1,114 @@
+/** Where archives and backups are kept: directories of this machine, or a bucket (`s3-store.ts`). */
+
+import { open, readdir, rm, stat } from "node:fs/promises";
+import { NewFile } from "./new-file.ts";
+
+export interface StoredFile {
+  readonly bytes: number;
+  /** Returns less at the end of the file. */
+  read(position: number, length: number): Promise<Buffer>;
+  close(): Promise<void>;
+}
+
+/** A file that is being written. */
+export interface Draft {
+  append(data: Buffer): Promise<void>;
+  /** Makes the file durable under its name. `verify` reads it from the store; if that throws, it is no backup. */
+  publish(verify: (path: string) => Promise<void>): Promise<void>;
+  /** Deletes the file unless it is published. */
+  close(): Promise<void>;
+}
+
+export interface FolderEntry {
+  readonly name: string;
+  readonly bytes: number;
+  readonly isFolder: boolean;
+}
+
+/** What an interrupted writer has left. */
+export interface Remnant {
+  /** The name that the file would have got. */
+  readonly name: string;
+  remove(): Promise<void>;
+}
+
+export interface FileStore {
+  /** Throws an error with the code `ENOENT` or `NOT_FOUND` for a missing file. */
+  open(path: string): Promise<StoredFile>;
+  create(path: string, replace: boolean): Promise<Draft>;
+  list(folder: string): Promise<readonly FolderEntry[]>;
+  remnants(folder: string): Promise<readonly Remnant[]>;
+  remove(path: string): Promise<void>;
+}
+
+/** Returns the path of the file `name` in the folder of `path`. Unlike `join`, it keeps the `//` of a URL. */
+export function beside(path: string, name: string): string {
+  return `${path.slice(0, path.lastIndexOf("/") + 1)}${name}`;
+}
+
+export function isMissing(error: unknown): boolean {
+  return ["ENOENT", "NOT_FOUND"].includes((error as NodeJS.ErrnoException).code ?? "");
+}
+
+/** `beforePublish` may throw, to keep a complete file from getting its name. */
+export function directoryStore(beforePublish = async (): Promise<void> => {}): FileStore {
+  const remove = (path: string): Promise<void> => rm(path, { force: true });
+  return {
+    open: openFile,
+    async create(path, replace) {
+      const file = await NewFile.create(path, replace);
+      return {
+        append: (data) => file.handle.writeFile(data),
+        async publish(verify) {
+          await file.handle.sync();
+          await verify(file.partialPath);
+          await beforePublish();
+          await file.publish();
+        },
+        close: () => file.close(),
+      };
+    },
+    async list(folder) {
+      const entries: FolderEntry[] = [];
+      for (const name of await readdir(folder)) {
+        // Another worker may have deleted it meanwhile.
+        const found = await stat(`${folder}/${name}`).catch((error) =>
+          isMissing(error) ? null : Promise.reject(error),
+        );
+        if (found !== null) entries.push({ name, bytes: found.size, isFolder: found.isDirectory() });
+      }
+      return entries;
+    },
+    remnants: async (folder) =>
+      (await readdir(folder)).flatMap((partial) => {
+        const name = NewFile.nameOfPartial(partial);
+        return name === null ? [] : [{ name, remove: () => remove(`${folder}/${partial}`) }];
+      }),
+    remove,
+  };
+}
+
+async function openFile(path: string): Promise<StoredFile> {
+  const file = await open(path, "r");
+  return {
+    bytes: (await file.stat()).size,
+    async read(position, length) {
+      const buffer = Buffer.alloc(length);
+      let done = 0;
+      while (done < length) {
+        const { bytesRead } = await file.read(buffer, done, length - done, position + done);
+        if (bytesRead === 0) break;
+        done += bytesRead;
+      }
+      return buffer.subarray(0, done);
+    },
+    close: () => file.close(),
+  };
+}
+
+/** Returns the first line with its end, or nothing if it is longer than a MiB. */
+export async function firstLine(file: StoredFile): Promise<Buffer> {
+  const short = await file.read(0, 16 * 1024);
+  const start = short.includes(10) ? short : await file.read(0, 1024 * 1024);
+  return start.subarray(0, start.indexOf(10) + 1);
+}

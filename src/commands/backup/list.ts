@@ -1,0 +1,35 @@
+import { Flags } from "@oclif/core";
+import { consistentFlag } from "../../cli/flags/arguments.ts";
+import { fromFlags, scheduleFlag } from "../../cli/flags/backup-flags.ts";
+import { DaemonCommand } from "../../cli/session/command.ts";
+import { backupList, fileList } from "../../cli/views/schedule-view.ts";
+import { findBackups, listBackups, noSchedule } from "../../cli/work/backup-search.ts";
+
+export default class BackupList extends DaemonCommand {
+  static override summary = "List the schedules, and the last good backup of each VM.";
+  static override description =
+    "With --files, it lists all backups in the targets, which this machine must reach. With --from, it needs no cluster.";
+  static override examples = [
+    "<%= config.bin %> backup list",
+    "<%= config.bin %> backup list --files",
+    "<%= config.bin %> backup list --from /mnt/backups",
+  ];
+  static override flags = {
+    files: Flags.boolean({ description: "List the files in the targets." }),
+    schedule: scheduleFlag,
+    ...fromFlags,
+    consistent: consistentFlag,
+  };
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parse(BackupList);
+    const { schedule, consistent } = flags;
+    if (flags.files || flags.from !== undefined)
+      return this.print(flags, fileList(await findBackups(() => this.daemon(flags), flags)));
+    const prefix = schedule === undefined ? "" : `${schedule}/`;
+    const listed = await listBackups(this.daemon(flags), { read: { consistent }, prefix });
+    const schedules = listed.schedules.filter(({ name }) => name === (schedule ?? name));
+    if (schedule !== undefined && schedules.length === 0) throw noSchedule(schedule);
+    await this.print(flags, backupList({ ...listed, schedules }));
+  }
+}

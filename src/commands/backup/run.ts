@@ -1,0 +1,38 @@
+import { Flags } from "@oclif/core";
+import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
+import { DaemonCommand } from "../../cli/session/command.ts";
+import { runEnded } from "../../cli/views/schedule-view.ts";
+import { waitForRun } from "../../cli/work/backup-wait.ts";
+import { runJobOfDaemon } from "../../cli/work/scheduled-backup.ts";
+import { exitStatus } from "../../errors.ts";
+
+export default class BackupRun extends DaemonCommand {
+  static override summary = "Begin a run of a schedule now.";
+  static override description = "With --wait, the exit status is 1 if a backup has failed or is missing.";
+  static override examples = ["<%= config.bin %> backup run nightly --wait"];
+  static override args = { name: scheduleArgument };
+  static override flags = {
+    wait: Flags.boolean({ description: "Wait until the run has ended, however long that takes." }),
+    "of-daemon": Flags.boolean({ description: "Write the backup that stdin describes.", hidden: true }),
+  };
+
+  override async run(): Promise<number> {
+    const { args, flags } = await this.parse(BackupRun);
+    const { name } = args;
+    const daemon = this.daemon(flags);
+    if (flags["of-daemon"]) {
+      await this.print(flags, { json: await runJobOfDaemon(daemon), text: () => null });
+      return exitStatus.ok;
+    }
+    const { index, runMs } = await daemon.write((asked, request, options) =>
+      asked.cluster.runSchedule({ request, name }, options),
+    );
+    if (!flags.wait) {
+      await this.print(flags, { json: { name, index, runMs }, text: () => `a run of schedule ${name} has begun` });
+      return exitStatus.ok;
+    }
+    const ended = await waitForRun(daemon, name);
+    await this.print(flags, runEnded(ended));
+    return ended.backups.some(({ problem }) => problem !== "") ? exitStatus.failed : exitStatus.ok;
+  }
+}

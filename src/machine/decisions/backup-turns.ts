@@ -1,0 +1,91 @@
+/**
+ * Decides who writes which backup now. The leader proposes `backup-advance` whenever this would change a row, so the
+ * next leader continues a run where it is.
+ *
+ *     waiting ──► running ──► done
+ *        ▲          │ │
+ *        └──────────┘ └─────► failed ──► running, after a pause
+ *     lease or disk is gone
+ */
+
+import type { Write } from "../model/decision.ts";
+import type { Moment } from "../model/moment.ts";
+import type { NodeId, VmRecord } from "../model/records.ts";
+import type { BackupRecord } from "../model/schedule-record.ts";
+import { recordEvent } from "../state/events.ts";
+import { getVmByUuid } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import type { Text } from "../texts/phrase.ts";
+import { phrase } from "../texts/wording.ts";
+
+/** In the whole cluster, for all schedules together. */
+const mostTurns = 2;
+
+type Row = readonly [key: string, record: BackupRecord];
+
+export function advanceBackups(state: MachineState, moment: Moment): readonly Write[] {
+  const rows = new Map<string, BackupRecord | null>();
+  const events: Write[] = [];
+  const [running, ready]: [BackupRecord[], Row[]] = [[], []];
+  for (const key of state.backups.keys()) {
+    const stored = state.backups.peek(key) as BackupRecord;
+    const vm = getVmByUuid(state, stored.uuid);
+    if (stored.uuid !== "" && (vm === undefined || vm.desired === "deleted")) {
+      rows.set(key, null);
+      continue;
+    }
+    const { turn, ...rest } = stored;
+    const isTaken = turn !== undefined && !(hasLease(state, turn.node) && (vm?.owner ?? turn.node) === turn.node);
+    const record: BackupRecord = isTaken ? { ...rest, state: "waiting" } : stored;
+    if (isTaken) rows.set(key, record);
+    if (record.state === "running") running.push(record);
+    if (record.state !== "waiting" && (record.retryMs ?? Infinity) > moment.nowMs) continue;
+    if (workerFor(state, record, vm) !== undefined) {
+      if (vm?.migration === undefined) ready.push([key, record]);
+    } else if (record.problem === undefined) {
+      const owner = vm && (state.workers.get(vm.owner)?.name ?? vm.owner);
+      const text = owner === undefined ? phrase("backup-without-workers") : phrase("backup-without-worker", owner);
+      rows.set(key, { ...record, problem: { kind: "missing", text } });
+      events.push(backupEvent(record, "missing", text, vm?.owner));
+    }
+  }
+  for (const [key, record] of turnsFor(state, ready, running, moment.index)) rows.set(key, record);
+  return [...[...rows].map(([key, record]): Write => ({ table: "backup", key, record })), ...events];
+}
+
+/** The oldest backup is renewed first, so runs that take too long do not always leave out the same VMs. */
+function turnsFor(state: MachineState, ready: Row[], running: readonly BackupRecord[], index: number): readonly Row[] {
+  const given: Row[] = [];
+  if (running.length >= mostTurns) return given;
+  // A worker holds a disk for one reader.
+  const busy = new Set(running.map(({ uuid }) => uuid));
+  ready.sort(([, one], [, other]) => (one.good?.takenMs ?? 0) - (other.good?.takenMs ?? 0));
+  for (const [key, { retryMs: _, ...record }] of ready) {
+    if (running.length + given.length >= mostTurns) break;
+    const node = workerFor(state, record, getVmByUuid(state, record.uuid));
+    if (node === undefined || busy.has(record.uuid)) continue;
+    busy.add(record.uuid);
+    given.push([key, { ...record, state: "running", turn: { node, index } }]);
+  }
+  return given;
+}
+
+/** Any worker can write the state of the cluster. After a failure the next one tries. */
+export function workerFor(
+  state: MachineState,
+  { failures }: BackupRecord,
+  vm: VmRecord | undefined,
+): NodeId | undefined {
+  if (vm !== undefined) return hasLease(state, vm.owner) ? vm.owner : undefined;
+  const workers = state.workers.keys().filter((node) => hasLease(state, node));
+  return workers[failures % Math.max(1, workers.length)];
+}
+
+function hasLease(state: MachineState, node: NodeId): boolean {
+  return state.workers.has(node) && state.leases.get(node)?.held === true;
+}
+
+export function backupEvent({ schedule, vm }: BackupRecord, what: string, text: Text, node?: NodeId): Write {
+  const subject = vm === "" ? "(cluster)" : vm;
+  return recordEvent({ kind: "backup", what, subject, node: node ?? null, text: phrase("backup-of", schedule, text) });
+}

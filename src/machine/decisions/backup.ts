@@ -1,0 +1,155 @@
+/** Decisions about schedules of backups, and about their runs. */
+
+import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
+import type { Moment } from "../model/moment.ts";
+import type { VmRecord } from "../model/records.ts";
+import {
+  type BackupCommand,
+  backupKey,
+  type BackupRecord,
+  type ScheduleRecord,
+  type ScheduleSettings,
+} from "../model/schedule-record.ts";
+import { recordEvent } from "../state/events.ts";
+import { listVms } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import type { Text } from "../texts/phrase.ts";
+import { phrase } from "../texts/wording.ts";
+import { kindOf } from "../../workload-name.ts";
+import { advanceBackups, backupEvent } from "./backup-turns.ts";
+
+type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;
+
+const scheduleLimit = 32;
+/** The pauses before further attempts in one run. */
+const retryPausesMs = [5 * 60_000, 30 * 60_000];
+/** Label of the VMs that `backup test` creates. */
+const testLabel = "backup-test=yes";
+
+export function decideBackup(state: MachineState, command: BackupCommand, moment: Moment): Decision {
+  if (command.kind === "backup-advance") return accept({}, ...advanceBackups(state, moment));
+  if (command.kind === "backup-report") return decideReport(state, command, moment);
+  if (command.kind === "backup-schedule") return decideSchedule(state, command, moment);
+  const { name } = command;
+  const schedule = state.schedules.get(name);
+  if (schedule === undefined) return refuse("NOT_FOUND", "schedule-missing", name);
+  if (command.kind === "backup-run") return decideRun(state, command, schedule, moment);
+  const removed = scheduleEvent(name, "removed", "");
+  return accept({}, { table: "schedule", key: name, record: null }, removed, ...rowsExcept(state, name, new Map()));
+}
+
+function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
+  const { name, settings } = command;
+  const { all, vms, cluster, to, s3, minutes, zone } = settings;
+  if (all ? vms !== undefined : vms === undefined && !cluster) return refuse("INVALID_ARGUMENT", "schedule-empty");
+  if (to.startsWith("s3:") !== (s3 !== undefined)) return refuse("INVALID_ARGUMENT", "schedule-target");
+  const before = state.schedules.get(name);
+  if (before === undefined && state.schedules.size >= scheduleLimit)
+    return refuse("OVERLOADED", "too-many-schedules", scheduleLimit);
+  if (JSON.stringify(before?.settings) === JSON.stringify(settings)) return accept({ changed: false });
+  const hasTarget = before?.settings.to === to && before.settings.s3?.endpoint === s3?.endpoint;
+  const hasTimes = before?.settings.zone === zone && before.settings.minutes.join() === minutes.join();
+  const record: ScheduleRecord = {
+    ...{ id: before?.id ?? command.id, settings, runMs: before?.runMs ?? 0 },
+    sinceMs: hasTimes ? before.sinceMs : dateMs,
+    ...(hasTarget && before.isUsed === true && { isUsed: true }),
+  };
+  return accept(
+    { changed: true },
+    { table: "schedule", key: name, record },
+    scheduleEvent(name, before === undefined ? "scheduled" : "changed", phrase("schedule-to", to)),
+    ...rowsExcept(state, name, hasTarget ? subjectsOf(state, name, settings) : new Map()),
+  );
+}
+
+function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
+  if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
+  // Files name their run by this time, so it must differ from that of the run before.
+  const wantedMs = due?.dueMs ?? at.dateMs;
+  const runMs = wantedMs === before.runMs ? wantedMs + 1 : wantedMs;
+  const subjects = subjectsOf(state, name, before.settings);
+  const writes: Write[] = [
+    { table: "schedule", key: name, record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs } },
+    ...(due?.hasMissed === true ? [scheduleEvent(name, "missing", phrase("run-missed"))] : []),
+    scheduleEvent(name, "run-begun", ""),
+    ...rowsExcept(state, name, subjects),
+  ];
+  for (const [key, subject] of subjects) {
+    const was = state.backups.get(key);
+    const text = missingText(subject, was, due !== undefined);
+    const { problem = was?.problem } = text === null ? {} : { problem: { kind: "missing", text } as const };
+    const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
+    const record: BackupRecord = {
+      // A backup that is being written goes on. Its report begins the next one.
+      ...(was?.state === "running" ? was : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
+      ...(problem !== undefined && { problem }),
+      ...(was?.good !== undefined && { good: was.good }),
+    };
+    writes.push({ table: "backup", key, record }, ...(text === null ? [] : [backupEvent(record, "missing", text)]));
+  }
+  return { accepted: true, value: { runMs }, writes };
+}
+
+function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue: boolean): Text | null {
+  if (vm !== "" && uuid === "") return phrase("backup-without-vm");
+  if (!isDue || was?.state !== "waiting") return was?.state === "running" && isDue ? phrase("backup-overtaken") : null;
+  return was.problem?.text ?? phrase("backup-overtaken");
+}
+
+function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs }: Moment): Decision {
+  const { row: key, good, failure = good === undefined ? "no file was written" : undefined, note = "" } = report;
+  const before = state.backups.get(key);
+  const schedule = state.schedules.get(before?.schedule ?? "");
+  if (before?.turn?.index !== report.turn || schedule === undefined) return refuse("CONFLICT", "turn-lost");
+  const { turn, problem: _, ...rest } = before;
+  const pauseMs = retryPausesMs[before.failures];
+  const ended: Partial<BackupRecord> =
+    good === undefined
+      ? { state: "failed", failures: before.failures + 1, ...(pauseMs !== undefined && { retryMs: nowMs + pauseMs }) }
+      : { state: "done" };
+  const record: BackupRecord = {
+    ...rest,
+    ...(before.runMs === schedule.runMs ? ended : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
+    ...(good !== undefined && { good }),
+    ...(failure !== undefined && { problem: { kind: "failed", text: failure } }),
+  };
+  const writes: Write[] = [{ table: "backup", key, record }];
+  if (good !== undefined)
+    writes.push(backupEvent(record, "written", phrase("backup-written", good.file, note), turn.node));
+  if (failure !== undefined) writes.push(backupEvent(record, "failed", failure, turn.node));
+  if (good !== undefined && schedule.isUsed !== true)
+    writes.push({ table: "schedule", key: before.schedule, record: { ...schedule, isUsed: true } });
+  return accept({}, ...writes);
+}
+
+type Subject = Pick<BackupRecord, "vm" | "uuid">;
+
+/** Returns what a run backs up, by the keys of the rows. */
+function subjectsOf(state: MachineState, name: string, settings: ScheduleSettings): ReadonlyMap<string, Subject> {
+  const { all, vms = [], cluster } = settings;
+  const names = all ? listVms(state).flatMap((vm) => (isAmongAll(vm) ? [vm.spec.name] : [])) : vms;
+  const subjects = new Map<string, Subject>(cluster ? [[backupKey(name, "cluster"), { vm: "", uuid: "" }]] : []);
+  for (const vm of names) {
+    const found = state.vms.get(vm);
+    const uuid = found === undefined || found.desired === "deleted" ? "" : found.uuid;
+    subjects.set(backupKey(name, uuid || `vm:${vm}`), { vm, uuid });
+  }
+  return subjects;
+}
+
+/** Only a runner can read the files of its VMs. */
+function isAmongAll({ spec: { name, driver, labels = [] }, desired }: VmRecord): boolean {
+  return kindOf(name) === "vm" && desired !== "deleted" && driver !== "runner" && !labels.includes(testLabel);
+}
+
+/** Deletes the rows of a schedule that are not among `kept`. No file is deleted by this. */
+function rowsExcept(state: MachineState, name: string, kept: ReadonlyMap<string, Subject>): readonly Write[] {
+  return state.backups
+    .keys()
+    .filter((key) => key.startsWith(backupKey(name, "")) && !kept.has(key))
+    .map((key) => ({ table: "backup", key, record: null }));
+}
+
+function scheduleEvent(name: string, what: string, text: Text): Write {
+  return recordEvent({ kind: "backup", what, subject: name, node: null, text });
+}

@@ -1,0 +1,21 @@
+/** Texts about scheduled backups, from level 5 on; see `wording.ts`. */
+
+import type { Wording } from "./phrase.ts";
+
+export const backupWordings = {
+  "schedule-missing": (name: string) => `there is no schedule ${name}; see \`blixard backup list\``,
+  "too-many-schedules": (most: number) => `a cluster has at most ${most} schedules`,
+  "schedule-empty": () => "the schedule must be for all VMs, for named VMs, or for the state of the cluster",
+  "schedule-target": () => "a target in S3 needs an endpoint and a key, and a directory has neither",
+  "schedule-to": (to: string) => `to ${to}`,
+  "run-outdated": (name: string) => `this run of schedule ${name} has begun already`,
+  "run-missed": () => "the cluster had no leader at the time of several runs; one run makes up for all of them",
+  "turn-lost": () => "the worker has lost its turn for this backup",
+  "backup-of": (schedule: string, text: string) => `schedule ${schedule}: ${text}`,
+  "backup-written": (file: string, note: string) => (note === "" ? file : `${file}; ${note}`),
+  "backup-without-vm": () => "there is no VM of this name; change the schedule with `blixard backup schedule`",
+  "backup-without-worker": (worker: string) =>
+    `worker ${worker} has the disk and does not answer; the backup follows when it is back`,
+  "backup-without-workers": () => "no worker answers; the backup follows when one does",
+  "backup-overtaken": () => "the next run was due before this backup was written",
+} as const satisfies Readonly<Record<string, Wording>>;
