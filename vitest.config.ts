@@ -32,6 +32,7 @@ const longest = [
   "tla/shipped-instances",
   "simulation/planted",
   "e2e/several-machines",
+  "e2e/networks",
   "e2e/large-state",
   "e2e/output",
   "e2e/package",

@@ -5,7 +5,7 @@
  *     node network-program.js SERVICE-ADDRESS OWN-ADDRESS VERSION      3<NAMESPACE-OF-THE-MACHINE
  */
 
-import { rmSync } from "node:fs";
+import { readlinkSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 
 import { GuestServices } from "./guest-services.ts";
@@ -15,8 +15,10 @@ import { answerProbes, probePeers } from "./peer-probes.ts";
 import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { connectWithin, join, PublishedPorts } from "./published-ports.ts";
+import { runTool } from "./tools.ts";
 
 const connectMs = 10_000;
+const directoryCheckMs = 5_000;
 
 const words = process.argv.slice(2);
 const [serviceAddress = "", ownAddress = ""] = words;
@@ -68,3 +70,9 @@ const ends = await Promise.all([services.listen(), answerProbes(ownAddress)]);
 rmSync(controlSocket, { force: true });
 const control = createServer({ allowHalfOpen: true }, (daemon) => void serve(daemon).catch(() => daemon.destroy()));
 control.listen(controlSocket);
+
+// No daemon finds this process without its directory, and a new one needs the ports and the id of the tunnel.
+setInterval(() => {
+  const end = (): never => process.exit();
+  if (readlinkSync("/proc/self/cwd").endsWith(" (deleted)")) runTool(["ip", "link", "del", "vx"]).then(end, end);
+}, directoryCheckMs).unref();

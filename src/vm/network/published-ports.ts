@@ -16,6 +16,8 @@ const keepAliveMs = 30_000;
 /** A client of a UDP port is forgotten after this time without a packet, or if there are too many. */
 const flowIdleMs = 60_000;
 const flowLimit = 4_096;
+/** For each port. A connection takes two file descriptors, and other ports need some, too. */
+const connectionLimit = 10_000;
 
 interface Listener {
   port: NetworkPort;
@@ -65,6 +67,7 @@ export class PublishedPorts {
 }
 
 function serveTcp(server: Server, listener: Listener): () => void {
+  server.maxConnections = connectionLimit;
   server.on("error", () => undefined); // a client could not be accepted
   server.on("connection", (client) => {
     client.allowHalfOpen = true;

@@ -1,0 +1,144 @@
+/**
+ * The network process in a real namespace, without daemon and guests. A server at the address of the worker stands for
+ * a guest. The published ports are on loopback.
+ */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+
+import type { NetworkPlan } from "../../../src/machine/model/network-plan.ts";
+import type { VmSpec } from "../../../src/machine/model/records.ts";
+import type { VmHandle } from "../../../src/vm/driver.ts";
+import { probeOf } from "../../../src/vm/health-probe.ts";
+import { JoinedNetwork } from "../../../src/vm/network/joined-network.ts";
+import { Namespace } from "../../../src/vm/network/namespace.ts";
+import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
+import { eventually } from "../../e2e/eventually.ts";
+import { freeAddress } from "../../e2e/free-port.ts";
+import { endProcessesIn, guardProcessesIn, processesIn } from "../../e2e/own-processes.ts";
+import { lonePlan } from "../../unit/vm/network/plan.ts";
+
+const reason = await overlayObstacle();
+if (reason !== null) process.stdout.write(`no network process is tested on this machine: ${reason}\n`);
+
+const guestAddress = lonePlan.self.address;
+const waitMs = 60_000;
+/** Echoes on ports 7. Port 80 answers HTTP, and port 81 resets each connection that sends something. */
+const guestProgram = `
+  const udp = dgram.createSocket("udp4").bind(7).on("message", (text, from) => udp.send(text, from.port, from.address));
+  net.createServer({ allowHalfOpen: true }, (socket) => socket.on("error", () => 0).pipe(socket)).listen(7);
+  net.createServer((socket) => socket.on("data", () => socket.resetAndDestroy())).listen(81);
+  http.createServer((_, response) => response.end()).listen(80, () => console.log());`;
+
+describe.skipIf(reason !== null)("the network process", () => {
+  let [parent, directory, port, resetPort] = ["", "", 0, 0];
+  let plan: NetworkPlan;
+  let network: JoinedNetwork;
+  let guest: ChildProcess | undefined;
+  let dismissGuard = (): void => undefined;
+
+  async function open(version: string): Promise<JoinedNetwork> {
+    const joined = await JoinedNetwork.open(directory, { version, resolvers: async () => [], onEnd: () => undefined });
+    await joined.apply(plan);
+    expect((await joined.process.update(plan)).closed).toEqual([]);
+    return joined;
+  }
+
+  const client = (to = port): Socket => connect({ host: "127.0.0.1", port: to, allowHalfOpen: true });
+  const echoOf = async (socket: Socket, text: string): Promise<string> =>
+    socket.write(text) ? String((await once(socket, "data"))[0]) : "";
+  const programs = (): readonly number[] =>
+    processesIn(directory).flatMap(({ pid, commandLine }) => (/network-program/.test(commandLine.join()) ? pid : []));
+  const health = (probe: Parameters<typeof probeOf>[1]): Promise<string | null> =>
+    probeOf({} as VmSpec, probe, {} as VmHandle, { path: "" }, false, (to, signal) =>
+      network.process.connect(guestAddress, to, signal),
+    )(waitMs);
+
+  beforeAll(async () => {
+    parent = realpathSync(mkdtempSync(join(tmpdir(), "blixard-network-")));
+    directory = join(parent, "7");
+    dismissGuard = guardProcessesIn(parent);
+    [port = 0, resetPort = 0] = [await freeAddress(), await freeAddress()].map((one) => Number(one.split(":")[1]));
+    const common = { address: "127.0.0.1", port, guestPort: 7, vm: "web", guestAddress };
+    const ports = (["tcp", "udp"] as const).map((protocol) => ({ ...common, protocol }));
+    plan = { ...lonePlan, ports: [...ports, { ...common, protocol: "tcp", port: resetPort, guestPort: 81 }] };
+    network = await open("1");
+  });
+
+  afterAll(async () => {
+    await network.close();
+    await endProcessesIn(parent);
+    rmSync(parent, { recursive: true, force: true });
+    dismissGuard();
+  });
+
+  test("lets a client wait for a guest that does not listen yet, which a health check does not", async () => {
+    guest = spawn("nsenter", ["-n", "-t", String(network.pid), process.execPath, "-e", `process.stdin.once("data", () => { ${guestProgram} }); console.log()`], {
+      cwd: parent,
+    });
+    await once(guest.stdout!, "data");
+    const early = client();
+    await once(early, "connect");
+    expect(await health({ kind: "tcp", port: 7 })).toContain("ECONNREFUSED");
+    guest.stdin!.write("listen");
+    expect(await echoOf(early, "early")).toBe("early");
+    early.destroy();
+    expect(await health({ kind: "tcp", port: 7 })).toBeNull();
+    expect(await health({ kind: "http", port: 80, path: "/" })).toBeNull();
+  });
+
+  test("passes on all bytes after the client has ended, and a reset as a reset", async () => {
+    const sent = Buffer.alloc(8 << 20, "0123456");
+    expect((await buffer(client().end(sent))).equals(sent)).toBe(true);
+    const broken = client(resetPort);
+    broken.write("x");
+    await expect(buffer(broken)).rejects.toMatchObject({ code: "ECONNRESET" });
+  });
+
+  test("gives each client of a UDP port its own answers", async () => {
+    const answers = ["one", "two"].map(async (text) => {
+      const socket = createSocket("udp4");
+      socket.send(text, port, "127.0.0.1");
+      return String((await once(socket, "message").finally(() => socket.close()))[0]);
+    });
+    expect(await Promise.all(answers)).toEqual(["one", "two"]);
+  });
+
+  test("stays for another daemon, and is replaced for another version after its last connection", async () => {
+    const [former] = programs();
+    const held = client();
+    expect(await echoOf(held, "before")).toBe("before");
+    await network.close();
+    network = await open("1");
+    expect(programs()).toEqual([former]);
+
+    await network.close();
+    network = await open("2");
+    expect(programs()).toHaveLength(2);
+    expect(await echoOf(held, "after")).toBe("after");
+    held.destroy();
+    await eventually(() => !programs().includes(former!), waitMs, "the former process ends");
+    expect(String(await buffer(client().end("new")))).toBe("new");
+  });
+
+  test("gives up its ports when the data directory is deleted", async () => {
+    rmSync(directory, { recursive: true });
+    await eventually(() => programs().length === 0, waitMs, "the process ends");
+  });
+
+  test("ends with its network", async () => {
+    await network.close();
+    directory = join(parent, "8");
+    network = await open("2");
+    await Namespace.remove(directory);
+    await eventually(() => processesIn(directory).length === 0, waitMs, "all processes end");
+    await expect(buffer(client())).rejects.toMatchObject({ code: "ECONNREFUSED" });
+  });
+});
