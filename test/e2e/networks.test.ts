@@ -86,6 +86,11 @@ function partsOf(one: SmallMachine): string {
   done 2>/dev/null | cut -d '<' -f 1`);
 }
 
+/** Returns the processes, tables, sockets and directories that networks may leave on the restored node. */
+function leftOn(one: SmallMachine): string {
+  return partsOf(one) + one.do("nft list tables; ss -Hltn sport = 8080; ss -Hlun; ls r1/networks");
+}
+
 /** Waits until `network status` has exactly these findings. A machine under load may miss a probe. */
 async function expectFindings(findings: readonly object[], through = n1): Promise<Json> {
   return eventually(
@@ -314,8 +319,8 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     n3.do("ip link set eth0 mtu 1500");
 
     // As a network card that does not know VXLAN: the checksum of the TCP packet inside is wrong.
-    const isTcp = "@nh,384,16 0x0800 @nh,472,8 6";
-    const spoil = `ip saddr ${n2.host} ip daddr ${n3.host} udp dport 7100 ${isTcp} @nh,688,16 set 0x1234`;
+    const isTcp = "@th,224,16 0x0800 @th,312,8 6";
+    const spoil = `ip saddr ${n2.host} ip daddr ${n3.host} udp dport 7100 ${isTcp} @th,528,16 set 0x1234`;
     onSwitch(`nft 'table bridge test { chain on { type filter hook forward priority 0; ${spoil}; }; }'`);
     await expectFindings([{ kind: "checksums", node: "n2", peer: "n3", next: expect.stringContaining("ethtool -K") }]);
     onSwitch("nft delete table bridge test");
@@ -379,8 +384,38 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
 
     expectRefusal(await n3.cli("network", "status", "none"), 3, "NOT_FOUND");
     succeeded(await n3.cli("vm", "delete", "web", "--yes", ...patience));
-    const left = (): string => partsOf(n3) + n3.do("nft list tables; ss -Hltun sport = 8080; ss -Hlun; ls r1/networks");
-    await eventually(() => left() === "table ip filter", waitMs, "nothing of the network is left");
+    await eventually(() => leftOn(n3) === "table ip filter", waitMs, "nothing of the network is left");
     expect(settingsOf(n3)).toBe(settingsBefore[2]);
+  });
+
+  test("a worker that cannot take part says why, and gets no VM of a network until it can", async () => {
+    world.do("mount -t tmpfs tmpfs /dev/net");
+    await world.startDaemon(flags);
+    const { token } = await n3.json("cluster", "token", "world");
+    await world.json("cluster", "join", n3.address, "--token", token);
+    await world.json("worker", "register");
+    const create = ["vm", "create", "new", "--node", "world", "--network", "lan", "--memory", "96", "--no-start"];
+    const why = "cannot take part in networks: it has no /dev/net/tun";
+    expectRefusal(await world.cli(...create), 6, "NO_CAPACITY", new RegExp(why));
+    expect(await world.cli("network", "status", "lan")).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining(`world ${why}`),
+    });
+    world.do("umount /dev/net");
+    await eventually(async () => (await world.cli(...create)).status === 0, waitMs, "the worker takes part");
+  });
+
+  test("a program that has the port of the tunnel keeps it, and a stopped node can be cleared", async () => {
+    const other = await serve(n3, 7003, "", 'dgram.createSocket("udp4").bind(7100)');
+    const create = ["vm", "create", "near", "--node", "r1", "--network", "lan", "--memory", "96", ...patience];
+    const why = "another program has UDP port 7100";
+    expectRefusal(await n3.cli(...create), 1, "DRIVER_FAILED", new RegExp(`cannot join the network lan: ${why}`));
+    await expectFindings([{ kind: "worker", node: "r1", text: expect.stringContaining(why) }], n3);
+    other.stdin!.end();
+    await expectFindings([], n3);
+
+    n3.killDaemon();
+    await n3.json("node", "end-vms", "--data-dir", join(run.directory, "r1"));
+    await eventually(() => leftOn(n3) === "table ip filter", waitMs, "nothing of the network is left");
   });
 });

@@ -106,9 +106,7 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
     here = await parts.networks.examine(network);
   } catch (error) {
     const text = `the network does not work on ${name}: ${(error as Error).message}`;
-    const next = "If the machine has another data directory, run `blixard node end-vms --data-dir` with that one.";
-    const advice = /already exists|File exists/.test(text) ? next : "See the log of its daemon.";
-    return { pid: 0, probes: [], findings: [finding("worker", name, text, advice)] };
+    return { pid: 0, probes: [], findings: [finding("worker", name, text, "The daemon keeps trying.")] };
   }
   const unconnected = new Set(here.unconnected.map(({ tap }) => tap));
   const cutOff = running

@@ -50,7 +50,8 @@ interface Applied {
 const checkMs = 5_000;
 const catchUpMs = 5_000;
 /** How long QEMU may take to make its taps. After that, the next check finds them. */
-const tapMs = 20_000;
+const tapMs = 10_000;
+const tapPauseMs = 20;
 
 export class LocalNetworks {
   readonly #options: LocalNetworksOptions;
@@ -67,6 +68,8 @@ export class LocalNetworks {
   /** Whether this machine is known to have no network. */
   #isClean = false;
   #isStopped = false;
+  /** The taps that a QEMU is about to make, each with the time until which it is watched for. */
+  readonly #awaited = new Map<string, number>();
   /** What was logged last, by subject. */
   readonly #logged = new Map<string, string>();
 
@@ -112,21 +115,20 @@ export class LocalNetworks {
   }
 
   /** Connects the taps of a VM as soon as its QEMU has made them. They end with it. */
-  async connect(spec: VmSpec, uuid: string): Promise<void> {
-    const { clock } = this.#options;
-    const nics = nicsOf(spec).filter(isOverlay);
-    const endMs = clock() + tapMs;
-    const left = new Set(nics.map((nic) => tapOf(nic, uuid)));
-    // The tap may also be connected by a round that runs for another reason.
-    for (
-      let pauseMs = 5;
-      left.size > 0 && clock() < endMs && !this.#isStopped;
-      pauseMs = Math.min(pauseMs * 1.3, 100)
-    ) {
-      await delay(pauseMs, undefined, { ref: false });
-      const made = [...devicesOfMachine()].filter((device) => left.delete(device));
-      if (made.length > 0) await this.#refresh(false);
+  connect(spec: VmSpec, uuid: string): void {
+    const [isWatching, endMs] = [this.#awaited.size > 0, this.#options.clock() + tapMs];
+    for (const nic of nicsOf(spec).filter(isOverlay)) this.#awaited.set(tapOf(nic, uuid), endMs);
+    if (!isWatching) this.#watchTaps();
+  }
+
+  /** A tap may never show, because a round that runs for another reason has taken it. */
+  #watchTaps(): void {
+    const [devices, nowMs] = [devicesOfMachine(), this.#options.clock()];
+    for (const [tap, endMs] of this.#awaited) {
+      if (devices.has(tap)) void this.#refresh(false);
+      if (devices.has(tap) || nowMs >= endMs) this.#awaited.delete(tap);
     }
+    if (this.#awaited.size > 0 && !this.#isStopped) setTimeout(() => this.#watchTaps(), tapPauseMs).unref();
   }
 
   /** Connects to a port of a guest, without a published port in between. */

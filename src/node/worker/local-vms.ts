@@ -178,7 +178,7 @@ export class LocalVms {
       const driver = this.#driver(spec.driver);
       if (isInNetwork) await networks.prepare(spec, uuid);
       const handle = await driver.start(spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince);
-      if (isInNetwork) void networks.connect(spec, uuid);
+      if (isInNetwork) networks.connect(spec, uuid);
       return { launchedMs: this.#add(handle) };
     });
   }

@@ -51,15 +51,15 @@ export class JoinedNetwork {
     if (!table.some((line) => line.includes(mark))) await inside(["nft", "-f", "-"], script);
     await batch(inside, "ip", prepare);
     // A guest may end at any moment, and its tap with it. That must not keep the others from being connected.
-    const failures: unknown[] = [];
-    const note = (error: unknown): void => void failures.push(error);
+    const failures: Error[] = [];
+    const note = (error: Error): void => void failures.push(error);
     await batch(runTool, "ip", bring).catch(note);
     await batch(inside, "ip", connect).catch(note);
     await batch(inside, "bridge", flood).catch(note);
     await batch(inside, "bridge", forget).catch(() => undefined);
     const brought = plan.guests.map(({ tap }) => tap).filter((tap) => outside.has(tap) && failures.length === 0);
     this.#devices = new Set([...devices.map(({ ifname }) => ifname), ...brought]);
-    if (failures.length > 0) throw failures[0];
+    if (failures[0] !== undefined) throw explained(failures[0], plan);
   }
 
   /** Everything continues to work. */
@@ -67,6 +67,13 @@ export class JoinedNetwork {
     await this.process.settled();
     this.#namespace.close();
   }
+}
+
+function explained(error: Error, { number, port }: NetworkPlan): Error {
+  if (error.message.includes("Address already in use")) return new Error(`another program has UDP port ${port}`);
+  if (!/VNI already exists|File exists/.test(error.message)) return error;
+  const advice = "if another data directory has made it, run `blixard node end-vms` for that one";
+  return new Error(`this machine has VXLAN ${number} already; ${advice}`);
 }
 
 /** `/sys/class/net` may show another namespace than that of this process. */

@@ -80,9 +80,20 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("lets a client wait for a guest that does not listen yet, which a health check does not", async () => {
-    guest = spawn("nsenter", ["-n", "-t", String(network.pid), process.execPath, "-e", `process.stdin.once("data", () => { ${guestProgram} }); console.log()`], {
-      cwd: parent,
-    });
+    guest = spawn(
+      "nsenter",
+      [
+        "-n",
+        "-t",
+        String(network.pid),
+        process.execPath,
+        "-e",
+        `process.stdin.once("data", () => { ${guestProgram} }); console.log()`,
+      ],
+      {
+        cwd: parent,
+      },
+    );
     await once(guest.stdout!, "data");
     const early = client();
     await once(early, "connect");

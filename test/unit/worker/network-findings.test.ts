@@ -13,7 +13,9 @@ function found(ofFirst: Partial<PeerProbe>, ofSecond: Partial<PeerProbe> | null,
     { node: "a", name: "n1", host: "192.0.2.1", probes: [{ ...good, node: "b", ...ofFirst }] },
     { node: "b", name: "n2", host, probes: ofSecond === null ? [] : [{ ...good, node: "a", ...ofSecond }] },
   ];
-  return pathFindings(workers, { port: 7100, isEncrypted: false }).map(({ kind, node, peer }) => `${kind} ${node} ${peer}`);
+  return pathFindings(workers, { port: 7100, isEncrypted: false }).map(
+    ({ kind, node, peer }) => `${kind} ${node} ${peer}`,
+  );
 }
 
 test("the probes of both workers name the cause, and its direction", () => {

@@ -3,7 +3,13 @@ import { expect, test } from "vitest";
 
 import { answerDhcp, type Lease } from "../../../../src/vm/network/dhcp.ts";
 
-const lease: Lease = { address: "10.100.0.3", prefix: 20, server: "10.100.0.1", hostname: "web", domain: "lan.internal" };
+const lease: Lease = {
+  address: "10.100.0.3",
+  prefix: 20,
+  server: "10.100.0.1",
+  hostname: "web",
+  domain: "lan.internal",
+};
 const leaseOf = (mac: string): Lease | undefined => (mac === "52:56:0a:64:00:03" ? lease : undefined);
 
 function message(options: readonly number[], own = [0, 0, 0, 0], macEnd = 3): Buffer {

@@ -4,7 +4,12 @@ import type { NetworkPlan } from "../../../../src/machine/model/network-plan.ts"
 import { changesFor, type Found } from "../../../../src/vm/network/namespace-changes.ts";
 import { lonePlan } from "./plan.ts";
 
-const [tap, webMac, dbMac, unknown] = ["bln0a640003abcd", "52:56:0a:64:00:03", "52:56:0a:64:00:02", "00:00:00:00:00:00"];
+const [tap, webMac, dbMac, unknown] = [
+  "bln0a640003abcd",
+  "52:56:0a:64:00:03",
+  "52:56:0a:64:00:02",
+  "00:00:00:00:00:00",
+];
 const peer = (host: string) => ({ node: host, host, address: "", mac: "" });
 const plan: NetworkPlan = {
   ...{ ...lonePlan, peers: [peer("192.0.2.2"), peer("192.0.2.3")] },
@@ -31,7 +36,9 @@ const complete: Found = {
 };
 
 function commands(changed: Partial<NetworkPlan>, found: Partial<Found> = {}, ownsHost = true): readonly string[] {
-  return Object.values(changesFor({ ...plan, ...changed }, { ...complete, ...found }, { namespace: "NS", ownsHost })).flat();
+  return Object.values(
+    changesFor({ ...plan, ...changed }, { ...complete, ...found }, { namespace: "NS", ownsHost }),
+  ).flat();
 }
 
 test("a namespace that is as planned is not touched", () => expect(commands({})).toEqual([]));
@@ -63,6 +70,9 @@ test("the former place of a VM is forgotten, and the new one is never written", 
 
 test("a tunnel with other settings is made again, with its whole list", () => {
   const made = commands({}, {}, false);
-  expect(made.slice(0, 2)).toEqual(["link del vx", "link add vx netns NS type vxlan id 7 dstport 7100 srcport 896 1023"]);
+  expect(made.slice(0, 2)).toEqual([
+    "link del vx",
+    "link add vx netns NS type vxlan id 7 dstport 7100 srcport 896 1023",
+  ]);
   expect(made.filter((line) => line.startsWith("fdb"))).toHaveLength(2);
 });
