@@ -112,6 +112,18 @@ async function expectWebAt(node: SmallMachine, through = n1): Promise<void> {
   });
 }
 
+/** The leases are long, so an operator ends that of a machine that is off. Returns the next worker of `web`. */
+async function failOver(from: string, through: SmallMachine): Promise<string> {
+  await through.json("worker", "drain", from, "--dead", "--assert", "the test has switched it off", "--yes");
+  const newOwner = async (): Promise<string | false> => {
+    const { ownerName } = await through.json("vm", "status", "web");
+    return ownerName !== from && ownerName;
+  };
+  const owner = await eventually(newOwner, waitMs, "another machine has the VM");
+  await through.json("vm", "wait", "web", "--timeout", `${waitMs}ms`);
+  return owner;
+}
+
 /** The traces of all tests are verified together. */
 function leaveTraces(): void {
   const directory = join(inject("traces"), prefix);
@@ -343,12 +355,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
 
     await n3.switchOff();
     await n1.json("cluster", "wait", "--leader");
-    await n1.json("worker", "drain", "n3", "--dead", "--yes");
-    const isElsewhere = async (): Promise<string | false> => {
-      const { ownerName, observed } = await n1.json("vm", "status", "web");
-      return ownerName !== "n3" && observed === "running" && ownerName;
-    };
-    const owner = await eventually(isElsewhere, waitMs, "the VM runs on another machine");
+    const owner = await failOver("n3", n1);
     await expectWeb(owner === "n1" ? n1 : n2, [n1, n2]);
   });
 
@@ -373,12 +380,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await n3.startDaemon(flags, "r1");
     await n3.json("cluster", "wait", "--leader");
     await n3.json("worker", "register");
-    await n3.json("worker", "drain", ownerName, "--dead", "--yes");
-    const runsHere = async (): Promise<boolean> => {
-      const { ownerName: now, observed, addresses } = await n3.json("vm", "status", "web");
-      return now === "r1" && observed === "running" && addresses.includes(webAddress);
-    };
-    await eventually(runsHere, waitMs, "the VM runs in the restored cluster");
+    expect(await failOver(ownerName, n3)).toBe("r1");
     await inGuest("web", services, n3);
     expect(world.do(page(n3.host, 8080))).toBe(webPage);
 
