@@ -1,4 +1,4 @@
-/** VMs in networks under all faults. Every run is verified, so no address and no port ever has two VMs. */
+/** VMs in networks under all faults. Every run is verified, so no address and no port ever has two VMs, and at its end all guests can meet. */
 
 import { expect, test } from "vitest";
 import { simulate } from "../../src/sim/simulate.ts";

@@ -26,6 +26,7 @@ const comparisons: readonly (readonly [by: string, problem: RegExp])[] = [
   ["image", / without its image/],
   ["power failure", / after a power failure of its machine/],
   ["watchers", /tell watchers other changes/],
+  ["networks", / cannot meet /],
   ["level", /the cluster was not raised to level/],
 ];
 

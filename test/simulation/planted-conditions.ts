@@ -281,6 +281,7 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
   "address-given-twice": networks,
   "address-lost-by-a-change": networks,
   "port-given-twice": networks,
+  "worker-left-out-of-a-network": networks,
   ...Object.fromEntries(plantedBonds.map((make) => [make().name, bonds])),
   // A leader that is cut off continues to append entries. Later it requests a vote from a node with a shorter log of a
   // later term.

@@ -86,6 +86,12 @@ export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
     wrong: "portNic(spec) === undefined ? holders(vm) : []",
     caughtBy: ["PortsAreUnique"],
   },
+  "worker-left-out-of-a-network": {
+    file: "worker/networks.ts",
+    right: "peers: members.filter((member) => member !== self)",
+    wrong: "peers: members.filter((member) => member.node > node)",
+    caughtBy: ["networks"],
+  },
 };
 
 const root = fileURLToPath(new URL("../..", import.meta.url));

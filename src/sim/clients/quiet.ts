@@ -16,6 +16,7 @@ import { isMember } from "../../raft/configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Client } from "./client.ts";
 import type { History } from "./history.ts";
+import { networkProblems } from "./network-check.ts";
 import { leaderOf } from "../world/operator.ts";
 import type { Operator } from "../world/operator.ts";
 import { advance } from "../world/time-steps.ts";
@@ -215,6 +216,7 @@ function checkState(world: World, history: History): void {
   }
   for (const problem of history.problems((key) => kvGet(replica.machine, key))) recordProblem(world, problem);
   checkProcesses(world, replica.machine);
+  for (const problem of networkProblems(memberNodes(world))) recordProblem(world, problem);
 }
 
 function checkProcesses(world: World, machine: Parameters<typeof listVms>[0]): void {

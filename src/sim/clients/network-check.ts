@@ -1,0 +1,57 @@
+/** Checks at the end of a run that the plans of the workers let every two guests of a network meet. */
+
+import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { listVms } from "../../machine/state/query.ts";
+import { isOverlay, macOf, overlayAddress } from "../../nic.ts";
+import { networkPlans } from "../../worker/networks.ts";
+import type { SimulatedNode } from "../node/node.ts";
+
+/** An interface of a process that runs, with the plan that its worker derives from its own state. */
+interface Guest {
+  readonly vm: VmRecord;
+  readonly network: string;
+  readonly address: string;
+  readonly mac: string;
+  readonly plan: NetworkPlan | undefined;
+}
+
+export function networkProblems(nodes: readonly SimulatedNode[]): readonly string[] {
+  const guests = nodes.flatMap(guestsOn);
+  return guests.flatMap((one) =>
+    guests.flatMap((other) => {
+      const obstacle = one.network === other.network ? obstacleBetween(one, other) : null;
+      return obstacle === null ? [] : `${one.vm.spec.name} cannot meet ${other.vm.spec.name}: its worker ${obstacle}`;
+    }),
+  );
+}
+
+function guestsOn({ id, replica, host }: SimulatedNode): readonly Guest[] {
+  if (replica === null) return [];
+  const plans = networkPlans(replica.machine, id);
+  const running = new Set([...host.running()].map(({ uuid }) => uuid));
+  return listVms(replica.machine)
+    .filter(({ uuid }) => running.has(uuid))
+    .flatMap((vm) =>
+      (vm.spec.nics ?? []).flatMap((nic, place) => {
+        const { network = "" } = nic;
+        const plan = plans.find(({ name }) => name === network);
+        return isOverlay(nic)
+          ? { vm, network, address: overlayAddress(nic), mac: macOf(nic, place, vm.uuid), plan }
+          : [];
+      }),
+    );
+}
+
+/** Returns what keeps the packets of `one` from `other`, or null. */
+function obstacleBetween(one: Guest, other: Guest): string | null {
+  const [here, there] = [one.plan, other.plan];
+  if (here === undefined) return "is not in the network";
+  if (!here.guests.some(({ mac, address }) => mac === one.mac && address === one.address)) return "drops its packets";
+  if (here.names[one.network]?.[other.vm.spec.name] !== other.address) return "does not know the name";
+  if (there === undefined) return null;
+  if (here.places[other.mac] !== there.self.host) return "takes the right place for an old one";
+  if (here.self.node === there.self.node) return null;
+  if (here.number !== there.number || here.self.address === there.self.address) return "has wrong numbers";
+  return here.peers.some(({ host }) => host === there.self.host) ? null : "sends nothing to the other worker";
+}
