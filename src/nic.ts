@@ -6,6 +6,9 @@ import type { Nic, VmSpec } from "./machine/model/records.ts";
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
 export const userAddress = "10.0.2.15";
 
+/** UDP port of the tunnels of encrypted networks. */
+export const encryptedPort = 7101;
+
 /** MAC addresses in private networks begin with this. */
 export const derivedMacPrefix = "52:56:";
 

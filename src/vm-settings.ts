@@ -94,7 +94,8 @@ const table = {
   },
   network: {
     ...{ fields: ["network", "nics"], needs: "next-start", value: (spec) => nicsOf({ ...spec, offline: false }) },
-    remark: "The worker must have the bridges. cloud-init sets fixed addresses at the first boot only.",
+    remark:
+      "The worker must have the bridges. An address in a network stays unless another one is named. cloud-init sets fixed addresses at the first boot only.",
   },
   publish: { fields: ["publish"], needs: "next-start" },
   offline: {

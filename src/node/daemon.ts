@@ -48,6 +48,7 @@ import { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { TraceReading } from "./services/trace-reading.ts";
 import { BackupDuty } from "./worker/backup-duty.ts";
+import { Encryption } from "./worker/encryption.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
 import { LocalNetworks } from "./worker/local-networks.ts";
@@ -141,9 +142,9 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const { drivers, probes } = await probedDrivers(config, images, qemu);
   const runs = openRunDirectories(config);
-  const { networks, overlay } = networksOf(node, requests, log.for("networks"));
+  const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
-    ...{ ...node, drivers, runs, images, networks, requests },
+    ...{ ...node, drivers, runs, images, networks: networking.networks, requests },
     copyPlace: { host: parseAddress(config.listen, 0).host, ports: config.diskPorts },
     ...{ bootDeadlineMs: config.bootDeadlineMs, stopGraceMs: config.stopGraceMs, scrubEveryMs: config.scrubEveryMs },
     mayRun: () => leases.worker.mayRun(),
@@ -154,7 +155,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const leases: Leases = new Leases({ ...node, requests, executor, log, failoverCount: monitoring.failoverCount });
 
   const own = { ...node, ...cluster, log, monitoring, reload: new Reload({ ...node, inForce, readOptions, log }) };
-  const parts = { ...own, networks, overlay, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
+  const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const network: Network = await openNetwork({
     ...parts,
     stopSoon: (reason, exit) => daemon.stopSoon(reason, exit),
@@ -206,9 +207,11 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
 }
 
 function networksOf(node: Awaited<ReturnType<typeof loadNode>>, requests: Requests, log: Log) {
+  const encryption = new Encryption({ ...node, log });
   return {
-    networks: new LocalNetworks({ ...node, requests, log, networks: openNetworks(node.config) }),
-    overlay: new LocalOverlay({ ...node, requests, log, obstacle: overlayObstacle }),
+    encryption,
+    networks: new LocalNetworks({ ...node, requests, log, keys: encryption.keys, networks: openNetworks(node.config) }),
+    overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle }),
   };
 }
 

@@ -45,6 +45,7 @@ import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
+import type { Encryption } from "./worker/encryption.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalNetworks } from "./worker/local-networks.ts";
@@ -69,6 +70,7 @@ export interface NetworkParts {
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
   readonly networks: LocalNetworks;
+  readonly encryption: Encryption;
   readonly overlay: LocalOverlay;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly runs: RunDirectories;

@@ -1821,6 +1821,72 @@ export function readListNetworksResponse(reader: Reader, end: number): ListNetwo
   return { freshness, networks: networks ?? none };
 }
 
+export interface TunnelKeyRequest {
+  readonly spi: number;
+  readonly renew: boolean;
+  readonly lacksKey: boolean;
+}
+
+export function writeTunnelKeyRequest(writer: Writer, message: Init<TunnelKeyRequest>): void {
+  if (message.spi) writer.uint(8, message.spi);
+  if (message.renew) writer.bool(16, message.renew);
+  if (message.lacksKey) writer.bool(24, message.lacksKey);
+}
+
+export function readTunnelKeyRequest(reader: Reader, end: number): TunnelKeyRequest {
+  let spi: number = 0;
+  let renew: boolean = false;
+  let lacksKey: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        spi = reader.uint();
+        break;
+      case 16:
+        renew = reader.bool();
+        break;
+      case 24:
+        lacksKey = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { spi, renew, lacksKey };
+}
+
+export interface TunnelKeyResponse {
+  readonly spi: number;
+  readonly key: string;
+}
+
+export function writeTunnelKeyResponse(writer: Writer, message: Init<TunnelKeyResponse>): void {
+  if (message.spi) writer.uint(8, message.spi);
+  if (message.key) writer.string(18, message.key);
+}
+
+export function readTunnelKeyResponse(reader: Reader, end: number): TunnelKeyResponse {
+  let spi: number = 0;
+  let key: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        spi = reader.uint();
+        break;
+      case 18:
+        key = reader.string("key");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { spi, key };
+}
+
 export interface NetworkStatusRequest {
   readonly name: string;
   readonly onlyHere: boolean;
@@ -10136,6 +10202,13 @@ export const clusterMethods = {
     [false, false] as const,
     [writeNetworkStatusRequest, readNetworkStatusRequest],
     [writeNetworkStatusResponse, readNetworkStatusResponse],
+  ),
+  tunnelKey: method(
+    "/blixard.v1.Cluster/TunnelKey",
+    ["node"],
+    [false, false] as const,
+    [writeTunnelKeyRequest, readTunnelKeyRequest],
+    [writeTunnelKeyResponse, readTunnelKeyResponse],
   ),
   login: method(
     "/blixard.v1.Cluster/Login",

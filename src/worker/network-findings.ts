@@ -5,7 +5,7 @@ import { overlayMtu } from "../nic.ts";
 
 export interface NetworkFinding {
   readonly kind:
-    "blocked" | "small-mtu" | "reduced-mtu" | "checksums" | "families" | "port" | "worker" | "absent" | "vm";
+    "blocked" | "small-mtu" | "reduced-mtu" | "checksums" | "families" | "port" | "worker" | "absent" | "vm" | "key";
   /** Names of the workers. `peer` is empty if the finding concerns only one. */
   readonly node: string;
   readonly peer: string;

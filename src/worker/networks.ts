@@ -10,11 +10,11 @@ import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts"
 import { reservedSpecs } from "../machine/model/vm-size.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { holders } from "../machine/state/views.ts";
-import { isOnUserNetwork, isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../nic.ts";
+import { encryptedPort, isOnUserNetwork, isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../nic.ts";
 
 /** Hypervisors drop packets on the usual ports of VXLAN. Policies of ESP select by port, so encryption has its own. */
 export function tunnelPort({ encrypted }: NetworkRecord): number {
-  return encrypted === true ? 7101 : 7100;
+  return encrypted === true ? encryptedPort : 7100;
 }
 
 /** Returns a plan for each network that the worker is in. */

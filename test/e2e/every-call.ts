@@ -133,6 +133,7 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.DeleteProject", () => cluster.deleteProject({ ...newId(), name }));
   await row("Cluster.CreateNetwork", () => cluster.createNetwork({ ...newId(), name }));
   await row("Cluster.ListNetworks", () => cluster.listNetworks({ read }));
+  await row("Cluster.TunnelKey", () => refused(cluster.tunnelKey({}), "FORBIDDEN"));
   await row("Cluster.NetworkStatus", () => cluster.networkStatus({ name }));
   await row("Cluster.DeleteNetwork", () => cluster.deleteNetwork({ ...newId(), name }));
   // It is for a VM that does not exist, so no worker asks the endpoint.

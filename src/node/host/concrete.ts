@@ -200,6 +200,7 @@ export function openNetworks({ dataDir, isolateGuests }: DaemonConfig): MachineN
 }
 
 export { devicesOfMachine } from "../../vm/network/joined-network.ts";
+export { Esp, newKey } from "../../vm/network/esp.ts";
 export { endNetworks } from "../../vm/network/machine-networks.ts";
 export { overlayObstacle } from "../../vm/network/overlay-support.ts";
 export { knock } from "../../transport/knock.ts";

@@ -57,7 +57,12 @@ export interface ClusterServiceParts extends BackupParts {
 
 type ClusterHandlers = Omit<
   ServiceHandlers["cluster"],
-  keyof ScheduleHandlers | keyof UserHandlers | keyof ProjectHandlers | keyof NetworkHandlers | "networkStatus"
+  | keyof ScheduleHandlers
+  | keyof UserHandlers
+  | keyof ProjectHandlers
+  | keyof NetworkHandlers
+  | "networkStatus"
+  | "tunnelKey"
 >;
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {

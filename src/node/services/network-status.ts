@@ -15,6 +15,7 @@ import type { VmHandle } from "../../vm/driver.ts";
 import { type NetworkFinding, pathFindings } from "../../worker/network-findings.ts";
 import { membersOf, tunnelPort, vmsIn } from "../../worker/networks.ts";
 import type { DialNode } from "../host/concrete.ts";
+import type { Encryption } from "../worker/encryption.ts";
 import type { LocalNetworks, NetworkHere } from "../worker/local-networks.ts";
 import { requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
 
@@ -22,6 +23,7 @@ export interface NetworkStatusParts extends ServiceParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly dialNode: DialNode;
   readonly networks: Pick<LocalNetworks, "examine">;
+  readonly encryption: Pick<Encryption, "keys">;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
 }
 
@@ -117,7 +119,19 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
       finding("vm", name, `VM ${vm} has lost its interface on ${name}`, `Run \`blixard vm restart ${vm}\`.`),
     );
   const ports = here.closed.map((port) => portFinding(name, port));
-  return { pid: here.pid, probes: [...here.probes], findings: [...ports, ...cutOff] };
+  return { pid: here.pid, probes: [...here.probes], findings: [...ports, ...cutOff, ...keyFindings(parts, network)] };
+}
+
+function keyFindings({ replica: { machine }, self, encryption }: NetworkStatusParts, network: string) {
+  const problems = machine.networks.get(network)?.encrypted === true ? encryption.keys.problems() : [];
+  return problems.map(({ node, problem }): NetworkFinding => {
+    const peer = machine.workers.get(node)?.name ?? node;
+    const text = `${self.name} → ${peer}: there is no new key for the packets: ${problem}`;
+    return {
+      ...finding("key", self.name, text, `See the log of the daemon of ${peer}. A former key goes on working.`),
+      peer,
+    };
+  });
 }
 
 function portFinding(node: string, { protocol, address, port, vm, error }: ClosedPort): NetworkFinding {

@@ -24,6 +24,7 @@ import type { Levels } from "../membership/levels.ts";
 import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
+import type { Encryption } from "../worker/encryption.ts";
 import type { LocalImages } from "../worker/local-images.ts";
 import type { LocalNetworks } from "../worker/local-networks.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
@@ -75,6 +76,7 @@ export interface DaemonParts extends BackupParts {
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
   readonly networks: LocalNetworks;
+  readonly encryption: Encryption;
   readonly overlay: LocalOverlay;
   readonly builtIn: () => Promise<BuiltInImage | null>;
   readonly vmHere: (uuid: string) => VmHere;
@@ -99,6 +101,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...projectHandlers(parts),
       ...networkHandlers(parts),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
+      tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },
     kv: kvService(parts),
     vm: vmService(vm),

@@ -18,6 +18,7 @@ import { titleOf } from "../../workload-name.ts";
 import { devicesOfMachine } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { TunnelKeys } from "./tunnel-keys.ts";
 
 export interface LocalNetworksOptions {
   readonly self: NodeId;
@@ -26,6 +27,7 @@ export interface LocalNetworksOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly networks: MachineNetworks;
+  readonly keys: Pick<TunnelKeys, "follow" | "maintain" | "stop">;
 }
 
 /** What a worker knows about its part of a network. */
@@ -84,7 +86,8 @@ export class LocalNetworks {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { clock } = this.#options;
+    const { clock, keys } = this.#options;
+    void keys.maintain();
     if (clock() < this.#checkAtMs) return;
     this.#checkAtMs = clock() + checkMs;
     this.#checksAll = true;
@@ -92,9 +95,10 @@ export class LocalNetworks {
   }
 
   /** Resolves when nothing is being changed any more. The networks continue to work. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopped = true;
-    return this.#isCaughtUp ? this.#round : Promise.resolve();
+    if (this.#isCaughtUp) await this.#round;
+    await this.#options.keys.stop();
   }
 
   /** Resolves when the networks of a VM have their rules for it. Throws `UserError` if one does not work here. */
@@ -197,6 +201,7 @@ export class LocalNetworks {
     this.#applied = applied;
     await networks.protect(all);
     await networks.keepOnly(all);
+    await this.#options.keys.follow(all);
     for (const { plan, text } of changed) applied.set(plan.name, { plan, text, ...(await this.#apply(plan)) });
     this.#isClean = all.length === 0 && !(await networks.hasAny());
     if (this.#isClean) await networks.unprotect();

@@ -13,6 +13,7 @@ import { parseAddress } from "../../transport/address.ts";
 import type { Log } from "../host/log.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { Encryption } from "./encryption.ts";
 
 export interface LocalOverlayOptions {
   readonly self: NodeId;
@@ -23,6 +24,7 @@ export interface LocalOverlayOptions {
   readonly log: Log;
   /** Returns what this machine lacks for networks, or null. */
   readonly obstacle: () => Promise<string | null>;
+  readonly encryption: Pick<Encryption, "obstacle">;
 }
 
 const submitTimeoutMs = 5_000;
@@ -53,7 +55,9 @@ export class LocalOverlay {
     const former = machine().workers.get(self)?.overlay?.address;
     const usable = found.filter((address) => address === host || !/^127\.|^::1$/.test(address));
     const address = usable.length === 0 || usable.some((one) => one === former) ? former : usable[0];
-    return address === undefined ? { problem: `its name ${host} has no address outside of loopback` } : { address };
+    if (address === undefined) return { problem: `its name ${host} has no address outside of loopback` };
+    const noEncryption = await this.#options.encryption.obstacle(address);
+    return noEncryption === null ? { address } : { address, noEncryption };
   }
 
   /** Must be called periodically. The record is missing after an upgrade, and wrong after a change of the machine. */

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { tapPrefix } from "../../nic.ts";
+import { encryptedPort, tapPrefix } from "../../nic.ts";
 import { probePort } from "./process-messages.ts";
 
 export const networkTable = "bridge blixard";
@@ -64,6 +64,9 @@ export function machineRules(plans: readonly NetworkPlan[]): Rules | null {
   if (linked.length === 0) return null;
   const ports = `udp dport { ${[...new Set(linked.map(({ port }) => port))].sort().join(", ")} }`;
   const hosts = [...new Set(linked.flatMap(({ peers }) => peers.map(({ host }) => host)))].sort();
+  // The policies of ESP do the same, but other programs flush these.
+  const dropPlain = (test: string): string =>
+    linked.some(({ isEncrypted }) => isEncrypted) ? `udp dport ${encryptedPort} ${test} ipsec missing drop` : "";
   const from = `${ports} udp sport ${sourcePorts.first}-${sourcePorts.last}`;
   return rulesOf(
     machineTable,
@@ -72,10 +75,12 @@ export function machineRules(plans: readonly NetworkPlan[]): Rules | null {
   set workers6 { type ipv6_addr; ${elements(hosts.filter((host) => host.includes(":")))} }
   chain in {
     type filter hook input priority filter; policy accept;
+    ${dropPlain("meta")}
     ${from} ip saddr @workers4 accept
     ${from} ip6 saddr @workers6 accept
     ${ports} drop comment "${mark}"
-  }`,
+  }
+  ${dropPlain("rt") && `chain out { type filter hook output priority filter; policy accept; ${dropPlain("rt")}; }`}`,
   );
 }
 

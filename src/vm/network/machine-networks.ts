@@ -5,6 +5,7 @@ import { join } from "node:path";
 
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import { tapPrefix } from "../../nic.ts";
+import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable } from "./filter-rules.ts";
 import { JoinedNetwork } from "./joined-network.ts";
 import { Namespace } from "./namespace.ts";
@@ -60,10 +61,12 @@ export class MachineNetworks {
     if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
   }
 
-  /** Deletes the table after the last network. */
+  /** Deletes the table, and the policies and keys of encryption, after the last network. */
   async unprotect(): Promise<void> {
     if (!this.#mayHaveTable) return;
     await runTool(["nft", "-f", "-"], deletionOf(machineTable));
+    // Most machines have none.
+    await new Esp().clear().catch(() => undefined);
     this.#mayHaveTable = false;
   }
 

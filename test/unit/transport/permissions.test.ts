@@ -41,7 +41,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [everybody]: "Identify AddMember Login",
     [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus",
     [`node ${operators}`]: "Trace",
-    "node open": "ReadCheckpoint",
+    "node open": "ReadCheckpoint TunnelKey",
     [users]: "Events Contacts NodeSettings ListUsers ListProjects ListNetworks ListBackups",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
     [admins]:
