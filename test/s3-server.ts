@@ -27,7 +27,7 @@ export async function startS3Server(directory: string): Promise<S3Server> {
   const [address, root] = [await freeAddress(), join(directory, "s3")];
   const bucket = join(root, "backups");
   mkdirSync(bucket, { recursive: true });
-  const flags = ["--addr", address, "--auth-key", `${s3Key.accessKey},${s3Key.secretKey}`, "--dir-cache-time", "0s"];
+  const flags = ["--addr", address, "--auth-key", `${s3Key.accessKey},${s3Key.secretKey}`];
   const env = { PATH: process.env["PATH"], HOME: directory };
   const server = spawn("rclone", ["serve", "s3", ...flags, root], { cwd: directory, stdio: "ignore", env });
   const ended = once(server, "exit");

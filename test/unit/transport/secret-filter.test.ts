@@ -43,6 +43,12 @@ beforeAll(async () => {
   await local.vm.create({ request, name: "db", driver: "process", cpus: 1, memoryMib: 64, cloudInit });
   await admin("service", "start", "db", "--env", `PASSWORD=${secret}=\n${secret}`, "--wait", "--", ...argv);
   await admin("task", "submit", "--name", "db", "--env", `TOKEN=${secret}`, "--wait", "--", "true");
+  // It is for a VM that does not exist, so no worker asks the endpoint.
+  const schedule = { vms: ["none"], minutes: [0], zone: "UTC", to: "s3://none", region: "none" };
+  await local.cluster.setSchedule({
+    ...{ request: { client: "schedule", sequence: 1 }, name: "db", key: { accessKey: secret, secretKey: secret } },
+    schedule: { ...schedule, endpoint: `http://${daemon.address}` },
+  });
   viewer = connectClient(daemon.address, { timeoutMs: 30_000, security: (await readContext("viewer")).security });
 });
 afterAll(async () => {
@@ -90,6 +96,7 @@ test("no method that a viewer may call shows a secret", async () => {
   const { spec } = JSON.parse((await viewer.vm.inspect({ name: "db" })).record);
   expect(spec.cloudInit).toEqual({ passwordHash: "(hidden)", userData: "(hidden)" });
   expect(answers.get("cluster.listUsers")).toContain('"name":"operator"');
+  expect(answers.get("cluster.listBackups")).toContain("s3://none");
 });
 
 test("a viewer inspects VMs, and lists snapshots and users", async () => {
@@ -110,6 +117,13 @@ test("traces contain no secret", () => {
 
 test("an operator reads the values", async () => {
   expect(await run("service", "status", "db", "--json", "--context", "operator")).toContain(`PASSWORD=${secret}`);
+});
+
+test("only an administrator reads the key of a schedule, which is an event", async () => {
+  const { stderr } = await blixard("backup", "list", "--files", "--context", "operator");
+  expect(stderr).toContain("only administrators may read the key of schedule db");
+  expect(await local.cluster.readScheduleKey({ name: "db" })).toMatchObject({ secretKey: secret });
+  expect(await run("events", "--kind", "access", "--context", "viewer")).toContain("backup-read-key");
 });
 
 test("a viewer cannot test a guess by a plan, but can plan a new service", async () => {
