@@ -7,9 +7,10 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { missingProgram } from "../optional-programs.ts";
-import { steadyVms } from "./cluster.ts";
+import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
@@ -28,7 +29,8 @@ const machine = (name: string, host: string): SmallMachine =>
 const [n1, n2, n3] = [machine("n1", "192.0.2.1"), machine("n2", "192.0.2.2"), machine("n3", "192.0.2.3")];
 const world = machine("world", worldHost);
 const nodes = [n1, n2, n3];
-const flags = steadyVms.flags ?? [];
+/** The guests must outlive the restart of all daemons on a slow machine. */
+const flags = [...(steadyLeader.flags ?? []), "--worker-lease", "100s", "--failover-after", "2m"];
 const waitMs = 180_000;
 const patience = ["--wait", "--timeout", `${waitMs}ms`];
 const [dbAddress, webAddress] = ["10.100.0.2", "10.100.0.3"];
@@ -114,7 +116,9 @@ async function expectWebAt(node: SmallMachine, through = n1): Promise<void> {
 
 /** The leases are long, so an operator ends that of a machine that is off. Returns the next worker of `web`. */
 async function failOver(from: string, through: SmallMachine): Promise<string> {
-  await through.json("worker", "drain", from, "--dead", "--assert", "the test has switched it off", "--yes");
+  // That is refused for 30 s. Each command takes much processor time, so few are repeated.
+  const drain = ["worker", "drain", from, "--dead", "--assert", "the test has switched it off", "--yes"];
+  await eventually(() => delay(4_000).then(() => through.json(...drain)), waitMs, "the machine counts as off");
   const newOwner = async (): Promise<string | false> => {
     const { ownerName } = await through.json("vm", "status", "web");
     return ownerName !== from && ownerName;
