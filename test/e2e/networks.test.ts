@@ -368,7 +368,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await n1.json("vm", "delete", "db", "--yes", ...patience);
     const { ownerName } = await n1.json("vm", "status", "web");
     await n1.json("cluster", "backup", backup);
-    await Promise.all([n1, n2].map((node) => node.switchOff()));
+    await Promise.all(nodes.map((node) => node.switchOff()));
     await n3.switchOn();
     await n3.json(
       "cluster",
@@ -381,6 +381,12 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
       "--address",
       n3.address,
     );
+    // Other machines may reach the node only when it has keys again.
+    const atHome = ["--addr", "127.0.0.1:7100"];
+    await n3.startDaemon([...flags, "--advertise", n3.address], "r1", "127.0.0.1:7100");
+    await n3.json("cluster", "wait", "--leader", ...atHome);
+    await n3.json("cluster", "secure", ...atHome);
+    await n3.json("node", "stop", ...atHome);
     await n3.startDaemon(flags, "r1");
     await n3.json("cluster", "wait", "--leader");
     await n3.json("worker", "register");

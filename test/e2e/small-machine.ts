@@ -73,8 +73,8 @@ export class SmallMachine {
   }
 
   /** Starts a daemon, and resolves when it answers. Its data directory is `id` in that of the run. */
-  async startDaemon(flags: readonly string[], id = this.name): Promise<void> {
-    const place = ["--id", id, "--listen", this.address, "--data-dir", join(this.#directory, id)];
+  async startDaemon(flags: readonly string[], id = this.name, listen = this.address): Promise<void> {
+    const place = ["--id", id, "--listen", listen, "--data-dir", join(this.#directory, id)];
     const environment = { BLIXARD_CHECK_AFTER: "1h" };
     const started = await blixard(["node", "start", ...place, "--daemon", "--json", ...flags], {
       under: this.under,

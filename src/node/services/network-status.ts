@@ -84,7 +84,7 @@ async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: 
   const worker = parts.replica.machine.workers.get(node)?.name ?? node;
   const there = parts.dialNode(node, Math.ceil(timeoutOf(context) * 0.75), context.caller);
   try {
-    if (there === null) throw new UserError("UNREACHABLE", "its address is not known");
+    if (there === null) throw new UserError("UNREACHABLE", "it is no member of the cluster");
     const { workers, findings } = await there.cluster.networkStatus({ name, onlyHere: true });
     return { pid: workers[0]?.pid ?? 0, probes: workers[0]?.probes ?? [], findings };
   } catch (error) {
