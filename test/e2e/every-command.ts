@@ -228,6 +228,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   ["vm set web --cpus 2", 1, "NOT_IMPLEMENTED"],
   ["vm rename web renamed", 1, "NOT_IMPLEMENTED"],
   ["vm clone web cloned", 1, "NOT_IMPLEMENTED"],
+  ["vm create connected --network lan", 1, "NOT_IMPLEMENTED"],
   ...["create shop", "set shop --vms 1", "list", "delete shop"].map(
     (it) => [`project ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),

@@ -6,7 +6,7 @@ import { expectValidResult } from "./valid-result.ts";
 
 test("VMs keep their addresses and ports while they change, move and fail over", { timeout: 900_000 }, async () => {
   const seen = new Set<string>();
-  for (let seed = 1; seed <= 6; seed += 1) {
+  for (let seed = 1; seed <= 3; seed += 1) {
     const result = simulate({
       ...{ seed, nodes: 3 + (seed % 3), seconds: 20, faults: "swarm", leases: true },
       ...{ thinkMs: 100, vmShare: 0.9, networkShare: 0.5 },

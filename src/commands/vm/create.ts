@@ -33,6 +33,9 @@ export default class VmCreate extends DaemonCommand {
     const { args, flags } = await this.parse(VmCreate);
     const daemon = this.daemon(flags);
     const spec = specOf(args.name, flags);
+    // A daemon without networks would ignore the field, and put the VM on the user network. It refuses this call.
+    if (flags.network.some(({ network }) => network !== undefined))
+      await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
     const created = await daemon.write((asked, request, options) =>
       asked.vm.create({ ...spec, request, bindsDisk: true }, options),
     );
