@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
+import { missingShare, mountShare } from "./share.ts";
 import { missingS3Server, s3Key, startS3Server } from "../s3-server.ts";
 import { steadyLeader, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -159,13 +160,13 @@ test(
 
 test(
   "missed runs are made up for once, yesterday's backup is found, and a share that is gone is noticed",
-  async ({ skip, onTestFinished }) => {
-    const hasShare = fs.existsSync("/dev/shm") && fs.statSync("/dev/shm").dev !== fs.statSync(run.directory).dev;
-    skip(!fs.existsSync(fakeTime) || !hasShare, "libfaketime or /dev/shm is missing");
-    // Another file system stands for the share, and a link for its mount.
-    const [share, mount] = [fs.mkdtempSync("/dev/shm/blixard-share-"), join(run.directory, "mount")];
-    onTestFinished(() => fs.rmSync(share, { recursive: true }));
-    fs.symlinkSync(share, mount);
+  async ({ skip }) => {
+    const missing = missingShare() ?? (fs.existsSync(fakeTime) ? null : "libfaketime is not installed");
+    skip(missing !== null, missing ?? "");
+    const share = await mountShare(run.directory);
+    // The link stands for the mount point.
+    const mount = join(run.directory, "mount");
+    fs.symlinkSync(share.mounted, mount);
     const environment = { LD_PRELOAD: fakeTime, FAKETIME: "-3d", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
     const node = (await run.cluster(1, { ...steadyVms, environment })).any;
     await node.json(["worker", "register"]);
@@ -191,10 +192,11 @@ test(
     );
 
     fs.rmSync(mount);
+    share.stop();
     fs.mkdirSync(mount);
     const { status, stderr } = await node.cli(["backup", "run", "nightly", "--wait"]);
     expect([status, stderr]).toEqual([1, expect.stringContaining("its share is not mounted")]);
-    expect([fs.readdirSync(mount), fs.readdirSync(join(share, "nightly")).length]).toEqual([[], 2]);
+    expect([fs.readdirSync(mount), fs.readdirSync(join(share.served, "nightly")).length]).toEqual([[], 2]);
     expect((await node.json(["cluster", "health"])).warnings).toEqual([expect.stringContaining("has failed")]);
     expect(await (await fetch(`http://${node.address}/metrics`)).text()).toContain(
       'blixard_cluster_backups{state="failed"} 1',

@@ -61,6 +61,8 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
         append: (data) => file.handle.writeFile(data),
         async publish(verify) {
           await file.handle.sync();
+          // Some shares send a file, or report its errors, only when it is closed.
+          await file.handle.close();
           await verify(file.partialPath);
           await beforePublish();
           await file.publish();
