@@ -1,15 +1,17 @@
 /** The cluster writes backups by a schedule, and a new cluster is restored from them (row D10). */
 
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { missingShare, mountShare } from "./share.ts";
 import { missingS3Server, s3Key, startS3Server } from "../s3-server.ts";
-import { steadyLeader, steadyVms } from "./cluster.ts";
+import { shortLeases, steadyLeader, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
-import { expectRefusal, type Json, succeeded } from "./program.ts";
+import { expectRefusal, type Json, programFile, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { filesWith, secretsIn } from "./secrets.ts";
@@ -136,18 +138,37 @@ test(
     const r1 = await cluster.make("r1");
     const place = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
     succeeded(await run.cli(["cluster", "restore", ...from, ...place], { environment }));
+    r1.launchOptions = shortLeases();
     await r1.start();
     await r1.json(["cluster", "wait", "--leader"]);
     expect(await r1.json(["kv", "get", "/colour"])).toMatchObject({ value: "blue" });
     await r1.json(["worker", "register"]);
+    const dead = ["worker", "drain", other.name, "--dead", "--assert", "off", "--confirm", other.name];
+    await eventually(() => r1.json(dead), waitMs, "the former worker has lost its lease");
+    await r1.json(["vm", "delete", "c", "--wait"]);
     // The restored state has the schedule with its key.
-    await r1.json(["vm", "restore", "c", "--at", "latest", "--name", "c2", "--node", "r1", "--start", "--wait"]);
-    expect(await textOf(r1, "c2")).toBe("crecious");
-    await r1.json(["vm", "stop", "c2", "--wait"]);
+    await r1.json(["vm", "restore", "c", "--at", "latest", "--node", "r1", "--start", "--wait"]);
+    expect(await textOf(r1, "c")).toBe("crecious");
+    await r1.json(["vm", "stop", "c", "--wait"]);
+    // It deletes no file of the former cluster.
+    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
+    await r1.json([
+      "backup",
+      "schedule",
+      "nightly",
+      "--cluster",
+      ...farOff,
+      "--to",
+      target,
+      ...endpoint,
+      "--keep",
+      "1",
+    ]);
+    await r1.json(["backup", "run", "nightly", "--wait"]);
+    expect((await r1.json(["backup", "list", ...from])).files).toHaveLength(6);
 
     const fresh = (await run.cluster(1, steadyVms)).any;
     await fresh.json(["worker", "register"]);
-    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
     for (const vm of Object.keys(owners)) {
       await fresh.json(["vm", "restore", vm, ...from, "--start", "--wait"]);
       expect(await textOf(fresh, vm)).toBe(`${vm}recious`);
@@ -214,7 +235,17 @@ test(
   "a running guest is backed up with its image, and `backup test` boots its copy without network",
   async ({ skip }) => {
     skip(missingForQemu() !== null, missingForQemu() ?? "");
-    const node = (await run.cluster(1, steadyVms)).any;
+    // A script in place of QEMU records its arguments.
+    const [bin, starts, path] = [join(run.directory, "bin"), join(run.directory, "starts"), process.env["PATH"]];
+    fs.mkdirSync(bin);
+    const script = `#!/bin/sh\necho "$*" >>'${starts}'\nPATH='${path}' exec qemu-system-x86_64 "$@"\n`;
+    fs.writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o755 });
+    const startsOf = (vm: string) =>
+      fs
+        .readFileSync(starts, "utf8")
+        .split("\n")
+        .filter((line) => line.includes(vm));
+    const node = (await run.cluster(1, { ...steadyVms, environment: { PATH: `${bin}:${path}` } })).any;
     await node.json(["worker", "register"]);
     const target = join(run.directory, "target");
     fs.mkdirSync(target);
@@ -230,14 +261,14 @@ test(
     const { backups } = await node.json(["backup", "run", "nightly", "--wait"]);
     expect(Math.max(...backups.map(({ lastGood }: Json) => lastGood.bytes))).toBeLessThan(5_000);
 
-    const testing = node.json(["backup", "test", "db"]);
-    const commandOfCopy = async (): Promise<string | false> => {
-      const copy = (await node.json(["vm", "list"])).vms.find(({ name }: Json) => name.startsWith("backup-test-"));
-      const text = fs.readFileSync(`/proc/${(await node.json(["vm", "status", copy.name])).pid}/cmdline`, "utf8");
-      return text.includes("-drive") || text.includes("-blockdev") ? text : false;
-    };
-    expect(await eventually(commandOfCopy, waitMs, "the QEMU of the copy runs")).not.toMatch(/netdev|virtio-net/);
-    expect(await testing).toMatchObject({ vm: "db" });
+    const { copy } = await node.json(["backup", "test", "db"]);
+    expect(startsOf(vm.uuid)).toEqual([expect.stringContaining("-netdev")]);
+    expect(startsOf(copy)).toEqual([expect.not.stringMatching(/-netdev|virtio-net/)]);
+    const interrupted = spawn(programFile, ["backup", "test", "db", "--addr", node.address], { stdio: "ignore" });
+    const ended = once(interrupted, "exit");
+    await eventually(() => startsOf("backup-test-").length === 2, waitMs, "the second copy starts");
+    interrupted.kill("SIGINT");
+    await ended;
     const failed = await node.cli(["backup", "test", "broken"]);
     expect([failed.status === 0, failed.stderr]).toEqual([false, expect.stringMatching(/the test of .* has failed/)]);
     expect((await node.json(["vm", "list"])).vms).toMatchObject([

@@ -5,7 +5,8 @@ import type { Wording } from "./phrase.ts";
 export const backupWordings = {
   "schedule-missing": (name: string) => `there is no schedule ${name}; see \`blixard backup list\``,
   "too-many-schedules": (most: number) => `a cluster has at most ${most} schedules`,
-  "schedule-empty": () => "the schedule must be for all VMs, for named VMs, or for the state of the cluster",
+  "schedule-empty": () =>
+    "the schedule must be for all VMs, for named VMs, or for the state of the cluster; give --vms or --cluster",
   "schedule-target": () => "a target in S3 needs an endpoint and a key, and a directory has neither",
   "schedule-to": (to: string) => `to ${to}`,
   "run-outdated": (name: string) => `this run of schedule ${name} has begun already`,

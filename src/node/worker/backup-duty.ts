@@ -26,6 +26,7 @@ export interface BackupDutyOptions {
   readonly self: NodeId;
   readonly config: Pick<DaemonConfig, "backupCommand" | "dataDir">;
   readonly replica: Replica;
+  readonly identity: { readonly epoch: number };
   readonly requests: Requests;
   readonly leases: { readonly worker: Pick<LeaseLoop, "mayRun"> };
   readonly clock: Clock;
@@ -120,8 +121,10 @@ export class BackupDuty {
   }
 
   #begin(key: string, { schedule, vm, uuid, runMs }: BackupRecord, turn: number, address: string): BackupProcess {
-    const { config, replica, log } = this.#options;
-    const { id: scheduleId, settings, isUsed = false } = replica.machine.schedules.get(schedule) as ScheduleRecord;
+    const { config, replica, identity, log } = this.#options;
+    const { id, settings, isUsed = false } = replica.machine.schedules.get(schedule) as ScheduleRecord;
+    // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
+    const scheduleId = `${id}/${identity.epoch}`;
     const name = getVmByUuid(replica.machine, uuid)?.spec.name ?? vm;
     const job: BackupJob = {
       ...{ schedule, scheduleId, settings, isUsed, dataDir: config.dataDir, key, runMs, turn },
