@@ -47,7 +47,7 @@ interface Way {
   readonly probe: PeerProbe;
 }
 
-/** A probe needs both directions. Only ARP shows which one fails: a worker also learns from the requests that it gets. */
+/** A probe needs both directions. Only ARP shows which one fails: a worker also learns from requests. */
 function pairFindings(ways: readonly [Way, Way], tunnel: Tunnel): readonly NetworkFinding[] {
   const { port, isEncrypted } = tunnel;
   const [{ from: one, to: other }] = ways;

@@ -100,7 +100,7 @@ export async function connectWithin(host: string, port: number, timeoutMs: numbe
   return socket.setKeepAlive(true, keepAliveMs).on("error", () => undefined);
 }
 
-/** Passes on the bytes and the end of each direction. A connection that breaks must not look like one that has ended. */
+/** Passes on the bytes and the end of each direction. A broken connection must not look like a finished one. */
 export function join(one: Socket, other: Socket): void {
   for (const [from, to] of [
     [one, other],

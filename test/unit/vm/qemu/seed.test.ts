@@ -37,6 +37,18 @@ describe("the settings for cloud-init", () => {
     });
   });
 
+  test("let a guest in a private network ask only the name server of that network", () => {
+    const nics = [{ mac, network: "lan", addresses: ["10.100.0.2/16"] }, { mac: "52:54:01:00:00:01" }];
+    const { files } = filesIn(seedImage({ ...guest, nics }));
+    expect(JSON.parse(files["network-config;1"]!).ethernets).toEqual({
+      id0: { match: { macaddress: mac }, dhcp4: true },
+      id1: {
+        match: { macaddress: "52:54:01:00:00:01" },
+        ...{ addresses: ["10.0.2.15/24"], routes: [{ to: "0.0.0.0/0", via: "10.0.2.2" }] },
+      },
+    });
+  });
+
   test("define the static addresses of each network interface", () => {
     const nics = [
       { mac },
