@@ -5,7 +5,7 @@
 
 import { UserError } from "../../errors.ts";
 import type { Nic, VmNetwork } from "../../machine/model/records.ts";
-import { isName } from "../../machine/model/check-value.ts";
+import { parseName } from "./name.ts";
 
 const form =
   "NETWORK[,address=ADDRESS][,mac=MAC], user[,mac=MAC] or bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]";
@@ -37,8 +37,8 @@ export function parseNic(text: string): Nic {
   if (!isNamed && nic.bridge === undefined) throw notNetwork(text);
   if (!isNamed || first === "user") return nic;
   const { mac: _, addresses = [], ...foreign } = nic;
-  if (isName(first) !== null || addresses.length > 1 || Object.keys(foreign).length > 0) throw notNetwork(text);
-  return { network: first, ...nic };
+  if (addresses.length > 1 || Object.keys(foreign).length > 0) throw notNetwork(text);
+  return { network: parseName(first, "network"), ...nic };
 }
 
 function notNetwork(text: string): UserError {

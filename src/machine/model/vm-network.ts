@@ -1,7 +1,7 @@
 /**
- * Network interfaces of VMs. Each is connected to a bridge of the worker, which the operator creates, to a private network
- * (`network-record.ts`), or to QEMU's user network. Bridges with the same name are one network on all workers, so a VM
- * keeps its addresses when it moves.
+ * Network interfaces of VMs. Each is connected to a bridge of the worker, which the operator creates, to a private
+ * network (`network-record.ts`), or to QEMU's user network. Bridges with the same name are one network on all workers,
+ * so a VM keeps its addresses when it moves.
  */
 
 import { isCount, isIpv4, isListOf, isName, isObject, isShape, shape, type Check } from "./check-value.ts";
