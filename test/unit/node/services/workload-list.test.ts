@@ -27,7 +27,7 @@ function daemonWith(count: number): ServiceHandlers["task"] {
   log.accept(worker("n1", { memoryMib: 2 ** 30 }));
   const run = { argv: ["true"], env: Array.from({ length: 10 }, (_, at) => `V${at}=${"v".repeat(4_000)}`) };
   for (let at = 0; at < count; at++) log.accept(create(`task/${nameOf(at)}`, { run, cpus: 0, timeoutMs: 1_000 }));
-  const replica = { appliedIndex: count, machine: log.state, raft: { self: "n1" } };
+  const replica = { appliedIndex: count, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   return taskService({ clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts);
 }
 
@@ -90,7 +90,7 @@ async function rowsReadFor(count: number): Promise<number> {
     });
   }
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
-  const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" } };
+  const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   const parts = { clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts;
   const { vms } = await whole(listKind(parts, "vm", { read: null, after: "" }, {} as CallContext));
   expect(vms).toHaveLength(count);
