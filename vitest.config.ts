@@ -36,6 +36,7 @@ const longest = [
   "e2e/large-state",
   "e2e/output",
   "e2e/package",
+  "e2e/web",
   "e2e/chaos",
   "e2e/former-commands",
   "e2e/failover",

@@ -49,6 +49,10 @@ use_without_daemon() {
   printf '%s\n' '---- MODULE Counter ----' 'EXTENDS Naturals' 'VARIABLE n' 'Init == n = 0' "Next == n' = (n + 1) % 3" 'Small == n < 3' '====' >Counter.tla
   printf '%s\n' 'INIT Init' 'NEXT Next' 'INVARIANT Small' >Counter.cfg
   "$blixard" model Counter.tla --workers 1
+  local page
+  page=$(dirname "$(readlink -f "$blixard")")/../dist/web/page
+  ls "$page"/{page.html,page.js,blixard.css,console.js,screen.js} >/dev/null
+  grep -q 'Mozilla Public License' "$page/LICENSES.txt"
 }
 
 use() {

@@ -13,6 +13,22 @@ export function bootDisk(text: string, bytes = 1024 * 1024): Buffer {
   return disk;
 }
 
+/**
+ * Shows the text behind it, and then writes each key to the serial line. The BIOS shows its screen there, too, and takes
+ * keys from there.
+ *
+ *            xor ax, ax; mov ds, ax; sti; mov si, text; mov dx, 0x3f8
+ *     print: lodsb; test al, al; jz echo; mov ah, 0x0e; int 0x10; jmp print
+ *     echo:  mov ah, 0; int 0x16; out dx, al; jmp echo
+ */
+const echoLoader = Buffer.from("31c08ed8fbbe1d7cbaf803ac84c07406b40ecd10ebf5b400cd16eeebf9", "hex");
+
+export function echoDisk(text: string): Buffer {
+  const disk = bootDisk("");
+  Buffer.concat([echoLoader, Buffer.from(`${text}\0`, "latin1")]).copy(disk);
+  return disk;
+}
+
 /** A CD from which a BIOS boots. Its boot loader is that of `bootDisk`. */
 export function bootIso(text: string): Buffer {
   const sector = 2_048;

@@ -2,19 +2,22 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Browser, Locator, Page } from "playwright-core";
+import type { Update } from "../../src/web/page-data.ts";
+import { processesIn } from "./own-processes.ts";
 import { programFile } from "./program.ts";
 
 /** Without them, Chromium connects to its maker. */
 const offline = [
-  ...["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync"],
+  ...["--disable-gpu", "--disable-lcd-text", "--disable-quic", "--no-first-run", "--disable-sync"],
   ...["--disable-background-networking", "--disable-component-update"],
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 ];
-export const patienceMs = 180_000;
+export const patienceMs = Number(process.env["BLIXARD_PATIENCE_MS"] ?? 180_000);
 
 export async function launchBrowser(): Promise<Browser> {
   const { chromium } = await import("playwright-core");
@@ -43,6 +46,40 @@ export async function startWebCommand(directory: string, flags: readonly string[
   for await (const url of createInterface(child.stdout))
     return { url, pid: child.pid ?? 0, stderr: () => stderr, stop: () => (child.kill("SIGINT"), ended) };
   throw new Error(`blixard web has ended with ${await ended}: ${stderr}`);
+}
+
+/** The check of a daemon has a low priority, with which a busy machine gives it no time. Only root can raise it. */
+export function hurryChecks(directory: string): void {
+  if (process.getuid?.() !== 0) return;
+  for (const { pid } of processesIn(directory)) {
+    try {
+      if (readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("--of-daemon"))
+        for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), getPriority());
+    } catch {
+      // The process has ended.
+    }
+  }
+}
+
+/** Follows the content of a page without a browser, until it is the wanted one. */
+export async function pageWith(url: string, page: string, isWanted: (update: Update) => boolean): Promise<Update> {
+  const { origin, hash } = new URL(url);
+  const headers = { authorization: `Bearer ${hash.slice(1)}` };
+  const { body } = await fetch(`${origin}/live?${new URLSearchParams({ page })}`, {
+    headers,
+    signal: AbortSignal.timeout(patienceMs),
+  });
+  let [rest, last] = ["", ""];
+  try {
+    for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+      const lines = (rest + text).split("\n");
+      rest = lines.pop() ?? "";
+      for (last of lines.filter(Boolean)) if (isWanted(JSON.parse(last) as Update)) return JSON.parse(last) as Update;
+    }
+  } catch (error) {
+    rest = String(error);
+  }
+  throw new Error(`${page} did not get the wanted content (${rest}): ${last.slice(0, 2_000)}`);
 }
 
 export interface Look {

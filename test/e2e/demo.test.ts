@@ -2,10 +2,11 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { lstatSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
+import { hurryChecks, pageWith } from "./browser.ts";
 import { processesIn } from "./own-processes.ts";
 import { expectRefusal, programFile, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -46,6 +47,37 @@ test.each(["SIGINT", "SIGTERM"] as const)("a demo that is ended by %s leaves no 
   expect(processesIn(temporary).length).toBeGreaterThanOrEqual(3);
   demo.kill(signal);
   expect(await ended).toEqual([signal === "SIGINT" ? 130 : 143, null]);
+  expect([processesIn(temporary), readdirSync(temporary)]).toEqual([[], []]);
+});
+
+test("a demo with --web prints the address of its page, and keeps the cluster until Ctrl-C", async () => {
+  const temporary = newDirectory("web");
+  // Without QEMU on the path the VM is a process, which takes a fraction of the time.
+  const programs = newDirectory("programs");
+  for (const directory of [dirname(process.execPath), "/usr/bin", "/bin"])
+    for (const name of readdirSync(directory).filter((one) => !one.startsWith("qemu")))
+      if (!lstatSync(join(programs, name), { throwIfNoEntry: false }))
+        symlinkSync(join(directory, name), join(programs, name));
+  const demo = spawn(process.execPath, [programFile, "demo", "--web"], {
+    cwd: run.directory,
+    env: { ...process.env, TMPDIR: temporary, PATH: programs },
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const ended = once(demo, "exit");
+  const lines: string[] = [];
+  for await (const line of createInterface(demo.stdout)) if (lines.push(line) && line.includes("Ctrl-C")) break;
+  const at = lines.findIndex((line) => line.includes("http://127.0.0.1:"));
+  expect(at).toBeGreaterThan(0);
+  expect(at).toBeLessThan(lines.findIndex((line) => line.includes("create VM web")));
+  hurryChecks(temporary);
+  const headline = "web never ran on two nodes at once";
+  await pageWith(
+    lines[at]!.trim(),
+    "/timeline?about=web",
+    ({ page }) => page.is === "timeline" && page.headline === headline,
+  );
+  demo.kill("SIGINT");
+  expect(await ended).toEqual([130, null]);
   expect([processesIn(temporary), readdirSync(temporary)]).toEqual([[], []]);
 });
 

@@ -27,8 +27,11 @@ const crossed = test.skipIf(missing !== undefined).concurrent;
 const formerCommands =
   former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
 const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
-/** Commands that need no daemon and read files of their own program. */
-const withoutDaemon = ["completion", "demo", "model", "simulate", "trace:check-export", "trace:export", "verify"];
+/** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */
+const withoutDaemon = [
+  ...["completion", "demo", "model", "simulate"],
+  ...["trace:check-export", "trace:export", "verify", "web"],
+];
 
 /** Commands for clusters with keys, which the first release does not have. */
 const withKeys = [

@@ -69,6 +69,10 @@ test.skipIf(reason !== null)("an installed daemon keeps its VMs through restarts
   json("vm", "create", "web", "--driver", "process", "--wait");
   json("service", "start", "api", "--wait", "--", "sleep", "1000");
   const before = workloads();
+  // The command fails if the files of the page are missing.
+  expect(machine.do("blixard", "web", "--addr", address, "--timeout", "1ms")).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#/);
+  const licences = machine.do("cat", "/usr/lib/blixard/package/dist/web/page/LICENSES.txt");
+  for (const name of ["preact", "@xterm/xterm", "@novnc/novnc"]) expect(licences).toContain(`==== ${name} `);
 
   machine.do("systemctl", "restart", unit);
   await expectSame(before);

@@ -72,7 +72,7 @@ export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) 
   const isShown = (at: number): boolean => (at >= sight.first && at < sight.last) || at === selected;
   return (
     <div>
-      <div class="names" aria-hidden="true">
+      <div class={lanes.some((name) => name.length > sight.lane / 10) ? "names long" : "names"} aria-hidden="true">
         {lanes.map((name) => (
           <span title={name}>{name}</span>
         ))}

@@ -155,6 +155,7 @@ function Row({ row, showsKind }: { row: ListRow; showsKind: boolean }) {
           <ChangeButton
             class="small"
             label={`Start ${name}`}
+            needs={kind === "service" ? "admin" : "change"}
             onClick={() => action.run(`${serviceOf(row)}.Start`, { name })}
           >
             Start

@@ -85,7 +85,7 @@ function WorkerChoice(props: {
           onChoose={() => props.onChoose(name)}
           aside={reason || (free && `${free} left free`)}
         >
-          {name} {at === 0 && fits && <span class="quiet">is the cluster's choice</span>}
+          {name} {at === 0 && fits && <span class="quiet">fits best</span>}
         </Option>
       ))}
     </fieldset>
@@ -206,14 +206,16 @@ export function MoveDialog({ page: { row, canMoveLive, group, copyWorker } }: { 
     .map((one) => (one.name === copyWorker ? { ...one, fits: true, reason: "has its second copy" } : one))
     .sort((a, b) => Number(b.name === copyWorker) - Number(a.name === copyWorker));
   const to = (workers.find((one) => one.name === picked && one.fits) ?? workers.find(({ fits }) => fits))?.name ?? "";
+  // If there is no plan, the cluster chooses the worker.
+  const isReady = to !== "" || Boolean(plan?.refusal);
   const cold = disk
     ? `Only what ${to || "the worker"} lacks of its disk is copied.`
     : "It starts again on the other worker.";
   return (
     <CallDialog
-      {...{ title: `Move ${name} from ${worker}`, button: "Move", call: "Vm.Migrate", isReady: to !== "" }}
+      {...{ title: `Move ${name} from ${worker}`, button: "Move", call: "Vm.Migrate", isReady }}
       fields={{ name, to, live }}
-      command={["vm", "migrate", name, "--to", to || "WORKER", ...(live ? ["--live"] : [])]}
+      command={["vm", "migrate", name, ...(to === "" ? [] : ["--to", to]), ...(live ? ["--live"] : [])]}
     >
       <WorkerChoice title="To" workers={workers} chosen={to} onChoose={pick} />
       {plan?.refusal === "" && to === "" && <p class="state bad">No other worker has room for {name}.</p>}

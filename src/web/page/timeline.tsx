@@ -46,7 +46,7 @@ export function TimelineView({ page }: { page: TimelinePage }) {
           {later && <a href={later}>{level === "events" ? "Latest" : "Later"}</a>}
           {level === "decisions" && step && <Legend about={about} />}
         </section>
-        {step && <Details step={step} />}
+        {step && <Details step={step} isChosen={found >= 0} />}
       </div>
     </>
   );
@@ -109,9 +109,15 @@ function Levels({
   );
 }
 
-function Details({ step: { text, where, timeMs, why = [], line, links = [] } }: { step: Step }) {
+function Details({
+  step: { text, where, timeMs, why = [], line, links = [] },
+  isChosen,
+}: {
+  step: Step;
+  isChosen: boolean;
+}) {
   return (
-    <aside id="step" aria-label="The selected step" tabIndex={0}>
+    <aside id="step" class={isChosen ? "chosen" : ""} aria-label="The selected step" tabIndex={0}>
       <h2>
         <Said text={text} />
       </h2>

@@ -71,7 +71,12 @@ function Buttons({ page }: { page: WorkloadPage }) {
   const { kind, name } = row;
   const isOver = group === "stopped" || group === "failed";
   const button = (verb: string) => (
-    <ChangeButton onClick={() => action.run(`${serviceOf(row)}.${verb}`, { name })}>{verb}</ChangeButton>
+    <ChangeButton
+      needs={kind === "service" && verb === "Start" ? "admin" : "change"}
+      onClick={() => action.run(`${serviceOf(row)}.${verb}`, { name })}
+    >
+      {verb}
+    </ChangeButton>
   );
   return (
     <div class="bar actions">
@@ -117,15 +122,17 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
   );
 }
 
-function Disks({ page: { row, disks, secondCopy, snapshots } }: { page: WorkloadPage }) {
+function Disks({ page: { row, disks, secondCopy, snapshots, canAddDisk } }: { page: WorkloadPage }) {
   const { open } = useShell();
   const { name } = row;
   return (
     <section>
       <Heading title="Disks">
-        <ChangeButton class="small" onClick={() => open(<DiskDialog name={name} />)}>
-          Add disk
-        </ChangeButton>
+        {canAddDisk && (
+          <ChangeButton class="small" onClick={() => open(<DiskDialog name={name} />)}>
+            Add disk
+          </ChangeButton>
+        )}
       </Heading>
       {disks.length === 0 && <p class="quiet">None. Each start begins with the image.</p>}
       <table>

@@ -96,7 +96,8 @@ export class ClusterMirror implements ClusterState {
     } catch (thrown) {
       const error = userErrorOf(thrown);
       if (error === null) throw thrown;
-      this.lost = { sinceMs: this.#answeredMs, reason: error.message };
+      const isPlain = error.code === "UNREACHABLE" || error.code === "TIMEOUT";
+      this.lost = { sinceMs: this.#answeredMs, reason: isPlain ? "" : error.message };
     } finally {
       this.#polledMs = Date.now();
       this.changed();

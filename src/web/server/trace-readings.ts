@@ -28,6 +28,8 @@ interface Source<Item> {
 
 class Follower<Item> {
   seenMs = 0;
+  /** The entry at which a story begins. */
+  fromIndex: number | undefined;
   /** The nodes to read besides the voters. Null: all members. */
   nodes: readonly string[] | null = null;
   /** Null until the first round is over. */
@@ -110,7 +112,12 @@ export class TraceReadings {
       };
       return { start: { fromIndex }, take, items: () => [...byNode.values()].flatMap(({ all }) => all) };
     };
-    return this.#see(this.#stories, vm, open, nodes);
+    // Older events may have arrived since the reading began.
+    if (fromIndex < (this.#stories.get(vm)?.fromIndex ?? 0)) this.#stories.delete(vm);
+    const reading = this.#see(this.#stories, vm, open, nodes);
+    const follower = this.#stories.get(vm);
+    if (follower !== undefined) follower.fromIndex ??= fromIndex;
+    return reading;
   }
 
   /** Returns the lines around `at`, which is `NODE:SEQ` or the index of an entry; null until they are read. */

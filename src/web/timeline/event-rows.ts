@@ -41,8 +41,9 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
     "@",
     () => nameOf(nodeId) || "no worker",
   );
+  const detail = text === "" || complete.includes(what) ? "" : `${what.endsWith("-asked") ? "" : ":"} ${text}`;
   const noun = ["vm", "worker", "member", "trace", "cluster"].includes(kind) ? "" : `${kind} `;
-  return say`${noun}${bold(subject)} ${predicate}${text === "" || complete.includes(what) ? "" : `: ${text}`}`;
+  return say`${noun}${bold(subject)} ${predicate}${detail}`;
 }
 
 /** `hasDetails`: the rows can be selected. `mayTrace`: the user may read traces. */

@@ -18,7 +18,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
   const vm = bold(shortName(line.vm));
   if (line.event === "VmEnded")
     return line.how === "lease-expired"
-      ? say`${vm} has ended on ${node} with its lease`
+      ? say`${vm} had ended on ${node} with its lease`
       : say`${vm} has ended on ${node}: ${line.how}`;
   if (line.event === "ReportVm") return say`${node} submits that ${vm} is ${line.observed}`;
   if (line.event === "SyncCopy") return say`${nameOf(line.to)} has a copy of the disk of ${vm} that is in sync`;

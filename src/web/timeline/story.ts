@@ -69,7 +69,10 @@ class Teller {
     if (happening.is === "change") this.#change(happening);
     else if (happening.is === "lease") this.#lease(happening);
     else if (happening.line.event === "ExpireLease") this.#expiry(happening.line, later);
-    else this.#step(happening.line, happening.startMs);
+    else {
+      this.#beforeLoss(happening.line, later);
+      this.#step(happening.line, happening.startMs);
+    }
   }
 
   story(): Story {
@@ -116,24 +119,40 @@ class Teller {
     if (ends.includes(event) || (event === "LoseLease" && !this.#free.has(node))) this.#runs.end(node, row);
   }
 
+  /** A worker that is cut off notices it before the leader gives it up. Its silence has begun before both. */
+  #beforeLoss(line: TraceLine, later: () => readonly Happening[]): void {
+    const isLoss = line.event === "LoseLease" || (line.event === "VmEnded" && line.how === "lease-expired");
+    if (!isLoss || !this.#has(line.node) || this.#expired.has(line.node)) return;
+    const next = later().find((one) =>
+      one.is === "lease"
+        ? one.lease.node === line.node
+        : one.line.event === "ExpireLease" && one.line.worker === line.node,
+    );
+    if (next?.line.event === "ExpireLease") this.#fallSilent(next.line, later);
+  }
+
+  #fallSilent(expiry: Expiry, later: () => readonly Happening[]): void {
+    const { worker, silentMs } = expiry;
+    if (this.#silences.kindAt(worker) !== undefined) return;
+    const ended = later().find((next) => next.is === "lease" && next.lease.node === worker);
+    const endMs = ended?.is === "lease" ? this.#eventAt(ended.index)?.timeMs : undefined;
+    const runs = this.#runs.kindAt(worker) !== undefined;
+    const doubt = runs ? `. ${shortName(this.#vm)} may still run there` : "";
+    const row = this.#add(expiry, {
+      ...{ id: `${stepId(expiry)}:silent`, node: worker, isBad: true },
+      text: say`${bold(this.#context.nameOf(worker))} falls silent${doubt}`,
+      timeMs: endMs === undefined ? undefined : endMs - silentMs,
+    });
+    this.#silences.begin(worker, "silent", row);
+    if (runs) this.#runs.begin(worker, "maybe", row);
+  }
+
   #expiry(line: Expiry, later: () => readonly Happening[]): void {
-    const { worker, silentMs, asserted } = line;
-    if (!this.#has(worker)) return;
+    if (!this.#has(line.worker)) return;
     const { nameOf } = this.#context;
+    this.#fallSilent(line, later);
+    if (line.asserted) this.#assertions.add(line.asserted);
     const step = lineStep(line, this.#context, [["Why it may do that", expiryReason(line, nameOf)]]);
-    if (this.#silences.kindAt(worker) === undefined) {
-      const ended = later().find((next) => next.is === "lease" && next.lease.node === worker);
-      const endMs = ended?.is === "lease" ? this.#eventAt(ended.index)?.timeMs : undefined;
-      const runs = this.#runs.kindAt(worker) !== undefined;
-      const row = this.#add(line, {
-        ...{ id: `${stepId(line)}:silent`, node: worker, isBad: true, isUnchecked: step.isUnchecked },
-        text: say`${bold(nameOf(worker))} falls silent${runs ? `. ${shortName(this.#vm)} may still run there` : ""}`,
-        timeMs: endMs === undefined ? undefined : endMs - silentMs,
-      });
-      this.#silences.begin(worker, "silent", row);
-      if (runs) this.#runs.begin(worker, "maybe", row);
-    }
-    if (asserted) this.#assertions.add(asserted);
     this.#add(line, { ...step, text: workloadSentence(line, nameOf) ?? [] });
   }
 

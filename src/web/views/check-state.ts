@@ -33,11 +33,12 @@ export function checkState(state: ClusterState): CheckState {
   if (check === undefined)
     return { ...common, verdict: { tone: "none", word: "Not checked", text: noCheck(state, checks) } };
   const steps = `${counted(check.lines, "step")} of ${counted(check.nodes.length, "node")} are checked`;
-  const isCurrent = check.behindMs < mostBehindMs && !check.detail.includes("waiting for") && check.lines > 0;
+  const isCurrent =
+    state.lost === null && check.behindMs < mostBehindMs && !check.detail.includes("waiting for") && check.lines > 0;
   const isWhole = !check.hasGaps;
   const verdict: Frame["verdict"] =
     isCurrent && isWhole
-      ? { tone: "good", word: "Verified", text: `${steps}.` }
+      ? { tone: "good", word: "Verified", text: `${steps}${check.detail && `; ${check.detail}`}.` }
       : { tone: "none", word: "Partly checked", text: `${steps}; ${check.detail || "the check is behind"}.` };
   return { ...common, verdict, isWhole };
 }

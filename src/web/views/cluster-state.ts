@@ -19,7 +19,7 @@ export interface ClusterState {
   readonly isRead: boolean;
   /** No leader is known, and that is more than an election. */
   readonly lacksLeader: boolean;
-  /** Since when no daemon answers, and why. */
+  /** Since when no daemon answers, and why, if one has said that. */
   readonly lost: { readonly sinceMs: number; readonly reason: string } | null;
 }
 

@@ -1,7 +1,7 @@
 /** What concerns all pages: whether their content can be trusted, and what the user can do. */
 
 import type { Frame } from "../page-data.ts";
-import { bold, counted, listed, say, timelineHref } from "../sentence.ts";
+import { asSentence, bold, counted, listed, say, timelineHref } from "../sentence.ts";
 import { stepId } from "../timeline/step-context.ts";
 import type { CheckState } from "./check-state.ts";
 import { type ClusterState, mayTrace, membersOf, silentMembers, votes, type WebSettings } from "./cluster-state.ts";
@@ -22,8 +22,11 @@ function summaryOf(state: ClusterState, { verdict }: CheckState): string {
   if (state.lost !== null) return "No connection";
   if (state.lacksLeader) return "No leader";
   if (verdict.tone === "bad") return "Violation";
-  const { all } = state.workloads.vm;
-  const [waiting, failed] = [all.filter(isStuck).length, all.filter(({ group }) => group === "failed").length];
+  const {
+    troubled,
+    counts: { failed },
+  } = state.workloads.vm;
+  const waiting = [...troubled].filter(isStuck).length;
   if (waiting > 0) return `${counted(waiting, "VM")} ${waiting === 1 ? "waits" : "wait"}`;
   if (failed > 0) return `${counted(failed, "VM")} failed`;
   const silent = silentMembers(state).map(({ name }) => name);
@@ -36,7 +39,7 @@ function connectionNotices(state: ClusterState): Frame["notices"] {
     const others = membersOf(state).flatMap(({ id, name }) => (id === own.nodeId ? [] : name));
     const next = others.length === 0 ? "Start its daemon." : `Trying ${listed(others)}…`;
     const since = say`${bold("No connection")} to ${own.name} since ${{ timeMs: lost.sinceMs }}`;
-    return [{ text: say`${since}. You see the state of that moment. ${next} (${lost.reason})` }];
+    return [{ text: say`${since}. You see the state of that moment. ${asSentence(lost.reason) || next}` }];
   }
   if (!lacksLeader) return [];
   const voters = membersOf(state).filter(votes).length;
@@ -68,6 +71,6 @@ function refusalsOf({ own, lost, lacksLeader }: ClusterState, { isReadOnly }: We
   return {
     change: closed || (role === "viewer" ? needs("change it", "operator") : stopped),
     type: closed || (role === "viewer" ? needs("type", "operator") : ""),
-    admin: closed || (role === "admin" ? stopped : needs("add nodes", "admin")),
+    admin: closed || (role === "admin" ? stopped : needs("add nodes or start services", "admin")),
   };
 }

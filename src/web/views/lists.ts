@@ -13,16 +13,16 @@ const groups: readonly Group[] = ["failed", "waiting", "running", "stopped"];
 
 /** Equal rows keep the order of their names. */
 const orders = new Map<string, (a: Workload, b: Workload) => number>([
-  ["state", (a, b) => groups.indexOf(a.group) - groups.indexOf(b.group)],
+  ["state", (a, b) => (a.group === b.group ? 0 : groups.indexOf(a.group) - groups.indexOf(b.group))],
   ["worker", ({ row: a }, { row: b }) => (a.worker === b.worker ? 0 : a.worker < b.worker ? -1 : 1)],
-  ["cpus", (a, b) => b.view.cpus - a.view.cpus],
-  ["memory", (a, b) => b.view.memoryMib - a.view.memoryMib],
-  ["disk", (a, b) => b.view.diskMib - a.view.diskMib],
+  ["cpus", (a, b) => b.cpus - a.cpus],
+  ["memory", (a, b) => b.memoryMib - a.memoryMib],
+  ["disk", (a, b) => b.diskMib - a.diskMib],
 ]);
 
-export function listPage({ kind, all }: Workloads, query: URLSearchParams): ListPage {
-  const counts = { all: all.length, running: 0, waiting: 0, failed: 0, stopped: 0 };
-  for (const { group } of all) counts[group] += 1;
+export function listPage(workloads: Workloads, query: URLSearchParams): ListPage {
+  const { kind, all } = workloads;
+  const counts = { all: all.length, ...workloads.counts };
   const wanted = query.get("state");
   const matches = matcher(query);
   const chosen = all.filter(({ group, words }) => (wanted === null || group === wanted) && matches(words));

@@ -34,46 +34,43 @@ export function overviewPage(state: ClusterState): OverviewPage {
 
 /** Returns the VMs and services that need the user. */
 export function troubled({ workloads }: ClusterState): readonly Workload[] {
-  const lacksCopy = ({ group, details }: Workload): boolean =>
-    group === "running" && details.secondCopy !== undefined && details.secondCopy.state !== "in-sync";
-  return [workloads.vm, workloads.service].flatMap(({ all }) =>
-    all.filter((one) => isStuck(one) || one.row.state.tone === "bad" || lacksCopy(one)),
+  return [workloads.vm, workloads.service].flatMap((list) =>
+    [...list.troubled].sort((a, b) => (a.name < b.name ? -1 : 1)),
   );
 }
 
 function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
-  const { all } = state.workloads.vm;
-  if (all.length === 0) return { headline: "No VM yet", lead: roomText(state) };
-  const wanted = all.filter(({ group }) => group !== "stopped");
-  const running = wanted.filter(({ row }) => row.state.word === "running").length;
-  const stopped = all.length - wanted.length;
-  const headline = headlineOf(state, wanted, running);
+  const { vm } = state.workloads;
+  if (vm.all.length === 0) return { headline: "No VM yet", lead: roomText(state) };
+  const [running, stopped] = [vm.countOf("running"), vm.counts.stopped];
+  const headline = headlineOf(state);
   const others =
     running === 0 || / runs?$/.test(headline) ? "" : `${digits(running)} ${running === 1 ? "runs" : "run"}.`;
   const idle = stopped === 0 ? "" : `${counted(stopped, "VM")} ${stopped === 1 ? "is" : "are"} stopped.`;
-  const lead = [others, idle, riskText(state, wanted)].filter(Boolean).join(" ");
+  const lead = [others, idle, riskText(state)].filter(Boolean).join(" ");
+  if (state.lost !== null) return { headline: "The cluster does not answer", lead: `The last state was: ${headline}.` };
   // Without a leader nobody knows whether the workers still answer.
   if (state.lacksLeader)
     return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
   return { headline, lead };
 }
 
-function headlineOf(state: ClusterState, wanted: readonly Workload[], running: number): string {
+function headlineOf({ workloads: { vm }, workers, silentSinceMs }: ClusterState): string {
+  const [wanted, running] = [vm.all.length - vm.counts.stopped, vm.countOf("running")];
   const part = (count: number, one: string, many: string): string =>
-    `${digits(count)} of ${counted(wanted.length, "VM")} ${count === 1 ? one : many}`;
-  const isSilent = ({ view }: Workload): boolean => state.silentSinceMs.has(view.ownerId);
-  const stuck = wanted.filter((one) => isStuck(one) || (isSilent(one) && one.group !== "failed"));
-  if (stuck.length > 0) {
-    const owners = [...new Set(stuck.map(({ view }) => view.ownerName))];
-    return `${part(stuck.length, "waits", "wait")}${stuck.every(isSilent) ? ` for ${listed(owners)}` : ""}`;
-  }
-  const count = (word: string): number => wanted.filter(({ row }) => row.state.word === word).length;
+    `${digits(count)} of ${counted(wanted, "VM")} ${count === 1 ? one : many}`;
+  const silent = workers.filter(({ nodeId }) => silentSinceMs.has(nodeId) && vm.loadOf(nodeId).reserving.length > 0);
+  const unseen = silent.reduce((sum, { nodeId }) => sum + vm.loadOf(nodeId).reserving.length, 0);
+  const stuck = [...vm.troubled].filter((one) => isStuck(one) && !silentSinceMs.has(one.view.ownerId)).length;
+  if (unseen + stuck > 0)
+    return `${part(unseen + stuck, "waits", "wait")}${stuck === 0 ? ` for ${listed(silent.map(({ name }) => name))}` : ""}`;
+  const count = (word: string): number => vm.countOf(word);
   if (count("failed") > 0) return part(count("failed"), "has failed", "have failed");
   if (count("unhealthy") > 0) return part(count("unhealthy"), "is unhealthy", "are unhealthy");
-  if (wanted.length === 0) return "No VM runs";
-  if (running < wanted.length) return part(running, "runs", "run");
+  if (wanted === 0) return "No VM runs";
+  if (running < wanted) return part(running, "runs", "run");
   return running === 1
-    ? `${wanted[0]?.view.name} runs`
+    ? `${vm.all.find(({ group }) => group === "running")?.name} runs`
     : running === 2
       ? "Both VMs run"
       : `All ${digits(running)} VMs run`;
@@ -87,23 +84,17 @@ function roomText({ workers }: ClusterState): string {
 }
 
 /** Says what the next failure would mean. */
-function riskText(state: ClusterState, wanted: readonly Workload[]): string {
+function riskText(state: ClusterState): string {
   const voters = membersOf(state).filter(votes).length;
   const silent = silentMembers(state).filter(votes).length;
   if ((voters - silent - 1) * 2 <= voters)
     return `If ${silent > 0 ? "one more" : "a"} node fails, nothing can be changed until it is back.`;
   const ready = state.workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
-  const needed = new Map(ready.map(({ nodeId }) => [nodeId, { cpus: 0, memoryMib: 0 }]));
-  for (const { view } of wanted) {
-    const need = view.diskMib === 0 ? needed.get(view.ownerId) : undefined;
-    if (need !== undefined)
-      Object.assign(need, { cpus: need.cpus + view.cpus, memoryMib: need.memoryMib + view.memoryMib });
-  }
   const [cpus = 0, memoryMib = 0] = (["freeCpus", "freeMemoryMib"] as const).map((key) =>
     ready.reduce((sum, one) => sum + one[key], 0),
   );
   const tooFull = ready.filter(({ nodeId, freeCpus, freeMemoryMib }) => {
-    const need = needed.get(nodeId) ?? { cpus: 0, memoryMib: 0 };
+    const need = state.workloads.vm.loadOf(nodeId).movable;
     return need.cpus > cpus - freeCpus || need.memoryMib > memoryMib - freeMemoryMib;
   });
   if (tooFull.length > 0)

@@ -5,18 +5,16 @@ import type { WorkerView } from "../../transport/messages.generated.ts";
 import type { State, WorkerRow } from "../page-data.ts";
 import { digits, hrefOf, listed } from "../sentence.ts";
 import { type ClusterState, kinds, membersOf, votes } from "./cluster-state.ts";
-import type { Workload } from "./workloads.ts";
+import type { Load } from "./workloads.ts";
 
 /** Smaller VMs share one block. */
 const mostBlocks = 24;
 
 export function workerRows(state: ClusterState, shown: readonly WorkerView[]): readonly WorkerRow[] {
-  const owned = new Map(shown.map(({ nodeId }) => [nodeId, [] as Workload[]]));
-  for (const kind of kinds) for (const one of state.workloads[kind].all) owned.get(one.view.ownerId)?.push(one);
   const largest = Math.max(1, ...state.workers.map(({ memoryMib }) => memoryMib));
   return shown.map((worker) => {
     const { nodeId, name, labels, cpus, memoryMib, freeMemoryMib, freeCpus, freeDiskMib } = worker;
-    const workloads = owned.get(nodeId) ?? [];
+    const loads = kinds.map((kind) => state.workloads[kind].loadOf(nodeId));
     const isSilent = state.silentSinceMs.has(nodeId);
     const use = state.statuses.get(nodeId)?.use;
     const free = {
@@ -30,10 +28,10 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
         ? `the machine uses ${formatBytes(use.memoryBytes - use.freeMemoryBytes)} of ${formatBytes(use.memoryBytes)}`
         : "",
       share: memoryMib / largest,
-      blocks: blocksOf(worker, workloads, isSilent),
+      blocks: blocksOf(worker, loads, isSilent),
       free: isSilent ? { memory: "", cpus: "", disk: "" } : free,
       isDraining: worker.admin !== "active",
-      bound: listed(workloads.filter(({ details }) => details.failover === "never").map(({ view }) => view.name)),
+      bound: listed(state.workloads.vm.loadOf(nodeId).bound),
     };
   });
 }
@@ -60,12 +58,12 @@ function roleOf(state: ClusterState, node: string): string {
   return member === undefined ? "is no member" : votes(member) ? "votes" : "does not vote";
 }
 
-function blocksOf(worker: WorkerView, workloads: readonly Workload[], isSilent: boolean): WorkerRow["blocks"] {
+function blocksOf(worker: WorkerView, loads: readonly Load[], isSilent: boolean): WorkerRow["blocks"] {
   const { name, memoryMib, freeMemoryMib } = worker;
-  const reserving = workloads.filter(
-    ({ group, view }) => (group === "running" || group === "waiting") && view.memoryMib > 0,
-  );
-  const largest = reserving.sort((a, b) => b.view.memoryMib - a.view.memoryMib).slice(0, mostBlocks);
+  const candidates = loads
+    .flatMap(({ reserving }) => reserving.slice(0, mostBlocks))
+    .filter((one) => one.memoryMib > 0);
+  const largest = candidates.sort((a, b) => b.memoryMib - a.memoryMib).slice(0, mostBlocks);
   const blocks = largest.map(({ view, row, group }) => ({
     ...{ label: view.name, href: hrefOf(row.kind, view.name), share: view.memoryMib / memoryMib },
     title: `${view.name}: ${row.memory}${group === "running" ? "" : `, ${row.state.word}`}`,
@@ -73,7 +71,7 @@ function blocksOf(worker: WorkerView, workloads: readonly Workload[], isSilent: 
   }));
   const restMib = memoryMib - freeMemoryMib - largest.reduce((sum, { view }) => sum + view.memoryMib, 0);
   if (restMib <= 0) return blocks;
-  const more = reserving.length - largest.length;
+  const more = loads.reduce((sum, { reserving }) => sum + reserving.length, 0) - largest.length;
   const label = more === 0 ? "reserved" : `${digits(more)} more`;
   const title = `${label}: ${formatMebibytes(restMib)}`;
   return [...blocks, { label, title, href: `/vms?q=${name}`, share: restMib / memoryMib, waits: isSilent }];

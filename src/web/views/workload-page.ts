@@ -43,6 +43,7 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     advice: asSentence(view.advice),
     canStartWithoutDisk: canStartWithoutDisk(workload),
     mayHaveScreen: isQemu && view.image !== "default",
+    canAddDisk: isQemu,
     canMoveLive: isQemu && view.observed === "running",
     placement: placementOf(view, nameOf),
     disks: disks.map(({ name, diskMib, isDetached }) => [

@@ -19,7 +19,9 @@ export interface Details extends SettingDetails {
   readonly secondCopy?: { readonly worker: string; readonly state: string };
 }
 
-export interface Workload {
+/** It repeats the fields of the view by which thousands are sorted, so that these lie together in memory. */
+export interface Workload extends Pick<VmView, "name" | "cpus" | "memoryMib" | "diskMib"> {
+  readonly isBound: boolean;
   readonly view: VmView;
   readonly details: Details;
   readonly group: Group;
@@ -28,8 +30,24 @@ export interface Workload {
   readonly words: string;
 }
 
+/** What the workloads of one worker take. */
+export interface Load {
+  /** Those that run or should, the largest first. */
+  readonly reserving: readonly Workload[];
+  /** The sum of those among them that have no disk. */
+  readonly movable: { readonly cpus: number; readonly memoryMib: number };
+  /** The names of those that no lease ends. */
+  readonly bound: readonly string[];
+}
+
 export class Workloads {
   readonly kind: Kind;
+  readonly counts: Record<Group, number> = { running: 0, waiting: 0, failed: 0, stopped: 0 };
+  /** Those that need the user. */
+  readonly troubled = new Set<Workload>();
+  readonly #words = new Map<string, number>();
+  /** Without the stopped ones. `load` is computed when it is needed. */
+  readonly #byOwner = new Map<string, { readonly all: Set<Workload>; load: Load | null }>();
   readonly #byName = new Map<string, Workload>();
   #sorted: Workload[] | null = null;
 
@@ -39,7 +57,7 @@ export class Workloads {
 
   /** Sorted by name. */
   get all(): readonly Workload[] {
-    return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.view.name < b.view.name ? -1 : 1)));
+    return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
 
   get(name: string): Workload | undefined {
@@ -52,13 +70,58 @@ export class Workloads {
     if (known !== undefined && (known.view.changedIndex > view.changedIndex || isSame(known.view, view))) return;
     const workload = workloadOf(this.kind, view);
     this.#byName.set(view.name, workload);
+    if (known !== undefined) this.#count(known, -1);
+    this.#count(workload, 1);
     if (known === undefined) this.#sorted = null;
     else if (this.#sorted !== null) this.#sorted[this.#sorted.indexOf(known)] = workload;
   }
 
   delete(name: string): void {
-    if (this.#byName.delete(name)) this.#sorted = null;
+    const known = this.#byName.get(name);
+    if (known === undefined) return;
+    this.#byName.delete(name);
+    this.#count(known, -1);
+    this.#sorted = null;
   }
+
+  /** Returns how many have the state with this word. */
+  countOf(word: string): number {
+    return this.#words.get(word) ?? 0;
+  }
+
+  loadOf(worker: string): Load {
+    const owned = this.#byOwner.get(worker);
+    return owned === undefined ? loadOf([]) : (owned.load ??= loadOf([...owned.all]));
+  }
+
+  #count(workload: Workload, step: 1 | -1): void {
+    const { group, row, view } = workload;
+    const change = step === 1 ? "add" : "delete";
+    this.counts[group] += step;
+    this.#words.set(row.state.word, this.countOf(row.state.word) + step);
+    if (needsUser(workload)) this.troubled[change](workload);
+    if (group === "stopped") return;
+    const all = this.#byOwner.get(view.ownerId)?.all ?? new Set();
+    all[change](workload);
+    this.#byOwner.set(view.ownerId, { all, load: null });
+  }
+}
+
+function loadOf(owned: readonly Workload[]): Load {
+  const reserving = owned.filter(({ group }) => group !== "failed");
+  const movable = { cpus: 0, memoryMib: 0 };
+  for (const { cpus, memoryMib } of reserving.filter(({ diskMib }) => diskMib === 0)) {
+    movable.cpus += cpus;
+    movable.memoryMib += memoryMib;
+  }
+  reserving.sort((a, b) => b.memoryMib - a.memoryMib || (a.name < b.name ? -1 : 1));
+  return { reserving, movable, bound: owned.filter(({ isBound }) => isBound).map(({ name }) => name) };
+}
+
+function needsUser(workload: Workload): boolean {
+  const { group, details, row } = workload;
+  const lacksCopy = group === "running" && details.secondCopy !== undefined && details.secondCopy.state !== "in-sync";
+  return isStuck(workload) || row.state.tone === "bad" || lacksCopy;
 }
 
 const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice"] as const;
@@ -81,7 +144,14 @@ function workloadOf(kind: Kind, view: VmView): Workload {
   const action = kind !== "task" && isOver ? "start" : kind !== "vm" ? "output" : word === "running" ? "console" : null;
   const sizes = { memory: formatMebibytes(memoryMib), disk: diskMib === 0 ? "" : formatMebibytes(diskMib) };
   return {
-    ...{ view, details, group },
+    name,
+    cpus,
+    memoryMib,
+    diskMib,
+    view,
+    details,
+    group,
+    isBound: details.failover === "never",
     row: { kind, name, state, worker, reachedAt, cpus, ...sizes, action },
     words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
   };

@@ -119,3 +119,12 @@ test("the thread serves several readers, and reports a directory that cannot be 
     await reader.close();
   }
 });
+
+test("a reader that asks for an entry begins with the file in which the node has got it", () => {
+  for (const [at, lastLogIndex] of [0, 40, 90].entries())
+    writeFileSync(join(node, nameOf(at + 1)), `{"seq":${++seq}}\n{"seq":${++seq},"lastLogIndex":${lastLogIndex}}\n`);
+  compress(2);
+  const firstFile = (fromIndex: number) =>
+    tracePieces(node, { file: "", offset: 0, afterSeq: 0, fromIndex }).next().value?.file;
+  expect([1, 40, 41, 90, 91, 1_000].map(firstFile)).toEqual([1, 1, 2, 2, 3, 3].map(nameOf));
+});

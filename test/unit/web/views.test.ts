@@ -1,0 +1,183 @@
+/** What the pages say in states that are rare or large. */
+
+import { expect, test } from "vitest";
+import type { TraceLine } from "../../../src/trace/event.ts";
+import {
+  type ClusterEvent,
+  type NodeStatusResponse,
+  readClusterEvent,
+  readNodeStatusResponse,
+  readVmView,
+  readWorkerView,
+  type TraceCheck,
+  type VmView,
+} from "../../../src/transport/messages.generated.ts";
+import { decode } from "../../../src/transport/wire.ts";
+import { bold, plainText, say } from "../../../src/web/sentence.ts";
+import { Landmarks } from "../../../src/web/timeline/landmarks.ts";
+import { checkState } from "../../../src/web/views/check-state.ts";
+import type { ClusterState } from "../../../src/web/views/cluster-state.ts";
+import { frameOf } from "../../../src/web/views/frame.ts";
+import { listPage } from "../../../src/web/views/lists.ts";
+import { overviewPage } from "../../../src/web/views/overview.ts";
+import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.ts";
+import { Workloads } from "../../../src/web/views/workloads.ts";
+
+const nothing = Buffer.alloc(0);
+const nodes = ["n1", "n2", "n3"];
+const settings = { isReadOnly: false, context: null, commandFlags: [] };
+
+function vmOf(name: string, fields: Partial<VmView> = {}, details = {}): VmView {
+  const usual = { ownerId: "n1", ownerName: "n1", desired: "running", observed: "running", cpus: 1, memoryMib: 1024 };
+  return { ...decode(readVmView, nothing), name, ...usual, details: JSON.stringify(details), ...fields };
+}
+
+const eventOf = (fields: Partial<ClusterEvent>): ClusterEvent => ({ ...decode(readClusterEvent, nothing), ...fields });
+
+function stateOf(
+  vms: readonly VmView[],
+  more: Partial<ClusterState> = {},
+  check: Partial<TraceCheck> | null = null,
+): ClusterState {
+  const members = nodes.map((id) => ({ id, name: id, role: "voter" }));
+  const following = { state: "following", lines: 9, behindMs: 0, detail: "", nodes: [], hasGaps: false };
+  const own = {
+    ...decode(readNodeStatusResponse, nothing),
+    ...{
+      nodeId: "n1",
+      name: "n1",
+      groups: [{ leaderId: "n1", members }],
+      traceCheck: check && { ...following, ...check },
+    },
+  } as unknown as NodeStatusResponse;
+  const workloads = { vm: new Workloads("vm"), service: new Workloads("service"), task: new Workloads("task") };
+  for (const vm of vms) workloads.vm.set(vm);
+  const room = { cpus: 8, freeCpus: 4, memoryMib: 8192, freeMemoryMib: 4096, admin: "active", health: "healthy" };
+  return {
+    ...{ own, workloads, statuses: new Map([["n1", own]]), silentSinceMs: new Map(), events: [] },
+    workers: nodes.map((name) => ({ ...decode(readWorkerView, nothing), ...room, nodeId: name, name })),
+    ...{ isCheckOn: false, isRead: true, lacksLeader: false, lost: null, ...more },
+  };
+}
+
+test.each<[string, readonly VmView[], Partial<ClusterState>]>([
+  ["a runs", [vmOf("a"), vmOf("b", { desired: "stopped", observed: "pending" })], {}],
+  ["1 of 2 VMs has failed", [vmOf("a"), vmOf("b", { observed: "failed" })], {}],
+  ["1 of 1 VM is unhealthy", [vmOf("a", {}, { health: "unhealthy" })], {}],
+  // Its last report still says that it runs.
+  ["1 of 1 VM waits for n1", [vmOf("a")], { silentSinceMs: new Map([["n1", 0]]) }],
+  ["The cluster has no leader", [vmOf("a")], { lacksLeader: true }],
+  ["The cluster does not answer", [vmOf("a")], { lost: { sinceMs: 0, reason: "" } }],
+])("the first line says: %s", (headline, vms, more) => {
+  expect(overviewPage(stateOf(vms, more)).headline).toBe(headline);
+});
+
+test("the overview names a worker whose VMs would find no room, and a second copy that is behind", () => {
+  const vms = [
+    vmOf("big", { memoryMib: 9000 }),
+    vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } }),
+  ];
+  const { lead, needs } = overviewPage(stateOf(vms));
+  expect(lead).toBe("If n1 fails, the others lack room for its VMs.");
+  expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a second copy in sync"]);
+});
+
+const stamp = { group: "meta", node: "n1", incarnation: 1, vm: "a", uuid: "u", generation: 1 };
+const launch = { ...stamp, seq: 5, clock: 5, event: "LaunchVm" } as const;
+const checked = { nodes: [{ node: "n1", seq: 9 }] };
+const claim = "a never ran on two nodes at once";
+const noClaim = "What was decided about a";
+
+function decisions(
+  check: Partial<TraceCheck> | null,
+  lines: readonly TraceLine[],
+  more: Partial<ClusterState> = {},
+  missing = new Map(),
+) {
+  const landmarks = new Landmarks("a");
+  for (const line of lines) landmarks.add(line);
+  const state = stateOf([], more, check);
+  return decisionsPage(state, checkState(state), "a", { items: landmarks.all, missing });
+}
+
+test("the timeline claims that a VM never ran twice only if the check has shown it", () => {
+  expect(decisions(checked, [launch])).toMatchObject({ headline: claim, verdict: { word: "Verified" } });
+  expect(decisions(null, [launch])).toMatchObject({
+    headline: noClaim,
+    verdict: { text: expect.stringContaining("cluster verify --on") },
+  });
+  const behind = decisions(checked, [launch, { ...stamp, seq: 10, clock: 10, event: "VmReady" }]);
+  expect([behind.headline, behind.timeline.rows.map((row) => row.beginsUnchecked)]).toEqual([
+    noClaim,
+    [undefined, true],
+  ]);
+  expect(decisions({ ...checked, hasGaps: true }, [launch])).toMatchObject({
+    headline: noClaim,
+    verdict: { word: "Partly checked" },
+  });
+  expect(decisions(checked, [launch], {}, new Map([["n2", "it is off"]])).headline).toBe(noClaim);
+  expect(decisions(checked, []).headline).toBe(noClaim);
+  expect(decisions({ ...checked, state: "violation" }, [launch])).toMatchObject({
+    headline: noClaim,
+    verdict: { tone: "bad" },
+  });
+  const events = [
+    eventOf({ kind: "trace", what: "violation", subject: "Law", nodeId: "n2", text: "line 7 of its trace: x" }),
+  ];
+  expect(decisions(checked, [launch], { events })).toMatchObject({ headline: noClaim, verdict: { tone: "bad" } });
+});
+
+test("a wrong assertion is no violation, but the timeline says that the VM may have run twice", () => {
+  const survivor = { ...stamp, seq: 6, clock: 6, event: "EndSurvivor", asserted: "anna" } as const;
+  expect(decisions(checked, [launch, survivor]).headline).toBe("a may have run on two nodes at once");
+});
+
+test("the browser gets 2,000 events, without times for elections, and a link to the earlier ones", () => {
+  const events = Array.from({ length: 4_096 }, (_, index) =>
+    eventOf({ index, timeMs: 1, kind: index === 4_095 ? "leader" : "vm", nodeId: "n2" }),
+  );
+  const state = stateOf([], { events });
+  const { timeline, earlier = "" } = eventsPage(state, checkState(state), new URLSearchParams());
+  expect([timeline.rows.length, timeline.lanes, timeline.rows.slice(-2).map(({ timeMs }) => timeMs)]).toEqual([
+    2_000,
+    ["n2"],
+    [1, undefined],
+  ]);
+  expect(
+    eventsPage(state, checkState(state), new URLSearchParams(earlier.split("?")[1])).timeline.rows.at(-1)?.id,
+  ).toBe("2096.0");
+});
+
+test("a sentence does not interpret its values", () => {
+  expect(say`${bold("*a*")} is ${"<b>$&"} ${2}`).toEqual([{ bold: "*a*" }, " is <b>$& 2"]);
+});
+
+test("with 10,000 VMs a list has 100 rows, and a change takes less than 16 ms of processor time", () => {
+  const names = Array.from({ length: 10_000 }, (_, at) => `vm-${at}`);
+  const state = stateOf(
+    names.map((name, at) =>
+      vmOf(name, { memoryMib: 1 + (at % 977), ownerId: nodes[at % 3]! }, { labels: [`shard=${at % 50}`] }),
+    ),
+  );
+  const list = (query: string) => listPage(state.workloads.vm, new URLSearchParams(query));
+  expect(list("q=shard=49&from=150")).toMatchObject({
+    paging: { from: 100, total: 200 },
+    rows: { length: 100 },
+    counts: { all: 10_000 },
+  });
+  expect(list("sort=memory&from=-1").rows[0]?.memory).toBe("977 MiB");
+  expect(overviewPage(state).workers[0]?.blocks.length).toBeLessThan(30);
+  for (const page of [() => list("q=vm&sort=state"), () => overviewPage(state)]) {
+    const times = Array.from({ length: 30 }, (_, at) => {
+      const before = process.cpuUsage();
+      state.workloads.vm.set(
+        vmOf("vm-7", { changedIndex: Date.now() + at, observed: at % 2 === 0 ? "failed" : "running" }),
+      );
+      JSON.stringify([frameOf(state, checkState(state), settings), page()]);
+      const { user, system } = process.cpuUsage(before);
+      return (user + system) / 1000;
+    });
+    // The others include the compiler and the collection of garbage.
+    expect(times.sort((a, b) => a - b)[5]).toBeLessThan(16);
+  }
+});
