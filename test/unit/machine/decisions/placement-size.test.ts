@@ -48,11 +48,12 @@ function crowded(): MachineLog {
   return full;
 }
 
-/** Returns the duration of `work` in milliseconds. */
+/** Returns the processor time of `work` in milliseconds. A busy machine interrupts long work more often than short. */
 function msOf(work: () => void): number {
-  const before = performance.now();
+  const before = process.cpuUsage();
   work();
-  return performance.now() - before;
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1_000;
 }
 
 /** The duration of {@link referenceWork} in milliseconds on an idle processor with 2.1 GHz. */
