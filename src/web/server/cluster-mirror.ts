@@ -118,9 +118,11 @@ export class ClusterMirror implements ClusterState {
     const before = healths(this.workers);
     this.workers = workers.toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     if (before !== "" && before !== healths(this.workers)) this.workloadMirror.readAll();
+    // Without a leader the health is unknown. Then a worker stays silent only if it does not answer the daemon either.
+    const isSilent = ({ nodeId, health }: WorkerView): boolean =>
+      health === "unknown" ? !this.statuses.get(nodeId) : health !== "healthy";
     for (const node of this.silentSinceMs.keys())
-      if (!workers.some(({ nodeId, health }) => nodeId === node && health !== "healthy"))
-        this.silentSinceMs.delete(node);
+      if (!workers.some((worker) => worker.nodeId === node && isSilent(worker))) this.silentSinceMs.delete(node);
     for (const { nodeId, health, silentMs } of workers) {
       if ((health !== "degraded" && health !== "failed") || this.silentSinceMs.has(nodeId)) continue;
       // A leader counts only from its election on.

@@ -57,7 +57,7 @@ function connectionNotices(state: ClusterState): Frame["notices"] {
 
 function violationNotices(state: ClusterState, { verdict, violation }: CheckState): Frame["notices"] {
   if (verdict.tone !== "bad") return [];
-  const text = say`${bold("Violation:")} ${verdict.text} The cluster works on. Keep the trace files.`;
+  const text = say`${bold("Violation:")} ${verdict.text} Keep the trace files.`;
   if (violation === null || !mayTrace(state)) return [{ text }];
   return [{ text, link: { label: "Show the step", href: timelineHref({ level: "messages", at: stepId(violation) }) } }];
 }
