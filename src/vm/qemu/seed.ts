@@ -3,9 +3,10 @@
  * with the label `cidata`. The files are YAML, in which a string may be written as in JSON.
  */
 
+import { ipv4Text, rangeOf } from "../../ip-address.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
 import type { Nic } from "../../machine/model/records.ts";
-import { isOnUserNetwork, isOverlay, userAddress } from "../../nic.ts";
+import { domainOf, isOnUserNetwork, isOverlay, userAddress } from "../../nic.ts";
 import { isoImage, type IsoFile } from "../images/iso-image.ts";
 
 export const seedFile = "seed.iso";
@@ -49,13 +50,22 @@ function networkOf(nics: Guest["nics"]): object {
     const isWayOut = isOnUserNetwork(nic) && nics.some(isOverlay);
     const { mac, addresses = [], gateways = [], dns = [] } = isWayOut ? { ...nic, ...wayOut } : nic;
     const found = { match: { macaddress: mac } };
-    if (addresses.length === 0 || isOverlay(nic)) return [`id${place}`, { ...found, dhcp4: true }];
+    if (isOverlay(nic)) return [`id${place}`, { ...found, dhcp4: true, nameservers: nameServersOf(nic) }];
+    if (addresses.length === 0) return [`id${place}`, { ...found, dhcp4: true }];
     // cloud-init 22.4 does not accept `to: default`.
     const routes = gateways.map((via) => ({ to: via.includes(":") ? "::/0" : "0.0.0.0/0", via }));
     const named = dns.length === 0 ? {} : { nameservers: { addresses: dns } };
     return [`id${place}`, { ...found, addresses, ...(routes.length === 0 ? {} : { routes }), ...named }];
   });
   return { version: 2, ethernets: Object.fromEntries(ethernets) };
+}
+
+/**
+ * systemd-networkd ignores the domain that DHCP names, and without one systemd-resolved asks no server for `db`.
+ * cloud-init accepts a domain only with a server, which has the first address of the range.
+ */
+function nameServersOf({ network = "", addresses: [address = ""] = [] }: Nic): object {
+  return { addresses: [ipv4Text(rangeOf(address).first + 1)], search: [domainOf(network)] };
 }
 
 /**
