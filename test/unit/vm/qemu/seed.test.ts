@@ -41,7 +41,11 @@ describe("the settings for cloud-init", () => {
     const nics = [{ mac, network: "lan", addresses: ["10.100.0.2/16"] }, { mac: "52:54:01:00:00:01" }];
     const { files } = filesIn(seedImage({ ...guest, nics }));
     expect(JSON.parse(files["network-config;1"]!).ethernets).toEqual({
-      id0: { match: { macaddress: mac }, dhcp4: true },
+      id0: {
+        match: { macaddress: mac },
+        dhcp4: true,
+        nameservers: { addresses: ["10.100.0.1"], search: ["lan.internal"] },
+      },
       id1: {
         match: { macaddress: "52:54:01:00:00:01" },
         ...{ addresses: ["10.0.2.15/24"], routes: [{ to: "0.0.0.0/0", via: "10.0.2.2" }] },
@@ -62,11 +66,7 @@ describe("the settings for cloud-init", () => {
     ];
     const { files } = filesIn(seedImage({ ...guest, nics }));
     expect(JSON.parse(files["network-config;1"]!).ethernets).toEqual({
-      id0: {
-        match: { macaddress: mac },
-        dhcp4: true,
-        nameservers: { addresses: ["10.100.0.1"], search: ["lan.internal"] },
-      },
+      id0: { match: { macaddress: mac }, dhcp4: true },
       id1: {
         match: { macaddress: "52:54:01:00:00:01" },
         addresses: ["10.0.0.5/24", "fd00::5/64"],
