@@ -36,7 +36,7 @@ export interface Frame {
   readonly summary: string;
   readonly verdict: { readonly tone: "good" | "bad" | "none"; readonly word: string; readonly text: string };
   readonly notices: readonly { readonly text: Sentence; readonly link?: Link }[];
-  /** Why the user cannot change the cluster, type into guests, or do what needs an administrator. Empty: the user can. */
+  /** Why the user cannot change the cluster, type into guests, or act as administrator. Empty: the user can. */
   readonly refusals: { readonly change: string; readonly type: string; readonly admin: string };
 }
 

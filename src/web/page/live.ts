@@ -1,6 +1,6 @@
 /** Keeps the content of the page up to date. */
 
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { CallError, Update } from "../page-data.ts";
 import { linesOf, whileVisible } from "./server.ts";
 
@@ -19,7 +19,8 @@ const silenceMs = 20_000;
 /** `token` counts the tokens that the page has got. */
 export function useLive(address: string, token: number): Live {
   const [live, setLive] = useState<Live>({ update: null, address: "", lostMs: null, refusal: null });
-  useEffect(() => {
+  // The request leaves before the first paint.
+  useLayoutEffect(() => {
     let heardMs = Date.now();
     return whileVisible(async (hidden) => {
       const silent = new AbortController();
