@@ -57,7 +57,7 @@ it.skipIf(missingForQemu("qemu-nbd") !== null)(
   `no flushed block is lost while the machines and processes of a disk with a copy die (seed ${seed})`,
   async () => {
     const report = await chaos<CopyReport>(["--replicas", "--deaths", "10"]);
-    expect([report.problems, Object.keys(report.deaths).length]).toEqual([[], 8]);
+    expect([report.problems, Object.keys(report.deaths).length]).toEqual([[], 9]);
     expect(report.traces).toMatch(/^Accepted/);
     expect(report.checks).toBeGreaterThan(1);
   },
