@@ -26,7 +26,7 @@ test("the handler gets the request and its deadline, and the client gets the res
   const client = await served({ kv: { get } }, 20_000);
   const response = await client.kv.get({ key: "k", read: { consistent: true } });
   expect(response).toEqual({
-    freshness: { nodeId: "a", appliedIndex: 0, stale: true },
+    freshness: { nodeId: "a", appliedIndex: 0, stale: true, lagMs: null },
     item: { key: "k", value: "v", version: 2 ** 40, createdIndex: 0, changedIndex: 0 },
   });
   const [request, context] = get.mock.calls[0] ?? [];

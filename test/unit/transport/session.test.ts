@@ -87,7 +87,7 @@ test("every operation is sent with its arguments", async () => {
     { kind: "compareAndSwap", value: { request, key: "a", value: "3", ifVersion: null, ifValue: "2" } },
     { kind: "delete", value: { request, key: "a", ifVersion: null } },
     { kind: "delete", value: { request, key: "a", ifVersion: 7 } },
-    { kind: "get", value: { key: "a", read: { consistent: false } } },
+    { kind: "get", value: { key: "a", read: { consistent: false, maxAgeMs: 0 } } },
   ]);
 });
 
