@@ -16,7 +16,8 @@ export const networkWordings = {
     `${titleOf(vm)} cannot publish ${port}: a VM in a network has its ports on every node, and ${titleOf(other)} has this one; choose another port`,
   "network-exists": (name: string) => `network ${name} exists; choose another name`,
   "network-name-reserved": () => "`user` is the name of QEMU's user network; choose another name",
-  "network-missing": (name: string) => `there is no network ${name}; \`blixard network list\` shows all, and a bridge of the worker is written bridge=NAME`,
+  "network-missing": (name: string) =>
+    `there is no network ${name}; \`blixard network list\` shows all, and a bridge of the worker is written bridge=NAME`,
   "too-many-networks": (most: number, ever: number) =>
     `a cluster has at most ${most} networks at a time, and ${ever} in its life`,
   "network-in-use": (name: string, count: number, ...vms: readonly string[]) =>
@@ -26,7 +27,7 @@ export const networkWordings = {
   "network-of-project": (vm: string, name: string, project: string) =>
     `network ${name} is only for VMs of project ${project}; give ${titleOf(vm)} this project, or another network`,
   "project-with-network": (project: string, network: string) =>
-    `project ${project} has the network ${network}; delete the network first`,
+    `project ${project} stays while it has the network ${network}; see \`blixard network list\``,
   "network-unencryptable": (name: string, worker: string, reason: string) =>
     `network ${name} cannot be encrypted: on worker ${worker}, ${reason}`,
   "network-range": (range: string) => `range ${range}`,
