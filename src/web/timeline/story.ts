@@ -102,7 +102,9 @@ class Teller {
 
   #step(line: TraceLine, startMs: number): void {
     const { node, event } = line;
-    const isShown = "vm" in line ? !unshown.includes(event) : this.#has(node);
+    // A daemon that starts also writes this line for a second copy, on which the VM has never run.
+    const isOfCopy = line.event === "VmEnded" && line.how === "unknown" && !this.#started.has(node) && !this.#has(node);
+    const isShown = "vm" in line ? !unshown.includes(event) && !isOfCopy : this.#has(node);
     const text = workloadSentence(line, this.#context.nameOf);
     if (text === null || !(isShown || isViolation(line, this.#context))) return;
     const timeMs = event === "Restart" && startMs > 0 ? startMs : undefined;

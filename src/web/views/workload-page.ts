@@ -80,7 +80,11 @@ function endOf({ lanes, rows, stretches }: Timeline): Timeline {
 function placementOf({ placement }: VmView, nameOf: (node: string) => string): WorkloadPage["placement"] {
   const { node, strategy, score, rejected } = JSON.parse(placement) as Placement;
   if (node === "") return [];
-  const words: Readonly<Record<string, string>> = { manual: "chosen by hand", "most-available": "chosen, most room" };
+  const words: Readonly<Record<string, string>> = {
+    // A failover to the second copy names its worker, too.
+    manual: "chosen by name, or for its disk",
+    "most-available": "chosen, most room",
+  };
   return [
     { worker: nameOf(node), reason: words[strategy] ?? `chosen by ${strategy}`, free: formatMebibytes(score) },
     ...rejected.slice(0, mostWorkers).map((other) => ({
