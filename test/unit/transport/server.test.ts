@@ -30,7 +30,7 @@ test("the handler gets the request and its deadline, and the client gets the res
     item: { key: "k", value: "v", version: 2 ** 40, createdIndex: 0, changedIndex: 0 },
   });
   const [request, context] = get.mock.calls[0] ?? [];
-  expect(request).toEqual({ key: "k", read: { consistent: true } });
+  expect(request).toEqual({ key: "k", read: { consistent: true, maxAgeMs: 0 } });
   expect(context?.deadlineMs).toBeGreaterThan(0);
   expect(context?.deadlineMs).toBeLessThanOrEqual(20_000);
 });
