@@ -6,7 +6,7 @@ import { readSchema } from "./schema-file.ts";
 interface Schema {
   readonly $ref?: string;
   readonly $defs?: Readonly<Record<string, Schema>>;
-  readonly holds?: "word" | "vm-name" | "node-name" | "free-text";
+  readonly holds?: "word" | "vm-name" | "node-name" | "address" | "free-text";
   readonly const?: unknown;
   readonly enum?: readonly unknown[];
   readonly required?: readonly string[];
@@ -19,8 +19,8 @@ interface Schema {
 /**
  * Returns a function that removes names and free text, which people entered, from lines. Names of VMs and nodes become
  * `vm-1`, `node-1` and so on, in the order of their appearance. Free text becomes `redacted`. The same name always gets
- * the same pseudonym, so the lines are still valid steps of the specification. Ids and fixed words stay unchanged. The
- * lines must satisfy the schema.
+ * the same pseudonym, so the lines are still valid steps of the specification. Addresses become `10.0.0.1` and so on.
+ * Ids and fixed words stay unchanged. The lines must satisfy the schema.
  */
 export function redaction(): (line: TraceLine) => TraceLine {
   const redactor = new Redactor(readSchema() as Schema);
@@ -29,8 +29,9 @@ export function redaction(): (line: TraceLine) => TraceLine {
 
 class Redactor {
   readonly #schema: Schema;
-  readonly #vms = new Pseudonyms("vm");
-  readonly #nodes = new Pseudonyms("node");
+  readonly #vms = new Pseudonyms((number) => `vm-${number}`);
+  readonly #nodes = new Pseudonyms((number) => `node-${number}`);
+  readonly #addresses = new Pseudonyms((number) => `10.${number >> 16}.${(number >> 8) & 255}.${number & 255}`);
 
   constructor(schema: Schema) {
     this.#schema = schema;
@@ -63,6 +64,9 @@ class Redactor {
         return this.#vms.of(text);
       case "node-name":
         return this.#nodes.of(text);
+      case "address":
+        // This address stands for all others, so the specification must recognize it.
+        return text === "0.0.0.0" ? text : this.#addresses.of(text);
       case "free-text":
         return text === "" ? "" : "redacted";
       default:
@@ -100,17 +104,17 @@ class Redactor {
 }
 
 class Pseudonyms {
-  readonly #prefix: string;
+  readonly #numbered: (number: number) => string;
   readonly #known = new Map<string, string>();
 
-  constructor(prefix: string) {
-    this.#prefix = prefix;
+  constructor(numbered: (number: number) => string) {
+    this.#numbered = numbered;
   }
 
   of(name: string): string {
     if (name === "") return "";
     let pseudonym = this.#known.get(name);
-    if (pseudonym === undefined) this.#known.set(name, (pseudonym = `${this.#prefix}-${this.#known.size + 1}`));
+    if (pseudonym === undefined) this.#known.set(name, (pseudonym = this.#numbered(this.#known.size + 1)));
     return pseudonym;
   }
 }

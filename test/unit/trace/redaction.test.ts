@@ -15,6 +15,8 @@ import { Unpacking } from "../../../src/trace/unpack.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { sampleLines, stamp } from "./sample-lines.ts";
+import { fileURLToPath } from "node:url";
+import { checkRun } from "../../../src/verify/run-check.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-redaction-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
@@ -24,7 +26,8 @@ test("the schema describes the content of every text", () => {
   const visit = (node: unknown, path: string): void => {
     if (typeof node !== "object" || node === null) return;
     const { type, holds } = node as { readonly type?: unknown; readonly holds?: unknown };
-    if (type === "string" && !["word", "vm-name", "node-name", "free-text"].includes(String(holds))) silent.push(path);
+    if (type === "string" && !["word", "vm-name", "node-name", "address", "free-text"].includes(String(holds)))
+      silent.push(path);
     for (const [name, inside] of Object.entries(node)) visit(inside, `${path}/${name}`);
   };
   visit(readSchema(), "");
@@ -77,5 +80,16 @@ test("a correct run with preemptions is still accepted after its redaction", asy
   checkEvidence(file, (line) => unpacking.add(line));
   unpacking.finish();
   const verdict = await verifyTraces({ paths: [join(scratch, "unpacked")], specDirectory: ownSpecDirectory() });
+  expect(verdict).toMatchObject({ kind: "accepted" });
+});
+
+test("the addresses of VMs are replaced, and the lines are still accepted", async () => {
+  const sample = fileURLToPath(new URL("../../../traces/accepted/networks", import.meta.url));
+  const { nodes, lines } = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
+  const [redact, all] = [redaction(), [...lines]];
+  const redacted = all.map((one) => ({ ...one, line: redact(one.line) }));
+  const text = (some: typeof all): string => JSON.stringify(some.map(({ line }) => line));
+  expect([all, redacted].map((some) => /"10\.100\./.test(text(some)))).toEqual([true, false]);
+  const verdict = await checkRun(() => ({ nodes, lines: redacted }), { specDirectory: ownSpecDirectory() });
   expect(verdict).toMatchObject({ kind: "accepted" });
 });
