@@ -28,7 +28,8 @@ function withoutRest(sample: string, name: string, share: number, lost: readonly
 }
 
 describe.each(readdirSync(join(traces, "accepted")))("%s", (sample) => {
-  test.each(["n1", "n2", "n3"])("the others are accepted without the end of the trace of %s", async (name) => {
+  const names = ["n1", "n2", "n3"].filter((name) => name !== "n3" || sample !== "networks"); // it has two nodes
+  test.each(names)("the others are accepted without the end of the trace of %s", async (name) => {
     for (const share of [0.5, 0.8]) {
       const verdict = await withoutRest(`accepted/${sample}`, name, share, [name]);
       expect(verdict).toMatchObject({ kind: "accepted" });
