@@ -82,7 +82,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
 const layers: Readonly<Record<string, readonly string[]>> = {
   machine: ["texts", "model", "tables", "state", "decisions", ""],
   worker: ["", "lease", "duties", "vms"],
-  node: ["host", "metrics", "requests", "worker", "leases", "membership", "services", ""],
+  node: ["host", "metrics", "requests", "worker", "leases", "membership", "shards", "services", ""],
   cli: ["flags", "terminal", "session", "views", "work", "demo"],
   sim: ["world", "disk", "node", "upgrade", "faults", "clients", "", "planted"],
   storage: ["disk", "log", "rows", ""],

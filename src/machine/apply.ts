@@ -59,6 +59,8 @@ import type { NetworkCommand } from "./model/network-record.ts";
 import { decideRegion } from "./decisions/region.ts";
 import { decideTreeLimit } from "./decisions/tree-limit.ts";
 import type { SettingCommand } from "./model/cluster-settings.ts";
+import { decideSpanning, heldBack, isSpanningCommand } from "./decisions/batch.ts";
+import { decideShard, isShardCommand } from "./decisions/shard.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -98,6 +100,8 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   const known = findReply(store, envelope, index);
   if (known !== undefined) return unwritten(known);
   const { command } = envelope;
+  const held = store.share.size === 0 ? null : heldBack(store, command);
+  if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
   const decision = decide(store, command, moment, newest);
   if (!decision.accepted && decision.message[0] === "level-unknown") throw unsupportedLevel(command, newest);
@@ -115,7 +119,9 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   const changes =
     leaf === undefined ? [...others, answered] : others.length === 0 ? [leaf, answered] : [leaf, ...others, answered];
   const { vmChanges, leaseChanges, reservationChanges, offerChanges, volumeChanges } = changed;
-  return { reply, changes, vmChanges, leaseChanges, reservationChanges, offerChanges, volumeChanges, writes };
+  // For watchers, keys that live on in another shard are not deleted.
+  const shown = command.kind === "shard-drop" ? nothing : writes;
+  return { reply, changes, vmChanges, leaseChanges, reservationChanges, offerChanges, volumeChanges, writes: shown };
 }
 
 /**
@@ -294,6 +300,8 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
     case "token-use":
       return decideCluster(state, command, moment, newest);
     default:
+      if (isShardCommand(command)) return decideShard(state, command, index);
+      if (isSpanningCommand(command)) return decideSpanning(state, command, index);
       return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);
   }
 }

@@ -56,6 +56,8 @@ import {
 import { backupShapes } from "./model/schedule-record.ts";
 import { projectShapes } from "./model/project-record.ts";
 import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
+import { shardShapes } from "./model/shard-record.ts";
+import { batchShapes } from "./check-batch.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -92,6 +94,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...credentialShapes,
   ...projectShapes,
   ...networkShapes,
+  ...shardShapes,
+  ...batchShapes(operationsProblem),
   ["kv-batch", shape({ kind: isKind, operations: operationsProblem })],
   [
     "vm-create",

@@ -40,11 +40,9 @@ import { CheckDuty } from "./membership/check-duty.ts";
 import { Levels } from "./membership/levels.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network } from "./network.ts";
-import { askLevelTask, askPeer } from "./peers.ts";
-import { Attempts } from "../shell/attempts.ts";
-import { ProposalCount } from "./metrics/proposal-count.ts";
+import { askAboutShard, askLevelTask, askPeer } from "./peers.ts";
 import { Monitoring } from "./monitoring.ts";
-import { Requests } from "./requests/requests.ts";
+import type { Requests } from "./requests/requests.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { TraceReading } from "./services/trace-reading.ts";
 import { BackupDuty } from "./worker/backup-duty.ts";
@@ -55,12 +53,13 @@ import { LocalNetworks } from "./worker/local-networks.ts";
 import { LocalOverlay } from "./worker/local-overlay.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
 import { parseAddress } from "../transport/address.ts";
+import { Groups } from "./shards/groups.ts";
+import { Shards } from "./shards/shards.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
 
 const group: GroupId = "meta";
-const maxOpenRequests = 100_000;
 
 /**
  * Starts the daemon and resolves when it answers. Throws `UserError` when it cannot start; then nothing is left open.
@@ -103,7 +102,7 @@ interface Opened {
  */
 async function compose({ config, inForce, readOptions, log, storage, registry }: Opened): Promise<RunningDaemon> {
   const node = await loadNode(config, log, storage);
-  const { trace, replica } = node;
+  const { trace } = node;
   const fail = (error: unknown): void => void daemon.fail(error);
 
   const loop = new Loop({
@@ -111,32 +110,21 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     tickMs: config.tickMs,
     diskStallMs: config.diskStallMs,
     send: (message, clock) => void (levels.maySend(message) && network.transport.send(message, clock)),
-    output: (of, output) => void (attempts.settle(output) || daemon.carryOut(of, output)),
-    gather: (busy) => attempts.gather(busy),
+    output: (of, output) => void (groups.get(of)?.attempts.settle(output) || daemon.carryOut(of, output)),
+    gather: (busy) => groups.gather(busy),
     fatal: fail,
   });
-  loop.add(replica);
-  const attempts = new Attempts({ ...node, loop, bound: maxOpenRequests, count: new ProposalCount(group, registry) });
-  const requests: Requests = new Requests(group, replica, attempts, node.clock, {
-    ...node,
+  const groups: Groups = new Groups({
+    ...{ ...node, loop, registry, fail, log: log.for("shards") },
     ask: (leader, of, question, timeoutMs) => askPeer(network.transport, trace, leader, of, question, timeoutMs),
     renew: (worker, epoch, timeoutMs) => new Promise((done) => leases.duties.renew(worker, epoch, timeoutMs, done)),
     assertOff: (worker, asserted) => new Promise((done) => leases.duties.assertOff(worker, asserted, done)),
     levelRaise: () => levels.raise,
   });
-  const levels: Levels = new Levels({
-    ...node,
-    requests,
-    transport: () => network.transport,
-    ask: (member, task, timeoutMs) => askLevelTask(network.transport, trace, member, task, timeoutMs),
-    log: log.for("level", group),
-  });
-
-  const transport = (): PeerTransport => network.transport;
-  const certificates = new Certificates({ ...node, requests, transport, log: log.for("keys", group) });
-  const traceKeeping = new TraceKeeping({ ...node, name: config.name, requests });
-  const cluster = { levels, certificates, traceKeeping, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
-
+  const { attempts, requests } = groups.meta;
+  const shards = shardsOf(node, groups, loop, log.for("shards"), () => network.transport);
+  const cluster = clusterPartsOf(node, requests, log, () => network.transport);
+  const levels: Levels = cluster.levels;
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
@@ -154,7 +142,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   });
   const leases: Leases = new Leases({ ...node, requests, executor, log, failoverCount: monitoring.failoverCount });
 
-  const own = { ...node, ...cluster, log, monitoring, reload: new Reload({ ...node, inForce, readOptions, log }) };
+  const own = {
+    ...node,
+    ...cluster,
+    shards,
+    log,
+    monitoring,
+    reload: new Reload({ ...node, inForce, readOptions, log }),
+  };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const network: Network = await openNetwork({
     ...parts,
@@ -206,7 +201,32 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   };
 }
 
-function networksOf(node: Awaited<ReturnType<typeof loadNode>>, requests: Requests, log: Log) {
+type LoadedNode = Awaited<ReturnType<typeof loadNode>>;
+
+function clusterPartsOf(node: LoadedNode, requests: Requests, log: Log, transport: () => PeerTransport) {
+  const levels = new Levels({
+    ...node,
+    requests,
+    transport,
+    ask: (member, task, timeoutMs) => askLevelTask(transport(), node.trace, member, task, timeoutMs),
+    log: log.for("level", group),
+  });
+
+  const certificates = new Certificates({ ...node, requests, transport, log: log.for("keys", group) });
+  const traceKeeping = new TraceKeeping({ ...node, name: node.config.name, requests });
+  return { levels, certificates, traceKeeping, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
+}
+
+function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transport: () => PeerTransport): Shards {
+  return new Shards({
+    ...{ ...node, groups, loop, log },
+    epoch: () => node.identity.epoch,
+    isConnected: (member) => transport().connected(member),
+    ask: (...asked) => askAboutShard(transport(), node.trace, ...asked),
+  });
+}
+
+function networksOf(node: LoadedNode, requests: Requests, log: Log) {
   const encryption = new Encryption({ ...node, log });
   return {
     encryption,

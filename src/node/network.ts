@@ -52,6 +52,7 @@ import type { LocalNetworks } from "./worker/local-networks.ts";
 import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/security.ts";
+import type { Shards } from "./shards/shards.ts";
 
 export interface NetworkParts {
   readonly config: DaemonConfig;
@@ -63,6 +64,7 @@ export interface NetworkParts {
   readonly loop: Loop;
   readonly attempts: Attempts;
   readonly requests: Requests;
+  readonly shards: Shards;
   readonly levels: Levels;
   readonly keys: NodeKeys;
   readonly security: TlsSecurity;

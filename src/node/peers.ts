@@ -16,8 +16,10 @@ import type { LevelTask } from "../shell/level-raise.ts";
 import type { Log } from "./host/log.ts";
 import type { Loop } from "../shell/loop.ts";
 import type { Attempt } from "../shell/attempts.ts";
-import type { Question, Requests } from "./requests/requests.ts";
+import type { Question } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
+import { groupName } from "../machine/model/shard-layout.ts";
+import type { ShardQuestion, Shards } from "./shards/shards.ts";
 
 /** Data about a VM that only its worker has. */
 export interface VmHere {
@@ -42,7 +44,7 @@ export interface PeerParts {
   readonly trace: TraceWriter;
   readonly storage: Storage;
   readonly log: Log;
-  readonly requests: Requests;
+  readonly shards: Shards;
   /** Returns what this node knows about a VM. */
   readonly vmHere: (uuid: string) => VmHere;
   /** Returns false for a message that must not be processed yet. The sender repeats it. */
@@ -62,6 +64,7 @@ type Asked = { readonly clock: number } & (
   | { readonly vmHere: string }
   | { readonly levelTask: LevelTask }
   | { readonly keyQuestion: KeyQuestion }
+  | { readonly shardQuestion: ShardQuestion }
 );
 
 function encode(value: unknown): Uint8Array {
@@ -97,8 +100,15 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
         trace.flush();
         return encode({ clock: trace.clock, answer });
       }
+      if ("shardQuestion" in asked) {
+        const answer = await parts.shards.answer(group, asked.shardQuestion, timeoutMs);
+        trace.flush();
+        return encode({ clock: trace.clock, answer });
+      }
       checkReporter(asked.question, peer);
-      const attempt = await parts.requests.attemptHere(asked.question, timeoutMs);
+      const requests = parts.shards.groups.get(group)?.requests;
+      if (requests === undefined) throw new UserError("UNREACHABLE", "the node does not have this group", { group });
+      const attempt = await requests.attemptHere(asked.question, timeoutMs);
       // The client of the forwarding node gets its reply when that node has applied the entry, too. So the core sends
       // it the commit index at once.
       loop.handle(group, { kind: "awaited", peer });
@@ -142,6 +152,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "image-hold",
   "trace-use",
   "worker-report",
+  "shard-found",
 ]);
 
 /**
@@ -177,6 +188,29 @@ export async function askPeer(
       refusal: { code, message: error instanceof Error ? error.message : String(error), leader },
     };
   }
+}
+
+/** Asks a member about a shard. Errors of the network and of that member name the shard. */
+export async function askAboutShard(
+  transport: PeerTransport,
+  trace: TraceWriter,
+  member: NodeId,
+  group: GroupId,
+  shardQuestion: ShardQuestion,
+  timeoutMs: number,
+): Promise<unknown> {
+  trace.flush();
+  const asked = encode({ clock: trace.clock, shardQuestion });
+  const body = await transport
+    .forward(member, group, asked, Math.max(1, Math.ceil(timeoutMs)))
+    .catch((error: unknown) => {
+      if (!(error instanceof UserError)) throw error;
+      const code = error.code === "FAILED" || error.code.startsWith("DISK") ? "OUTCOME_UNKNOWN" : error.code;
+      throw new UserError(code, error.message, { ...error.place, group: groupName(group) });
+    });
+  const { clock, answer } = decode<{ clock: number; answer: unknown }>(body);
+  trace.observe(clock);
+  return answer;
 }
 
 /** Asks the worker of a VM for data about it. Returns empty data if it does not answer in time. */

@@ -26,8 +26,6 @@ import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Monitoring } from "./monitoring.ts";
 import type { Network } from "./network.ts";
 import { fetchSnapshot } from "./peers.ts";
-import type { Attempts } from "../shell/attempts.ts";
-import type { Requests } from "./requests/requests.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
 import type { BackupDuty } from "./worker/backup-duty.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
@@ -35,6 +33,8 @@ import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalNetworks } from "./worker/local-networks.ts";
 import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
+import { groupName } from "../machine/model/shard-layout.ts";
+import type { Shards } from "./shards/shards.ts";
 
 /** Why a daemon ended, and the exit status for its process. */
 export interface Ended {
@@ -60,8 +60,7 @@ export interface RunningParts {
   readonly identity: OwnIdentity;
   readonly replica: Replica;
   readonly loop: Loop;
-  readonly attempts: Attempts;
-  readonly requests: Requests;
+  readonly shards: Shards;
   readonly levels: Levels;
   readonly keys: NodeKeys;
   readonly certificates: Certificates;
@@ -112,7 +111,7 @@ export class RunningDaemon implements Daemon {
   }
 
   start(): void {
-    const { log, identity, replica, loop, attempts, levels, certificates, traceKeeping } = this.#parts;
+    const { log, identity, replica, loop, shards, levels, certificates, traceKeeping } = this.#parts;
     const { images, qemu, overlay, networks, executor, leases, network, checkDuty, monitoring } = this.#parts;
     loop.start();
     leases.worker.start();
@@ -123,7 +122,8 @@ export class RunningDaemon implements Daemon {
     const adapt = adaptTo(replica.raft, replica.packing);
     this.#endHousekeeping = every(housekeepingEveryMs, () => {
       monitoring.passTime(housekeepingEveryMs);
-      attempts.expire();
+      shards.groups.expire();
+      shards.maintain();
       network.membership.maintain();
       levels.maintain();
       certificates.maintain();
@@ -142,26 +142,30 @@ export class RunningDaemon implements Daemon {
 
   /** Carries out an output of the replica that is neither a message nor a reply. */
   carryOut(group: GroupId, output: Output): void {
-    const { log, storage, trace, loop, requests, levels, executor, network } = this.#parts;
+    const { log, storage, trace, loop, shards, levels, executor, network } = this.#parts;
+    const requests = shards.groups.get(group)?.requests;
+    // Peers, this node and its VMs follow only `meta`.
+    const isMeta = group === shards.groups.meta.id;
     switch (output.kind) {
       case "role":
-        this.#parts.monitoring.raftCount.noteRole(output);
-        log.info("role", { group, role: output.role, term: output.term, leader: output.leader });
-        return requests.notifyWaiters();
+        if (isMeta) this.#parts.monitoring.raftCount.noteRole(output);
+        log.info("role", { group: groupName(group), role: output.role, term: output.term, leader: output.leader });
+        return requests?.notifyWaiters();
       case "applied":
-        requests.notifyWaiters();
+        requests?.notifyWaiters();
+        if (!isMeta) return;
         if (output.vmsChanged) for (const part of [this.#parts.networks, executor]) part.wake();
         if (output.usersChanged) network.server.closeRevoked();
         return;
       case "configuration":
-        return network.transport.setMembers(members(output.configuration));
+        return isMeta ? network.transport.setMembers(members(output.configuration)) : undefined;
       case "fetch-snapshot": {
         const { from, atLeastIndex } = output;
         const fence = (level: number): Promise<void> => levels.fence(level);
         return void fetchSnapshot(network.transport, storage, loop, trace, log, group, from, atLeastIndex, fence);
       }
       case "removed":
-        return this.leave(output.configurationIndex);
+        return isMeta ? this.leave(output.configurationIndex) : undefined;
     }
   }
 
@@ -214,7 +218,7 @@ export class RunningDaemon implements Daemon {
    * In this order: another node leads, no requests arrive, no launch and no write is in progress, everything is closed.
    */
   async #shutDown(ended: Ended): Promise<void> {
-    const { log, storage, trace, replica, loop, requests, executor, leases, network } = this.#parts;
+    const { log, storage, trace, loop, shards, executor, leases, network } = this.#parts;
     const { checkDuty, traceReading, monitoring } = this.#parts;
     log.info("stopping", { reason: ended.reason });
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
@@ -222,9 +226,7 @@ export class RunningDaemon implements Daemon {
     this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
     network.server.setServing(false);
-    const { raft } = replica;
-    if (raft.role === "Leader" && raft.progress.size > 0)
-      await requests.transferLeadership(raft.options.electionTimeoutMs * 2);
+    await shards.handOver();
     leases.stop();
     this.#endHousekeeping();
     monitoring.close();
@@ -242,6 +244,7 @@ export class RunningDaemon implements Daemon {
   async fail(error: unknown): Promise<void> {
     const { storage, loop, leases, network, checkDuty, traceReading, monitoring } = this.#parts;
     this.#parts.backupDuty.stop();
+    this.#parts.shards.stop();
     const checkEnded = checkDuty.stop();
     monitoring.close();
     const ended = this.#report(error);

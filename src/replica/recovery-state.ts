@@ -33,10 +33,9 @@ export interface RecoveryState {
   readonly members: readonly PlacedMember[];
 }
 
-/** Computes the state of a stored group, with all entries of its log applied. */
-export function recoveryStateOf(stored: StoredGroup): RecoveryState {
+/** Computes the state of a stored group, with all entries of its log applied. `machine`: the state of its rows. */
+export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(stored.rows)): RecoveryState {
   const { group, hardState, applied, entries } = stored;
-  const machine = stateFromRows(stored.rows);
   let { configuration, configurationIndex } = applied;
   let [lastIndex, lastTerm] = [applied.index, applied.term];
   for (const entry of entries) {
@@ -80,11 +79,31 @@ export interface Foundation {
  * that is higher than all that the stored log and vote contain. Changes the state in `remains`.
  */
 export function foundCluster(stored: RecoveryState, self: Member, epoch: number, timeMs: number): Foundation {
-  const { machine, lastIndex, lastTerm, currentTerm, members } = stored;
+  const { machine, lastIndex, members } = stored;
+  const { id, name, address } = self;
+  applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" });
+  return foundGroup(stored, self, epoch);
+}
+
+/**
+ * A recovered shard leaves out this many indexes. So no index of a lost entry is used again, and a watcher that has
+ * seen one is told that it must read the keys anew.
+ */
+export const recoveryGap = 1_000_000_000;
+
+/** Creates a group that has this state and only one member. */
+export function foundGroup(
+  {
+    machine,
+    lastIndex,
+    lastTerm,
+    currentTerm,
+  }: Pick<RecoveryState, "machine" | "lastIndex" | "lastTerm" | "currentTerm">,
+  { id, name, address }: Member,
+  epoch: number,
+): Foundation {
   const index = lastIndex + 1;
   const term = Math.max(currentTerm, lastTerm) + 1;
-  const { id, name, address } = self;
-  applyRecovery(machine, { index, timeMs }, epoch, members, { id, name, address, role: "voter" });
   const state = { term, role: "Follower", lastLogIndex: index, commitIndex: index } as const;
   return {
     event: {

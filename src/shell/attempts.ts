@@ -92,6 +92,7 @@ export class Attempts {
   readonly #open = new OpenAttempts<Open>();
   #proposals: Proposal[] = [];
   #reads: number[] = [];
+  #isClosed = false;
 
   constructor({ group, loop, clock, wallClock, bound, count }: AttemptsOptions) {
     this.#group = group;
@@ -146,6 +147,11 @@ export class Attempts {
     kind: Proposal["kind"] = "command",
     payload: Payload = noPayload,
   ): Open | null {
+    if (this.#isClosed) {
+      const message = "this node has left the group";
+      done({ kind: "refused", refusal: { code: "UNREACHABLE", message, leader: null } }, tag, payload);
+      return null;
+    }
     if (this.#open.size >= this.#bound) {
       const message = `more than ${this.#bound} requests are waiting at this node`;
       done({ kind: "refused", refusal: { code: "OVERLOADED", message, leader: null } }, tag, payload);
@@ -184,6 +190,12 @@ export class Attempts {
     const now = this.#clock();
     for (const open of this.#open.all())
       if (open.sinceMs + open.timeoutMs <= now) this.#end(this.#open.remove(open.id), { kind: "late" });
+  }
+
+  /** Ends all attempts and refuses further ones, because the group does not run here any more. */
+  close(): void {
+    this.#isClosed = true;
+    for (const open of this.#open.all()) this.#end(this.#open.remove(open.id), { kind: "late" });
   }
 
   #end(open: Open | undefined, attempt: Attempt): void {

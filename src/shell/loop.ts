@@ -69,6 +69,12 @@ export class Loop {
 
   add(replica: Replica): void {
     this.#replicas.set(replica.raft.group, replica);
+    if (this.#isResting) this.#tickWhenDue();
+  }
+
+  /** Stops a group. What it has not written or sent yet is lost, as in a crash. */
+  remove(group: GroupId): void {
+    this.#replicas.delete(group);
   }
 
   start(): void {
@@ -224,8 +230,10 @@ export class Loop {
       ended();
       this.#notifyIdle();
       if (this.#stopped) return;
-      for (const [group, replica, write] of started)
+      for (const [group, replica, write] of started) {
+        if (this.#replicas.get(group) !== replica) continue;
         this.#handleOutputs(group, replica, replica.written(write, this.#readClock()));
+      }
       this.#turn();
     };
     // The trace lines of applied entries must be written before their rows are durable.

@@ -9,13 +9,13 @@ import type { LogRequests } from "./log-requests.ts";
 import { wait, type Task } from "./task.ts";
 
 export class OwnSession {
-  readonly #requests: LogRequests;
+  readonly #requests: Pick<LogRequests, "submit">;
   readonly #client: string;
   readonly #open = new Set<number>();
   #sequence = 0;
 
   /** No other session may ever have the same `id`. */
-  constructor(requests: LogRequests, id: string) {
+  constructor(requests: Pick<LogRequests, "submit">, id: string) {
     this.#client = clientOfNode(id);
     this.#requests = requests;
   }

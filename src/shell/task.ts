@@ -16,17 +16,30 @@ export function* wait<Value>(pending: Pending<Value>): Task<Value> {
 
 /** Waits for all outcomes. Returns for each whether it is a success. */
 export function* waitForAll(all: readonly Pending<unknown>[]): Task<readonly boolean[]> {
-  const successes = all.map(() => false);
+  return (yield* outcomesOf(all)).map((outcome) => outcome !== null);
+}
+
+/** Waits for all outcomes. Returns each result, or undefined for a failure. */
+export function* resultsOf<Value>(all: readonly Pending<Value>[]): Task<readonly (Value | undefined)[]> {
+  return (yield* outcomesOf(all)).map((outcome) => outcome?.value);
+}
+
+function* outcomesOf<Value>(all: readonly Pending<Value>[]): Task<readonly ({ readonly value: Value } | null)[]> {
+  const outcomes: ({ readonly value: Value } | null)[] = all.map(() => null);
   let left = all.length;
-  if (left === 0) return successes;
+  if (left === 0) return outcomes;
   yield (done) => {
-    const note = (at: number, isSuccess: boolean) => (): void => {
-      successes[at] = isSuccess;
+    const note = (at: number, outcome: (typeof outcomes)[number]): void => {
+      outcomes[at] = outcome;
       if (--left === 0) done(undefined);
     };
-    for (const [at, pending] of all.entries()) pending.then(note(at, true), note(at, false));
+    for (const [at, pending] of all.entries())
+      pending.then(
+        (value) => note(at, { value }),
+        () => note(at, null),
+      );
   };
-  return successes;
+  return outcomes;
 }
 
 /** Runs a task until it waits for the first time, and continues it whenever a result has come. */

@@ -19,14 +19,15 @@ export interface LoadedRows {
  */
 export async function loadRows(
   connection: Connection,
-  background: Connection,
+  background: Connection | null,
   directory: string,
   files: RowFiles,
   onRows?: OnRows,
+  only?: GroupId,
 ): Promise<ReadonlyMap<GroupId, LoadedRows>> {
   const [checked, loaded] = await Promise.allSettled([
-    checkStructure(background, directory),
-    readGroups(connection, directory, files, onRows),
+    background && checkStructure(background, directory),
+    readGroups(connection, directory, files, onRows, only),
   ]);
   if (checked.status === "rejected") throw checked.reason;
   if (loaded.status === "rejected") throw loaded.reason;
@@ -38,9 +39,11 @@ async function readGroups(
   directory: string,
   files: RowFiles,
   onRows?: OnRows,
+  only?: GroupId,
 ): Promise<ReadonlyMap<GroupId, LoadedRows>> {
   const found = new Map<GroupId, LoadedRows>();
   for (const group of (await readStates(connection, directory)).keys()) {
+    if (only !== undefined && group !== only) continue;
     const opened = await openRows(connection, directory, files, group);
     const rows: Row[] = [];
     try {

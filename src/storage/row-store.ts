@@ -58,6 +58,7 @@ export class RowStore {
   readonly #states: Map<GroupId, StoredState>;
   /** Generation of the rows that are being written. */
   #generation: number;
+  #wasLoaded = false;
 
   constructor(parts: RowStoreParts) {
     this.#parts = parts;
@@ -74,9 +75,12 @@ export class RowStore {
     return this.#states.get(group) ?? nothing;
   }
 
-  load(onRows?: OnRows): Promise<ReadonlyMap<GroupId, LoadedRows>> {
+  /** The first call also checks the structure of the database. Later, the background connection has other work. */
+  load(onRows?: OnRows, only?: GroupId): Promise<ReadonlyMap<GroupId, LoadedRows>> {
     const { connection, background, directory, files } = this.#parts;
-    return loadRows(connection, background, directory, files, onRows);
+    const checking = only === undefined || !this.#wasLoaded ? background : null;
+    this.#wasLoaded = true;
+    return loadRows(connection, checking, directory, files, onRows, only);
   }
 
   /** Writes all changes in one transaction. They are durable when the promise resolves. */

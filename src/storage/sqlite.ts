@@ -199,30 +199,33 @@ class OpenStorage implements SqliteStorage {
     });
   }
 
-  load(onRows?: OnRows): Promise<readonly StoredGroup[]> {
+  async load(onRows?: OnRows, only?: GroupId): Promise<readonly StoredGroup[]> {
+    await this.#logLane.settled();
     return this.#enter(this.#rowLane, "reading the database", async () => {
-      const loaded = await this.#rows.load(onRows);
+      const loaded = await this.#rows.load(onRows, only);
       const groups = [...new Set([...this.#log.groups.keys(), ...loaded.keys()])].sort();
-      return groups.map((group) => {
-        const { applied, rows } = loaded.get(group) ?? { applied: this.#appliedOf(group), rows: [] };
-        const log = this.#log.of(group);
-        const { start, end, hardState } = log;
-        if (start.index > applied.index)
-          throw damaged(
-            this.directory,
-            `group ${group}`,
-            `the rows reach entry ${applied.index}, the log begins behind entry ${start.index}`,
-            group,
-          );
-        if (applied.index > end.index)
-          throw damaged(
-            this.directory,
-            `group ${group}`,
-            `the rows reach entry ${applied.index}, the log ends at entry ${end.index}`,
-            group,
-          );
-        return { group, hardState, applied, logStart: start, entries: log.entries(), rows };
-      });
+      return groups
+        .filter((group) => (only ?? group) === group)
+        .map((group) => {
+          const { applied, rows } = loaded.get(group) ?? { applied: this.#appliedOf(group), rows: [] };
+          const log = this.#log.of(group);
+          const { start, end, hardState } = log;
+          if (start.index > applied.index)
+            throw damaged(
+              this.directory,
+              `group ${group}`,
+              `the rows reach entry ${applied.index}, the log begins behind entry ${start.index}`,
+              group,
+            );
+          if (applied.index > end.index)
+            throw damaged(
+              this.directory,
+              `group ${group}`,
+              `the rows reach entry ${applied.index}, the log ends at entry ${end.index}`,
+              group,
+            );
+          return { group, hardState, applied, logStart: start, entries: log.entries(), rows };
+        });
     });
   }
 

@@ -164,9 +164,9 @@ export interface Storage {
   /**
    * Reads and verifies all groups. Throws `UserError DATABASE_DAMAGED` if one is damaged. With `onRows`, the rows are
    * passed to it while they are read, and the result contains none: so a million rows need not be in memory twice, and
-   * their processing can begin at once.
+   * their processing can begin at once. With `only`, it reads this group, while others may be written.
    */
-  load(onRows?: OnRows): Promise<readonly StoredGroup[]>;
+  load(onRows?: OnRows, only?: GroupId): Promise<readonly StoredGroup[]>;
   /**
    * Writes changes. The caller must wait for the promise before the next write. Exception: a write with only rows may
    * overlap with others, and does not delay them. The log entries that these rows depend on must have been passed to an

@@ -3890,6 +3890,294 @@ export function readSetTreeLimitResponse(reader: Reader, end: number): SetTreeLi
   return { tree };
 }
 
+export interface SetShardsRequest {
+  readonly request: RequestId | null;
+  readonly count: number;
+  readonly depth: number | null;
+  readonly voters: number | null;
+}
+
+export function writeSetShardsRequest(writer: Writer, message: Init<SetShardsRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.count) writer.uint(16, message.count);
+  if (message.depth !== undefined && message.depth !== null) writer.uint(24, message.depth);
+  if (message.voters !== undefined && message.voters !== null) writer.uint(32, message.voters);
+}
+
+export function readSetShardsRequest(reader: Reader, end: number): SetShardsRequest {
+  let request: RequestId | null = null;
+  let count: number = 0;
+  let depth: number | null = null;
+  let voters: number | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 16:
+        count = reader.uint();
+        break;
+      case 24:
+        depth = reader.uint();
+        break;
+      case 32:
+        voters = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, count, depth, voters };
+}
+
+export interface SetShardsResponse {
+  readonly sharding: Sharding | null;
+}
+
+export function writeSetShardsResponse(writer: Writer, message: Init<SetShardsResponse>): void {
+  if (message.sharding !== undefined && message.sharding !== null) writer.nested(10, writeSharding, message.sharding);
+}
+
+export function readSetShardsResponse(reader: Reader, end: number): SetShardsResponse {
+  let sharding: Sharding | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        sharding = reader.nested(readSharding);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { sharding };
+}
+
+export interface Sharding {
+  readonly count: number;
+  readonly depth: number;
+  readonly voters: number;
+  readonly shards: readonly ShardStatus[];
+}
+
+export function writeSharding(writer: Writer, message: Init<Sharding>): void {
+  if (message.count) writer.uint(8, message.count);
+  if (message.depth) writer.uint(16, message.depth);
+  if (message.voters) writer.uint(24, message.voters);
+  for (const item of message.shards ?? []) writer.nested(34, writeShardStatus, item);
+}
+
+export function readSharding(reader: Reader, end: number): Sharding {
+  let count: number = 0;
+  let depth: number = 0;
+  let voters: number = 0;
+  let shards: ShardStatus[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        count = reader.uint();
+        break;
+      case 16:
+        depth = reader.uint();
+        break;
+      case 24:
+        voters = reader.uint();
+        break;
+      case 34:
+        (shards ??= []).push(reader.nested(readShardStatus));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { count, depth, voters, shards: shards ?? none };
+}
+
+export interface ShardStatus {
+  readonly group: string;
+  readonly id: string;
+  readonly state: string;
+  readonly founderId: string;
+  readonly voterIds: readonly string[];
+  readonly learnerIds: readonly string[];
+  readonly leavingIds: readonly string[];
+  readonly preferredId: string;
+}
+
+export function writeShardStatus(writer: Writer, message: Init<ShardStatus>): void {
+  if (message.group) writer.string(10, message.group);
+  if (message.id) writer.string(18, message.id);
+  if (message.state) writer.string(26, message.state);
+  if (message.founderId) writer.string(34, message.founderId);
+  for (const item of message.voterIds ?? []) writer.string(42, item);
+  for (const item of message.learnerIds ?? []) writer.string(50, item);
+  for (const item of message.leavingIds ?? []) writer.string(58, item);
+  if (message.preferredId) writer.string(66, message.preferredId);
+}
+
+export function readShardStatus(reader: Reader, end: number): ShardStatus {
+  let group: string = "";
+  let id: string = "";
+  let state: string = "";
+  let founderId: string = "";
+  let voterIds: string[] | undefined;
+  let learnerIds: string[] | undefined;
+  let leavingIds: string[] | undefined;
+  let preferredId: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        group = reader.string("group");
+        break;
+      case 18:
+        id = reader.string("id");
+        break;
+      case 26:
+        state = reader.string("state");
+        break;
+      case 34:
+        founderId = reader.string("founder_id");
+        break;
+      case 42:
+        (voterIds ??= []).push(reader.string("voter_ids"));
+        break;
+      case 50:
+        (learnerIds ??= []).push(reader.string("learner_ids"));
+        break;
+      case 58:
+        (leavingIds ??= []).push(reader.string("leaving_ids"));
+        break;
+      case 66:
+        preferredId = reader.string("preferred_id");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { group, id, state, founderId, voterIds: voterIds ?? none, learnerIds: learnerIds ?? none, leavingIds: leavingIds ?? none, preferredId };
+}
+
+export interface RecoverShardRequest {
+  readonly request: RequestId | null;
+  readonly group: string;
+  readonly empty: boolean;
+  readonly dryRun: boolean;
+}
+
+export function writeRecoverShardRequest(writer: Writer, message: Init<RecoverShardRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.group) writer.string(18, message.group);
+  if (message.empty) writer.bool(24, message.empty);
+  if (message.dryRun) writer.bool(32, message.dryRun);
+}
+
+export function readRecoverShardRequest(reader: Reader, end: number): RecoverShardRequest {
+  let request: RequestId | null = null;
+  let group: string = "";
+  let empty: boolean = false;
+  let dryRun: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        group = reader.string("group");
+        break;
+      case 24:
+        empty = reader.bool();
+        break;
+      case 32:
+        dryRun = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, group, empty, dryRun };
+}
+
+export interface RecoverShardResponse {
+  readonly founderId: string;
+  readonly survivors: readonly ShardSurvivor[];
+}
+
+export function writeRecoverShardResponse(writer: Writer, message: Init<RecoverShardResponse>): void {
+  if (message.founderId) writer.string(10, message.founderId);
+  for (const item of message.survivors ?? []) writer.nested(18, writeShardSurvivor, item);
+}
+
+export function readRecoverShardResponse(reader: Reader, end: number): RecoverShardResponse {
+  let founderId: string = "";
+  let survivors: ShardSurvivor[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        founderId = reader.string("founder_id");
+        break;
+      case 18:
+        (survivors ??= []).push(reader.nested(readShardSurvivor));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { founderId, survivors: survivors ?? none };
+}
+
+export interface ShardSurvivor {
+  readonly nodeId: string;
+  readonly name: string;
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+}
+
+export function writeShardSurvivor(writer: Writer, message: Init<ShardSurvivor>): void {
+  if (message.nodeId) writer.string(10, message.nodeId);
+  if (message.name) writer.string(18, message.name);
+  if (message.lastTerm) writer.uint(24, message.lastTerm);
+  if (message.lastIndex) writer.uint(32, message.lastIndex);
+}
+
+export function readShardSurvivor(reader: Reader, end: number): ShardSurvivor {
+  let nodeId: string = "";
+  let name: string = "";
+  let lastTerm: number = 0;
+  let lastIndex: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        nodeId = reader.string("node_id");
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 24:
+        lastTerm = reader.uint();
+        break;
+      case 32:
+        lastIndex = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { nodeId, name, lastTerm, lastIndex };
+}
+
 export interface TreeSize {
   readonly keys: number;
   readonly bytes: number;
@@ -4197,6 +4485,7 @@ export interface ClusterStatusResponse {
   readonly votersHeld: boolean;
   readonly checkOn: boolean;
   readonly tree: TreeSize | null;
+  readonly sharding: Sharding | null;
 }
 
 export function writeClusterStatusResponse(writer: Writer, message: Init<ClusterStatusResponse>): void {
@@ -4210,6 +4499,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   if (message.votersHeld) writer.bool(64, message.votersHeld);
   if (message.checkOn) writer.bool(72, message.checkOn);
   if (message.tree !== undefined && message.tree !== null) writer.nested(82, writeTreeSize, message.tree);
+  if (message.sharding !== undefined && message.sharding !== null) writer.nested(90, writeSharding, message.sharding);
 }
 
 export function readClusterStatusResponse(reader: Reader, end: number): ClusterStatusResponse {
@@ -4223,6 +4513,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let votersHeld: boolean = false;
   let checkOn: boolean = false;
   let tree: TreeSize | null = null;
+  let sharding: Sharding | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4256,12 +4547,15 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 82:
         tree = reader.nested(readTreeSize);
         break;
+      case 90:
+        sharding = reader.nested(readSharding);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree, sharding };
 }
 
 export interface TraceRequest {
@@ -5324,18 +5618,21 @@ export interface KvListResponse {
   readonly freshness: Freshness | null;
   readonly items: readonly KvItem[];
   readonly truncated: boolean;
+  readonly position: string;
 }
 
 export function writeKvListResponse(writer: Writer, message: Init<KvListResponse>): void {
   if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
   for (const item of message.items ?? []) writer.nested(18, writeKvItem, item);
   if (message.truncated) writer.bool(24, message.truncated);
+  if (message.position) writer.string(34, message.position);
 }
 
 export function readKvListResponse(reader: Reader, end: number): KvListResponse {
   let freshness: Freshness | null = null;
   let items: KvItem[] | undefined;
   let truncated: boolean = false;
+  let position: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5348,12 +5645,15 @@ export function readKvListResponse(reader: Reader, end: number): KvListResponse 
       case 24:
         truncated = reader.bool();
         break;
+      case 34:
+        position = reader.string("position");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, items: items ?? none, truncated };
+  return { freshness, items: items ?? none, truncated, position };
 }
 
 export interface KvBatchRequest {
@@ -5524,6 +5824,7 @@ export interface KvWatchRequest {
   readonly since: number | null;
   readonly follow: boolean;
   readonly epoch: number;
+  readonly position: string;
 }
 
 export function writeKvWatchRequest(writer: Writer, message: Init<KvWatchRequest>): void {
@@ -5531,6 +5832,7 @@ export function writeKvWatchRequest(writer: Writer, message: Init<KvWatchRequest
   if (message.since !== undefined && message.since !== null) writer.uint(16, message.since);
   if (message.follow) writer.bool(24, message.follow);
   if (message.epoch) writer.uint(32, message.epoch);
+  if (message.position) writer.string(42, message.position);
 }
 
 export function readKvWatchRequest(reader: Reader, end: number): KvWatchRequest {
@@ -5538,6 +5840,7 @@ export function readKvWatchRequest(reader: Reader, end: number): KvWatchRequest 
   let since: number | null = null;
   let follow: boolean = false;
   let epoch: number = 0;
+  let position: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5553,12 +5856,15 @@ export function readKvWatchRequest(reader: Reader, end: number): KvWatchRequest 
       case 32:
         epoch = reader.uint();
         break;
+      case 42:
+        position = reader.string("position");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { prefix, since, follow, epoch };
+  return { prefix, since, follow, epoch, position };
 }
 
 export interface KvWatchResponse {
@@ -5566,6 +5872,7 @@ export interface KvWatchResponse {
   readonly changes: readonly KvChange[];
   readonly epoch: number;
   readonly nodeId: string;
+  readonly position: string;
 }
 
 export function writeKvWatchResponse(writer: Writer, message: Init<KvWatchResponse>): void {
@@ -5573,6 +5880,7 @@ export function writeKvWatchResponse(writer: Writer, message: Init<KvWatchRespon
   for (const item of message.changes ?? []) writer.nested(18, writeKvChange, item);
   if (message.epoch) writer.uint(24, message.epoch);
   if (message.nodeId) writer.string(34, message.nodeId);
+  if (message.position) writer.string(42, message.position);
 }
 
 export function readKvWatchResponse(reader: Reader, end: number): KvWatchResponse {
@@ -5580,6 +5888,7 @@ export function readKvWatchResponse(reader: Reader, end: number): KvWatchRespons
   let changes: KvChange[] | undefined;
   let epoch: number = 0;
   let nodeId: string = "";
+  let position: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5595,12 +5904,15 @@ export function readKvWatchResponse(reader: Reader, end: number): KvWatchRespons
       case 34:
         nodeId = reader.string("node_id");
         break;
+      case 42:
+        position = reader.string("position");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, changes: changes ?? none, epoch, nodeId };
+  return { index, changes: changes ?? none, epoch, nodeId, position };
 }
 
 export interface KvChange {
@@ -10027,6 +10339,20 @@ export const clusterMethods = {
     [false, false] as const,
     [writeSetTreeLimitRequest, readSetTreeLimitRequest],
     [writeSetTreeLimitResponse, readSetTreeLimitResponse],
+  ),
+  setShards: method(
+    "/blixard.v1.Cluster/SetShards",
+    ["admin"],
+    [false, false] as const,
+    [writeSetShardsRequest, readSetShardsRequest],
+    [writeSetShardsResponse, readSetShardsResponse],
+  ),
+  recoverShard: method(
+    "/blixard.v1.Cluster/RecoverShard",
+    ["admin"],
+    [false, false] as const,
+    [writeRecoverShardRequest, readRecoverShardRequest],
+    [writeRecoverShardResponse, readRecoverShardResponse],
   ),
   transferLeadership: method(
     "/blixard.v1.Cluster/TransferLeadership",

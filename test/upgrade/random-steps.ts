@@ -24,7 +24,7 @@ import type { At, Step } from "./golden-log.ts";
 
 /** The commands of the first release, whose program applies these steps. */
 type LaterCommand =
-  | Extract<Command, { kind: `backup-${string}` }>
+  | Extract<Command, { kind: `backup-${string}` | `shard${string}` | `batch-${string}` }>
   | AccessCommand
   | Extract<
       Command,

@@ -67,6 +67,23 @@ export function decideBatch(state: MachineState, batch: BatchCommand, index: num
   return { accepted: false, code: refused.code, message, items: withheld };
 }
 
+/** Returns the rows that the operations write if their conditions are ignored. */
+export function writesWithoutConditions(
+  state: MachineState,
+  operations: readonly KvOperation[],
+  index: number,
+): readonly Write[] {
+  const written = new Map<string, KvRecord | null>();
+  for (const operation of operations) {
+    const { key } = operation;
+    written.set(
+      key,
+      outcomeOf(operation, written.has(key) ? (written.get(key) ?? undefined) : state.kv.get(key), index),
+    );
+  }
+  return writesOf(state, written);
+}
+
 /** Returns the rows to write. A key that was absent before the batch and is absent after it needs none. */
 function writesOf(state: MachineState, written: ReadonlyMap<string, KvRecord | null>): readonly Write[] {
   const writes: Write[] = [];

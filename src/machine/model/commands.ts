@@ -24,6 +24,9 @@ import type { BackupCommand } from "./schedule-record.ts";
 import type { ProjectCommand } from "./project-record.ts";
 import type { NetworkCommand } from "./network-record.ts";
 import type { SettingCommand } from "./cluster-settings.ts";
+import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
+import type { ShardCommand } from "./shard-record.ts";
+import type { Phrase } from "../texts/phrase.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -340,6 +343,11 @@ export type ClusterCommand =
 /** Applies its operations atomically: all or none, with a result for each (row S2). */
 export type BatchCommand = { readonly kind: "kv-batch"; readonly operations: readonly KvOperation[] };
 
+/** Batches over several shards. */
+export type SpanningCommand = BatchStep<KvOperation, BatchItem<Phrase>>;
+export type BatchRecord = BatchRow<KvOperation, BatchItem<Phrase>>;
+export type BatchVote = Vote<BatchItem<Phrase>>;
+
 /** Records a call that changes nothing in the state, such as `vm exec`, before the call is carried out. */
 export interface AccessCommand {
   readonly kind: "access";
@@ -354,6 +362,8 @@ export interface AccessCommand {
 export type Command =
   | KvOperation
   | BatchCommand
+  | SpanningCommand
+  | ShardCommand
   | VmCommand
   | HealthReport
   | SteadyReport

@@ -4,7 +4,7 @@
  */
 
 import type { ErrorCode } from "../../errors.ts";
-import type { BatchItem } from "./commands.ts";
+import type { BatchItem, BatchRecord } from "./commands.ts";
 import type { AuthorityRecord, CredentialRecord } from "./credential-record.ts";
 import type { ImageRecord } from "./image-record.ts";
 import type { Phrase, Value } from "../texts/phrase.ts";
@@ -25,6 +25,7 @@ import type { CheckpointRecord } from "./checkpoint-record.ts";
 import type { ValuesOf, WordingName } from "../texts/wording.ts";
 import type { ProjectRecord } from "./project-record.ts";
 import type { NetworkRecord } from "./network-record.ts";
+import type { LayoutRecord, ShardRecord, ShareRecord } from "./shard-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =
@@ -42,6 +43,12 @@ export type Write =
   | { readonly table: "checkpoint"; readonly key: string; readonly record: CheckpointRecord | null }
   | { readonly table: "schedule"; readonly key: string; readonly record: ScheduleRecord | null }
   | { readonly table: "backup"; readonly key: string; readonly record: BackupRecord | null }
+  | { readonly table: "layout"; readonly key: string; readonly record: LayoutRecord }
+  | { readonly table: "shard"; readonly key: string; readonly record: ShardRecord | null }
+  | { readonly table: "share"; readonly key: string; readonly record: ShareRecord }
+  | { readonly table: "batch" | "outcome"; readonly key: string; readonly record: BatchRecord | null }
+  /** The id of the batch that has locked the key. */
+  | { readonly table: "lock"; readonly key: string; readonly record: number | null }
   | { readonly table: "lease"; readonly key: NodeId; readonly record: LeaseRecord }
   /** Derived from the row of the VM. `apply` writes it, not a decision. */
   | { readonly table: "reservation"; readonly key: string; readonly record: ReservationRecord | null }

@@ -97,7 +97,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, projects and keys have limits, a region can have the leader, backups have schedules, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a second copy, projects and keys have limits, keys can be in shards, a region can have the leader, backups have schedules, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -114,6 +114,9 @@ export const levels: Readonly<Record<number, Level>> = {
       "project-delete",
       "network-create",
       "network-delete",
+      ...(["shards-set", "shard-prefer", "shard-retire", "shard-recover", "shard-plan", "shard-move"] as const),
+      ...(["shard-found", "shard-open", "shard-settle", "shard-part", "shard-drop"] as const),
+      ...(["batch-begin", "batch-lock", "batch-decide", "batch-finish", "batch-end"] as const),
     ],
     fields: [
       "vm-report.interrupted",
@@ -128,7 +131,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "worker-register.qemu",
       "worker-register.overlay",
     ],
-    tables: ["backup", "schedule", "project", "network"],
+    tables: ["backup", "schedule", "project", "network", "layout", "shard", "share", "batch", "outcome", "lock"],
     entryKinds: [],
   },
 };
@@ -215,3 +218,6 @@ export const treeLimitLevel = 5;
 
 /** From this level on, a region can be preferred for the leader. */
 export const regionLevel = 5;
+
+/** From this level on, keys can be in shards (`shard-record.ts`). */
+export const shardLevel = 5;

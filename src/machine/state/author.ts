@@ -48,6 +48,8 @@ export function eventsOfRequest(command: Command, decision: Decision, { by }: Au
   const eventWith = (text: Text): readonly Happening[] => [
     { kind: "access", what: command.kind, subject: subjectOf(command), node: null, text },
   ];
+  // Requests about keys are too many to have events.
+  if (command.kind === "batch-begin") return [];
   if (!decision.accepted)
     return by === localAdministrator ? [] : eventWith(phrase("request-refused", decision.code, decision.message));
   // Programs that check traces report to the cluster every few seconds.
@@ -56,5 +58,5 @@ export function eventsOfRequest(command: Command, decision: Decision, { by }: Au
 
 function subjectOf(command: Command): string {
   if ("spec" in command) return command.spec.name;
-  return "name" in command ? command.name : "node" in command ? command.node : "cluster";
+  return "name" in command ? command.name : "node" in command ? (command.node ?? "cluster") : "cluster";
 }

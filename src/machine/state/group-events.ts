@@ -11,6 +11,7 @@ import { phrase } from "../texts/wording.ts";
 import { copyKey } from "../model/volume-record.ts";
 import { listCopies } from "./query.ts";
 import { carryOut } from "./write.ts";
+import { shareOf } from "./shards.ts";
 
 /** A member of the group, with the fields that events show. */
 export interface PlacedMember {
@@ -33,7 +34,9 @@ export function applyMembers(
   before: readonly PlacedMember[],
   after: readonly PlacedMember[],
 ): readonly RowChange[] {
-  return changeState(state, entry, memberEvents(before, after), leaving(before, after));
+  // Only `meta` removes a node for ever. It may return to a shard.
+  const isShard = (shareOf(state)?.shard ?? 0) > 0;
+  return changeState(state, entry, memberEvents(before, after), isShard ? [] : leaving(before, after));
 }
 
 function leaving(before: readonly PlacedMember[], after: readonly PlacedMember[]): readonly NodeId[] {

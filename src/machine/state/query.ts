@@ -187,16 +187,30 @@ const recordHeadBytes = 40;
  * Returns the keys that begin with `prefix`, in order, after the key `after` if it is given. The page has at most
  * `limit` keys, and only as many as fit into a message of `bytes`, but at least one.
  */
-export function kvList(state: MachineState, prefix: string, limit: number, after?: string, bytes = Infinity): KvPage {
+export function kvList(
+  state: MachineState,
+  prefix: string,
+  limit: number,
+  after?: string,
+  bytes = Infinity,
+  isWanted?: (key: string) => boolean,
+): KvPage {
+  function* records(): Generator<KvRecord> {
+    for (const key of state.kvKeys.from(after !== undefined && after >= prefix ? after : prefix)) {
+      if (!key.startsWith(prefix)) return;
+      if (key !== after && isWanted?.(key) !== false) yield present(state.kv.peek(key), "a key in order has a record");
+    }
+  }
+  return pageOf(records(), limit, bytes);
+}
+
+/** Returns the first records, as many as `kvList` would. */
+export function pageOf(all: Iterable<KvRecord>, limit: number, bytes: number): KvPage {
   const records: KvRecord[] = [];
   let left = bytes;
-  const start = after !== undefined && after >= prefix ? after : prefix;
-  for (const key of state.kvKeys.from(start)) {
-    if (!key.startsWith(prefix)) break;
-    if (key === after) continue;
+  for (const record of all) {
     if (records.length >= limit) return { records, more: true };
-    const record = present(state.kv.peek(key), "a key in order has a record");
-    left -= recordHeadBytes + Buffer.byteLength(key) + Buffer.byteLength(record.value);
+    left -= recordHeadBytes + Buffer.byteLength(record.key) + Buffer.byteLength(record.value);
     if (left < 0 && records.length > 0) return { records, more: true };
     records.push(record);
   }

@@ -37,6 +37,8 @@ import { Table, type ReadableTable, type RowCodec } from "../tables/table.ts";
 import { viewCopy, viewReservation, viewVm, type Usage } from "./views.ts";
 import type { ProjectRecord } from "../model/project-record.ts";
 import type { NetworkRecord } from "../model/network-record.ts";
+import type { BatchRecord } from "../model/commands.ts";
+import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/shard-record.ts";
 
 export type Mark =
   | "timeMs"
@@ -77,6 +79,14 @@ export interface MachineState {
   readonly schedules: ReadableTable<ScheduleRecord>;
   /** By `backupKey`. */
   readonly backups: ReadableTable<BackupRecord>;
+  /** In `meta`: the wanted shards, those that exist, and the batches over several that have not ended, and have. */
+  readonly layout: ReadableTable<LayoutRecord>;
+  readonly shards: ReadableTable<ShardRecord>;
+  readonly batches: ReadableTable<BatchRecord>;
+  readonly outcomes: ReadableTable<BatchRecord>;
+  /** In any group: which keys it has, and for each locked key the id of its batch. */
+  readonly share: ReadableTable<ShareRecord>;
+  readonly locks: ReadableTable<number>;
   readonly events: ReadableTable<EventRecord>;
   readonly eventKeys: { from(start: string): Iterable<string> };
   /**
@@ -145,6 +155,12 @@ export interface Store extends MachineState {
   readonly checkpoints: Table<CheckpointRecord>;
   readonly schedules: Table<ScheduleRecord>;
   readonly backups: Table<BackupRecord>;
+  readonly layout: Table<LayoutRecord>;
+  readonly shards: Table<ShardRecord>;
+  readonly batches: Table<BatchRecord>;
+  readonly outcomes: Table<BatchRecord>;
+  readonly share: Table<ShareRecord>;
+  readonly locks: Table<number>;
   readonly events: Table<EventRecord>;
   readonly eventKeys: SortedKeys;
   readonly marks: Table<number>;
@@ -192,6 +208,7 @@ export function stateFromRows(rows: Iterable<RowText>): MachineState {
 /** Builds a state from rows that arrive in portions, so that a million rows do not block the event loop for long. */
 export class StateLoader {
   readonly #store = emptyStore();
+  readonly #tables = new Map(tablesOf(this.#store).map((table) => [table.name, table]));
   /** Keys of the tree that are not packed, in the order of arrival. They are mostly sorted. */
   readonly #others: string[] = [];
 
@@ -204,7 +221,7 @@ export class StateLoader {
   add(rows: Iterable<RowText>): void {
     for (const { table, key, value } of rows) {
       try {
-        loadRow(this.#store, table, key, value ?? "");
+        loadRow(this.#store, this.#tables, table, key, value ?? "");
         if (table === "kv") this.#others.push(key);
       } catch (cause) {
         throw unreadable(`row ${key} of table ${table}`, cause);
@@ -261,27 +278,16 @@ function unreadable(what: string, cause: unknown): UserError {
 /** Returns all rows of the state, which are its snapshot, table by table and ordered by key. */
 export function* rowsOf(state: MachineState): Generator<RowText> {
   const store = state as Store;
-  for (const table of [
-    store.authorities,
-    store.backups,
-    store.checkpoints,
-    store.cluster,
-    store.copies,
-    store.credentials,
-    store.events,
-    store.former,
-    store.images,
-    store.kv,
-    store.leases,
-    store.marks,
-    store.networks,
-    store.projects,
-    store.reservations,
-    store.schedules,
-  ])
-    yield* table.stored();
+  const tables = tablesOf(store);
+  for (const table of tables) if (table.name < "session") yield* table.stored();
   yield* sessionRows(store);
-  for (const table of [store.tokens, store.vms, store.workers]) yield* table.stored();
+  for (const table of tables) if (table.name > "session") yield* table.stored();
+}
+
+/** Returns all tables except that of the sessions, by name. */
+function tablesOf(store: Store): readonly Table<unknown>[] {
+  const tables = Object.values(store).filter((part): part is Table<unknown> => part instanceof Table);
+  return tables.sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 /**
@@ -313,6 +319,12 @@ function emptyStore(): Store {
     checkpoints: new Table("checkpoint", json<CheckpointRecord>(), sum),
     schedules: new Table("schedule", json<ScheduleRecord>(), sum),
     backups: new Table("backup", json<BackupRecord>(), sum),
+    layout: new Table("layout", json<LayoutRecord>(), sum),
+    shards: new Table("shard", json<ShardRecord>(), sum),
+    batches: new Table("batch", batchCodec, sum),
+    outcomes: new Table("outcome", batchCodec, sum),
+    share: new Table("share", json<ShareRecord>(), sum),
+    locks: new Table("lock", json<number>(), sum),
     events: new Table("event", eventCodec, sum),
     eventKeys: new SortedKeys(),
     marks: new Table("mark", json<number>(), sum),
@@ -339,64 +351,27 @@ function emptyStore(): Store {
   };
 }
 
-function loadRow(store: Store, table: string, key: string, text: string): void {
+function loadRow(
+  store: Store,
+  tables: ReadonlyMap<string, Table<unknown>>,
+  table: string,
+  key: string,
+  text: string,
+): void {
   switch (table) {
     case "session":
       return loadChunk(store, key, text);
     case "vm":
       return viewVm(store, undefined, store.vms.load(key, text));
-    case "kv":
-      store.kv.load(key, text);
-      return;
-    case "cluster":
-      store.cluster.load(key, text);
-      return;
-    case "worker":
-      store.workers.load(key, text);
-      return;
-    case "lease":
-      store.leases.load(key, text);
-      return;
-    case "former":
-      store.former.load(key, text);
-      return;
     case "reservation":
       return viewReservation(store, undefined, store.reservations.load(key, text));
-    case "token":
-      store.tokens.load(key, text);
-      return;
-    case "event":
-      store.events.load(key, text);
-      return;
-    case "image":
-      store.images.load(key, text);
-      return;
     case "copy":
       return viewCopy(store, undefined, store.copies.load(key, text));
-    case "network":
-      store.networks.load(key, text);
-      return;
-    case "project":
-      store.projects.load(key, text);
-      return;
-    case "credential":
-      store.credentials.load(key, text);
-      return;
-    case "authority":
-      store.authorities.load(key, text);
-      return;
-    case "checkpoint":
-      store.checkpoints.load(key, text);
-      return;
-    case "schedule":
-      return void store.schedules.load(key, text);
-    case "backup":
-      return void store.backups.load(key, text);
-    case "mark":
-      store.marks.load(key, text);
-      return;
-    default:
-      throw new Error("no such table in this version");
+    default: {
+      const plain = tables.get(table);
+      if (plain === undefined) throw new Error("no such table in this version");
+      plain.load(key, text);
+    }
   }
 }
 
@@ -409,3 +384,5 @@ const jsonCodec: RowCodec<unknown> = {
   decode: (_key, text) => JSON.parse(text) as unknown,
   hash: (into, seed, key, record) => hashRow(into, seed, key, JSON.stringify(record)),
 };
+
+const batchCodec: RowCodec<BatchRecord> = { ...json<BatchRecord>(), bytesOf: ({ bytes }) => bytes };

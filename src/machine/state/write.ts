@@ -1,6 +1,5 @@
 /** Carries out the writes of decisions. Only this file writes to the tables (row P1). */
 
-import { unreachable } from "../../assert.ts";
 import { type Bond, bondOf } from "../model/bond.ts";
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
@@ -84,54 +83,27 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
       if (write.formerKey !== undefined) changes.push(store.vms.delete(write.formerKey));
       changes.push(write.record === null ? store.vms.delete(key) : store.vms.set(key, withSharedShape(write.record)));
       return;
-    case "worker":
-      changes.push(write.record === null ? store.workers.delete(key) : store.workers.set(key, write.record));
-      return;
-    case "image":
-      changes.push(write.record === null ? store.images.delete(key) : store.images.set(key, write.record));
-      return;
     case "copy":
       viewCopy(store, store.copies.get(key), write.record ?? undefined);
-      changes.push(write.record === null ? store.copies.delete(key) : store.copies.set(key, write.record));
-      return;
-    case "network":
-      changes.push(write.record === null ? store.networks.delete(key) : store.networks.set(key, write.record));
-      return;
-    case "project":
-      changes.push(write.record === null ? store.projects.delete(key) : store.projects.set(key, write.record));
-      return;
-    case "credential":
-      return void changes.push(put(store.credentials, write));
-    case "authority":
-      return void changes.push(put(store.authorities, write));
-    case "checkpoint":
-      return void changes.push(put(store.checkpoints, write));
-    case "schedule":
-      return void changes.push(put(store.schedules, write));
-    case "backup":
-      return void changes.push(put(store.backups, write));
-    case "lease":
-      changes.push(store.leases.set(key, write.record));
-      return;
+      return void changes.push(put(store.copies, write));
     case "reservation":
       viewReservation(store, store.reservations.get(key), write.record ?? undefined);
-      changes.push(write.record === null ? store.reservations.delete(key) : store.reservations.set(key, write.record));
-      return;
-    case "token":
-      return void changes.push(put(store.tokens, write));
-    case "cluster":
-      changes.push(store.cluster.set(key, write.record));
-      return;
-    case "mark":
-      changes.push(store.marks.set(write.key, write.record));
-      return;
+      return void changes.push(put(store.reservations, write));
     case "event":
       // `keepEvents` writes the events, because their keys contain their number within the entry.
       return;
     default:
-      unreachable(write);
+      changes.push(put<unknown>(store[plainTables[write.table]], write));
   }
 }
+
+/** The tables that have no view. */
+const plainTables = {
+  ...({ worker: "workers", image: "images", network: "networks", project: "projects", token: "tokens" } as const),
+  ...({ credential: "credentials", authority: "authorities", checkpoint: "checkpoints", lease: "leases" } as const),
+  ...({ schedule: "schedules", backup: "backups", cluster: "cluster", mark: "marks", layout: "layout" } as const),
+  ...({ shard: "shards", share: "share", batch: "batches", outcome: "outcomes", lock: "locks" } as const),
+};
 
 /** Returns the trace line for the change of a VM from `before` to `after`, or undefined if there is no step. */
 export function vmChange(before: VmRecord | undefined, after: VmRecord | null, command: string): VmChange | undefined {

@@ -25,6 +25,7 @@ import { volumeWordings } from "./volume-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { projectWordings } from "./project-wording.ts";
 import { treeLimitWordings } from "./tree-limit-wording.ts";
+import { shardWordings } from "./shard-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -39,6 +40,7 @@ const wordings = {
   ...processorWordings,
   ...projectWordings,
   ...treeLimitWordings,
+  ...shardWordings,
 };
 
 /** Wordings of the first release that differ from the present ones, for clusters at level 1. Never change them. */
@@ -79,6 +81,10 @@ type OrPhrase<V> = string extends V ? V | Phrase : V;
  */
 export function phrase<N extends WordingName>(...phrase: readonly [name: N, ...values: ValuesOf<N>]): Phrase {
   return phrase as readonly Value[] as Phrase;
+}
+
+export function isWording(name: unknown): boolean {
+  return typeof name === "string" && Object.hasOwn(wordings, name);
 }
 
 /** Returns the form of a text that rows of a cluster at `level` store. */

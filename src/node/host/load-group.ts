@@ -23,10 +23,8 @@ export async function loadGroup(storage: Storage, group: GroupId): Promise<Loade
   const loader = new StateLoader();
   const passed = makeRoom();
   try {
-    const groups = await storage.load((of, rows) => {
-      if (of === group) loader.addPacked(rows);
-    });
-    return { stored: groups.find((one) => one.group === group), machine: loader.finish() };
+    const [stored] = await storage.load((_, rows) => loader.addPacked(rows), group);
+    return { stored, machine: loader.finish() };
   } finally {
     passed();
   }

@@ -18,6 +18,7 @@ import { refuseOccupied } from "./occupied-worker.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { hasEnoughVoters, setVoters } from "./voter-keeping.ts";
+import { leaveShards } from "./shard-leaving.ts";
 
 export interface MemberChangesOptions {
   readonly self: NodeId;
@@ -56,7 +57,10 @@ export class MemberChanges {
     await requests.linearize(timeoutMs);
     const change = this.#replacement(leaving, entering);
     let begun = isUnderWay(this.#inForce.configuration, change);
-    if (!begun) this.#check(change);
+    if (!begun) {
+      this.#check(change);
+      await leaveShards(this.#options, change.leaving.map(this.#options.resolve), deadline);
+    }
     return this.#until(deadline, async (left) => {
       const { configuration, index } = this.#committed;
       if (isDone(configuration, change)) return { index, complete: true };
@@ -84,6 +88,7 @@ export class MemberChanges {
       });
     }
     refuseOccupied(replica.machine, { id, name });
+    await leaveShards(this.#options, [{ id, name }], deadline);
     if (getWorker(replica.machine, id) !== undefined) {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);

@@ -33,6 +33,7 @@ import { RemovalCheck } from "./removal-check.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
 import type { Security } from "../../transport/security.ts";
+import { addMember } from "./add-member.ts";
 
 /** Identity of this node. */
 export interface Self {
@@ -284,8 +285,7 @@ export class Membership {
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
       await this.#dialBack(joiner);
-      // If two calls run at once, the second finds the member already added.
-      await requests.change({ kind: "add-learner", member: joiner }, timeoutMs).catch(ignore("ALREADY_EXISTS"));
+      await addMember(requests, joiner, timeoutMs);
       await requests.linearize(timeoutMs);
     }
     const { configuration } = committedConfiguration(replica.raft);
@@ -374,12 +374,4 @@ function checkMember(joiner: Member): void {
   if (!/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(joiner.id)) {
     throw new UserError("INVALID_ARGUMENT", "a node id is a UUID");
   }
-}
-
-/** Returns an error handler that ignores errors with these codes. */
-function ignore(...codes: readonly string[]): (error: unknown) => undefined {
-  return (error) => {
-    if (error instanceof UserError && codes.includes(error.code)) return undefined;
-    throw error;
-  };
 }

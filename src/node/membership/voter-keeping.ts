@@ -2,7 +2,7 @@
 
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
-import { type VoterSetting, getWorker, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
+import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
 import { lagOf } from "../../raft/learner-turns.ts";
 import type { NodeId } from "../../raft/message.ts";
@@ -11,7 +11,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange } from "./voter-plan.ts";
+import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "./voter-plan.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };
@@ -22,7 +22,6 @@ export interface VoterKeepingOptions {
 
 const changeWithinMs = 5_000;
 const changeTexts = { promote: "promoted to voter", demote: "made a learner", prefer: "preferred as leader" } as const;
-const zoneLabel = "zone=";
 
 export class VoterKeeping {
   readonly #options: VoterKeepingOptions;
@@ -70,7 +69,7 @@ export class VoterKeeping {
       ...(isLimited ? wantedVoters(machine) : { count: Infinity, isHeld: true }),
       silentMs: (id) => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs),
       hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
-      zoneOf: (id) => getWorker(machine, id)?.worker.labels?.find((label) => label.startsWith(zoneLabel)) ?? "",
+      zoneOf: (id) => zoneOf(machine, id),
     };
     const region = preferredRegionOf(machine);
     const preferred = region === "" ? null : nextPreferred(options, (id) => regionOf(machine, id) === region);

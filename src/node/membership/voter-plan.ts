@@ -5,6 +5,7 @@
 
 import { type Configuration, type Member, isJoint } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
+import type { MachineState } from "../../machine/state/state.ts";
 
 /** What the leader knows of the members. */
 export interface VoterOptions {
@@ -26,7 +27,12 @@ export type VoterChange = { readonly kind: "promote" | "demote" | "prefer"; read
 /** A machine that restarts is back before this. */
 export const replacedAfterMs = 300_000;
 /** A learner is promoted only if it was heard within this time. */
-const heardWithinMs = 5_000;
+export const heardWithinMs = 5_000;
+
+/** Returns the label of the zone; "" for a member without one. */
+export function zoneOf(state: MachineState, id: NodeId): string {
+  return state.workers.get(id)?.labels?.find((label) => label.startsWith("zone=")) ?? "";
+}
 
 /**
  * Returns the next change, or null. A voter is replaced in two steps: the learner begins to vote, then the voter stops.
@@ -63,8 +69,8 @@ const promote = (learner: Member | undefined): VoterChange | null =>
   learner === undefined ? null : { kind: "promote", id: learner.id };
 
 /** Returns how many voters are in the zone of this member. */
-function crowdOf({ configuration: { voters }, zoneOf }: VoterOptions, { id }: Member): number {
-  return voters.filter((voter) => zoneOf(voter.id) === zoneOf(id)).length;
+function crowdOf(options: VoterOptions, { id }: Member): number {
+  return options.configuration.voters.filter((voter) => options.zoneOf(voter.id) === options.zoneOf(id)).length;
 }
 
 /** Returns a learner from the zone with the fewest voters. */

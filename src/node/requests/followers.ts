@@ -20,6 +20,8 @@ export interface FeedPage<Message> {
   /** The page, together with earlier ones, covers all entries up to this index. */
   readonly reached: number;
   readonly more: boolean;
+  /** The feed has ended, without a marker. */
+  readonly isOver?: boolean;
 }
 
 export interface FollowerLimits {
@@ -65,7 +67,12 @@ export class Followers {
    * Streams the messages of `feed` in order, each exactly once. Adds a progress marker when the reader has caught up,
    * and from time to time afterwards.
    */
-  async *read<Message>(feed: Feed<Message>, reading: Reading): AsyncGenerator<Message> {
+  read<Message>(feed: Feed<Message>, reading: Reading): AsyncGenerator<Message> {
+    return this.counted(this.#follow(feed, reading));
+  }
+
+  /** Counts the reader of these messages against the limit. */
+  async *counted<Message>(messages: AsyncIterable<Message>): AsyncGenerator<Message> {
     const { readers } = this.#limits;
     if (this.#readers >= readers) {
       throw new UserError("OVERLOADED", `${readers} readers follow this node already`, {
@@ -74,7 +81,7 @@ export class Followers {
     }
     this.#readers += 1;
     try {
-      yield* this.#follow(feed, reading);
+      yield* messages;
     } finally {
       this.#readers -= 1;
     }
@@ -87,7 +94,8 @@ export class Followers {
     let markedMs = -Infinity;
     while (!signal.aborted) {
       const changes = this.#changes;
-      const { messages, reached, more } = feed.page(cursor);
+      const { messages, reached, more, isOver } = feed.page(cursor);
+      if (isOver === true) return;
       yield* messages;
       cursor = reached;
       const now = this.#clock();

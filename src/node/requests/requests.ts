@@ -6,7 +6,7 @@
 import { UserError } from "../../errors.ts";
 import type { ErrorCode } from "../../errors.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
-import type { Envelope, Reply } from "../../machine/model/commands.ts";
+import type { Envelope, Refusal, Reply } from "../../machine/model/commands.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../replica/traced.ts";
@@ -15,6 +15,7 @@ import type { Attempt, Attempts } from "../../shell/attempts.ts";
 import type { LevelQuestion, LevelRaise } from "../../shell/level-raise.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { Clock } from "../../shell/ports.ts";
+import { groupName } from "../../machine/model/shard-layout.ts";
 
 /** Functions of the daemon that `Requests` needs. */
 export interface RequestsParts {
@@ -283,13 +284,18 @@ export class Requests {
     );
   }
 
+  /** Returns the error for a refused command. */
+  errorOf({ code, message }: Refusal): UserError {
+    return this.#error(code, message);
+  }
+
   /** Creates an error with this node, the group, and the address of the leader. */
   #error(code: ErrorCode, message: string): UserError {
     const { leader } = this.#replica.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
     return new UserError(code, message, {
       node: this.#parts.self,
-      group: this.#group,
+      group: groupName(this.#group),
       ...(address === null ? {} : { leader: address }),
       ...(code === "NO_LEADER" ? { next: "Is a majority of the cluster up? See `blixard cluster status`." } : {}),
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),

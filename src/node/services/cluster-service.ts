@@ -8,6 +8,7 @@ import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
   CallerStatus,
   ClusterStatusResponse,
+  Freshness,
   MachineUse,
   NodeStatusRequest,
   NodeStatusResponse,
@@ -37,6 +38,7 @@ import { groupStatus, treeSizeOf } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
 import type { NetworkHandlers } from "./network-service.ts";
 import { preferLeader } from "./region-service.ts";
+import { shardingOf, type ShardHandlers } from "./shard-service.ts";
 
 export interface ClusterServiceParts extends BackupParts {
   readonly membership: () => Membership;
@@ -58,6 +60,7 @@ export interface ClusterServiceParts extends BackupParts {
 type ClusterHandlers = Omit<
   ServiceHandlers["cluster"],
   | keyof ScheduleHandlers
+  | keyof ShardHandlers
   | keyof UserHandlers
   | keyof ProjectHandlers
   | keyof NetworkHandlers
@@ -107,22 +110,26 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     },
     ...memberChanges(parts),
     ...orders(parts),
-    async clusterStatus({ read }, context) {
-      const freshness = await readAs(parts, read, context);
-      return {
-        freshness,
-        clusterId: clusterId(),
-        epoch: epoch(),
-        group: groupStatus(replica),
-        level: parts.levels.program().level,
-        ...votersOf(parts),
-        checkpoints: listCheckpoints(replica.machine),
-        checkOn: isCheckOn(replica.machine),
-        tree: treeSizeOf(replica.machine),
-      };
-    },
+    clusterStatus: async ({ read }, context) => statusOf(parts, await readAs(parts, read, context)),
+
     ...traceChecks(parts),
     ...clusterStreams(parts),
+  };
+}
+
+function statusOf(parts: ClusterServiceParts, freshness: Init<Freshness>): Init<ClusterStatusResponse> {
+  const { replica, clusterId, epoch } = parts;
+  return {
+    freshness,
+    clusterId: clusterId(),
+    epoch: epoch(),
+    group: groupStatus(replica),
+    level: parts.levels.program().level,
+    ...votersOf(parts),
+    checkpoints: listCheckpoints(replica.machine),
+    checkOn: isCheckOn(replica.machine),
+    tree: treeSizeOf(replica.machine),
+    sharding: shardingOf(replica.machine),
   };
 }
 

@@ -4,8 +4,15 @@ import { unreachable } from "../../assert.ts";
 import { UserError } from "../../errors.ts";
 import { draftPut } from "../../machine/draft-put.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import type { BatchCommand, BatchWritten, KvOperation } from "../../machine/model/commands.ts";
-import { kvGet, kvList } from "../../machine/state/query.ts";
+import type {
+  BatchCommand,
+  BatchWritten,
+  KvOperation,
+  KvWritten,
+  Refusal,
+  Reply,
+} from "../../machine/model/commands.ts";
+import { kvGet } from "../../machine/state/query.ts";
 import type { KvRecord } from "../../machine/model/records.ts";
 import type {
   KvBatchOperation,
@@ -15,6 +22,7 @@ import type {
   KvDeleteRequest,
   KvGetResponse,
   KvWriteResponse,
+  Read,
   RequestId,
   SessionRequest,
 } from "../../transport/messages.generated.ts";
@@ -22,12 +30,14 @@ import type { PutInFrame } from "../../transport/put-frame.ts";
 import type { CallContext, ServiceHandlers, SessionHandler, SessionStream } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { clientIdOf } from "../requests/client-id.ts";
-import type { Answered, Attempt } from "../../shell/attempts.ts";
+import type { Answered } from "../../shell/attempts.ts";
 import { maxMessageBytes } from "../host/concrete.ts";
-import { envelopeOf, hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
+import { envelopeOf, hashedEnvelope, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { watchKeys } from "./watch-service.ts";
-import { freshness, needsLeader } from "./views.ts";
+import { freshness, needsLeader } from "../requests/freshness.ts";
+import { keyHeldBack } from "../../machine/decisions/share.ts";
+import type { KeyEnvelope } from "../shards/key-groups.ts";
 
 const listLimit = 1_000;
 /** Maximum size of a response without its keys. */
@@ -36,13 +46,13 @@ const freshnessBytes = 1_024;
 const sessionTimeoutMs = 10_000;
 
 export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
+  const { keys } = parts.shards;
   const write = async (request: RequestId | null, operation: KvOperation, context: CallContext) => {
     requireCluster(parts);
-    const { index, value } = await parts.requests.execute<{ version: number }>(
-      envelopeOf(request, operation, context.caller),
-      timeoutOf(context),
-    );
-    return { index, version: value.version };
+    const envelope = { ...envelopeOf(request, operation, context.caller), command: operation };
+    const { reply, group } = await keys.submit(envelope, timeoutOf(context));
+    if (!reply.ok) throw group === "meta" ? parts.requests.errorOf(reply) : errorIn(parts, group, reply);
+    return { index: reply.index, version: (reply.value as KvWritten).version };
   };
   return {
     put: ({ request, key, value }, context) => write(request, { kind: "kv-put", key, value }, context),
@@ -51,21 +61,21 @@ export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
     compareAndSwap: (message, context) => write(message.request, swapOf(message), context),
     delete: (message, context) => write(message.request, deletionOf(message), context),
     async get({ key, read }, context) {
-      const fresh = await readAs(parts, read, context);
-      return { freshness: fresh, item: itemOf(kvGet(parts.replica.machine, key), key) };
+      requireCluster(parts);
+      const { item, ...rest } = await keys.get({ key, read }, timeoutOf(context));
+      return { ...rest, item: itemOf(item, key) };
     },
-    async list({ prefix, limit, read, after }, context) {
-      const fresh = await readAs(parts, read, context);
-      const most = limit === 0 ? listLimit : Math.min(limit, listLimit);
-      const { records, more } = kvList(
-        parts.replica.machine,
-        prefix,
-        most,
-        after === "" ? undefined : after,
-        maxMessageBytes - freshnessBytes,
-      );
-      return { freshness: fresh, items: records, truncated: more };
+
+    async list({ limit, ...asked }, context) {
+      requireCluster(parts);
+      const most = {
+        limit: limit === 0 ? listLimit : Math.min(limit, listLimit),
+        bytes: maxMessageBytes - freshnessBytes,
+      };
+      const { records: items, more: truncated, ...rest } = await keys.list({ ...asked, ...most }, timeoutOf(context));
+      return { freshness: rest.freshness, position: rest.position, items, truncated };
     },
+
     batch: (request, context) => writeBatch(parts, request, context),
     watch: (request, context) => watchKeys(parts, request, context),
     session: (stream) => new ProgramSession(parts, stream),
@@ -83,11 +93,11 @@ async function writeBatch(
 ): Promise<Init<KvBatchResponse>> {
   requireCluster(parts);
   const command: BatchCommand = { kind: "kv-batch", operations: asked.operations.map(operationOf) };
-  const reply = await parts.requests.submit(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  const envelope = { ...hashedEnvelope(parts, asked, command, context), command };
+  const { reply, group } = await parts.shards.keys.submit(envelope, timeoutOf(context));
   const { index } = reply;
   if (reply.ok) return { index, results: (reply.value as BatchWritten).items };
-  const { self: node, group } = parts.replica.raft;
-  const refusal = { code: reply.code, message: reply.message, node, group };
+  const refusal = { code: reply.code, message: reply.message, node: parts.replica.raft.self, group };
   return { index, results: reply.items ?? [], refusal };
 }
 
@@ -117,8 +127,12 @@ function swapOf({ key, value, ifVersion, ifValue }: KvCompareAndSwapRequest): Kv
   return { kind: "kv-cas", key, value, ...byVersion, ...(ifValue === null ? {} : { ifValue }) };
 }
 
-function itemOf(record: KvRecord | undefined, key: string): KvRecord {
-  if (record !== undefined) return record;
+function errorIn({ replica }: ServiceParts, group: string, { code, message }: Refusal): UserError {
+  return new UserError(code, message, { node: replica.raft.self, group });
+}
+
+function itemOf(record: KvRecord | null, key: string): KvRecord {
+  if (record !== null) return record;
   throw new UserError("NOT_FOUND", `there is no key ${key}`, { next: "List keys with `blixard kv ls /`." });
 }
 
@@ -145,12 +159,12 @@ class ProgramSession implements SessionHandler {
     if (operation.kind === "open") {
       this.#client = operation.value === "" ? "" : clientIdOf(this.#stream.caller, operation.value);
       this.#clientBytes = Buffer.from(this.#client);
-      this.#stream.respond({
-        sequence,
-        result: { kind: "opened", value: operation.value },
-        appliedIndex: this.#parts.replica.appliedIndex,
-      });
-      return;
+      const { replica, shards } = this.#parts;
+      const opened = (appliedIndex: number): void => {
+        if (!this.#ended)
+          this.#stream.respond({ sequence, result: { kind: "opened", value: operation.value }, appliedIndex });
+      };
+      return shards.keys.isSharded ? void shards.keys.lowestIndex().then(opened) : opened(replica.appliedIndex);
     }
     if (this.#client === "") throw new UserError("INVALID_ARGUMENT", "a session must be opened before it is used");
     switch (operation.kind) {
@@ -167,7 +181,7 @@ class ProgramSession implements SessionHandler {
       case "delete":
         return this.#write(request, deletionOf(operation.value));
       case "get":
-        return this.#read(sequence, operation.value.key, needsLeader(this.#parts.replica, operation.value.read));
+        return this.#read(sequence, operation.value.key, operation.value.read);
     }
   }
 
@@ -177,11 +191,13 @@ class ProgramSession implements SessionHandler {
    * `request`.
    */
   put(put: PutInFrame): void {
-    const { replica, attempts } = this.#parts;
-    const draft = this.#client === "" || replica.raft.role !== "Leader" ? undefined : draftPut(this.#clientBytes, put);
+    const { keys, groups } = this.#parts.shards;
+    const group = keys.isSharded ? keys.localOf(put.bytes.toString("utf8", put.keyAt, put.keyEnd)) : groups.meta;
+    const isLeader = this.#client !== "" && group?.replica.raft.role === "Leader";
+    const draft = isLeader ? draftPut(this.#clientBytes, put) : undefined;
     if (draft === undefined) return this.request(put.request());
     requireCluster(this.#parts);
-    attempts.propose("command", draft, sessionTimeoutMs, this.#ofWrite, put.sequence);
+    group?.attempts.propose("command", draft, sessionTimeoutMs, this.#ofWrite, put.sequence);
   }
 
   ended(): void {
@@ -191,11 +207,9 @@ class ProgramSession implements SessionHandler {
   #write({ sequence, acknowledged, opened }: SessionRequest, command: KvOperation): void {
     const first = { client: this.#client, sequence, acknowledged: Math.max(1, acknowledged), command };
     const envelope = opened === null ? first : { ...first, opened };
-    const { replica, attempts, requests } = this.#parts;
-    if (replica.raft.role === "Leader") {
-      return attempts.propose("command", encodeEnvelope(envelope), sessionTimeoutMs, this.#ofWrite, sequence);
-    }
-    this.#later(sequence, requests.submit(envelope, sessionTimeoutMs));
+    const group = this.#parts.shards.keys.localOf(command.key);
+    if (group?.replica.raft.role !== "Leader") return this.#later(envelope);
+    group.attempts.propose("command", encodeEnvelope(envelope), sessionTimeoutMs, this.#ofWrite, sequence);
   }
 
   /**
@@ -203,21 +217,24 @@ class ProgramSession implements SessionHandler {
    * it must be sent again.
    */
   readonly #ofWrite: Answered = (attempt, sequence, payload) => {
-    if (attempt.kind === "replied") return this.#answer(sequence, attempt);
+    // The key may have moved to another shard, or be locked.
+    if (attempt.kind === "replied" && (attempt.reply.ok || attempt.reply.code !== "CHANGE_PENDING"))
+      return this.#answer(sequence, attempt.reply);
     const envelope = decodeEnvelope(payload);
     // The command has not been validated before. Another node would refuse it for the same reason.
     if ("refused" in envelope) return this.#refuse(sequence, new UserError(envelope.refused, envelope.message));
-    this.#later(sequence, this.#parts.requests.submit(envelope, sessionTimeoutMs));
+    this.#later(envelope as KeyEnvelope);
   };
 
-  #later(sequence: number, reply: ReturnType<ServiceParts["requests"]["submit"]>): void {
-    reply.then(
-      (value) => this.#answer(sequence, { kind: "replied", reply: value }),
+  #later(envelope: KeyEnvelope): void {
+    const { sequence } = envelope;
+    this.#parts.shards.keys.submit(envelope, sessionTimeoutMs).then(
+      ({ reply }) => this.#answer(sequence, reply),
       (error: unknown) => this.#refuse(sequence, error),
     );
   }
 
-  #answer(sequence: number, { reply }: Extract<Attempt, { kind: "replied" }>): void {
+  #answer(sequence: number, reply: Reply): void {
     if (this.#ended) return;
     if (!reply.ok) {
       this.#stream.refuse(sequence, new UserError(reply.code, reply.message));
@@ -234,24 +251,29 @@ class ProgramSession implements SessionHandler {
     this.#stream.refuse(sequence, shown);
   }
 
-  #read(sequence: number, key: string, consistent: boolean): void {
-    const answer = (): void => {
-      if (this.#ended) return;
-      const item = kvGet(this.#parts.replica.machine, key);
-      const value: Init<KvGetResponse> = {
-        freshness: freshness(this.#parts.replica, consistent),
-        ...(item === undefined ? {} : { item }),
-      };
-      this.#stream.respond({ sequence, result: { kind: "get", value } });
-    };
-    if (!consistent) {
-      answer();
-      return;
-    }
-    const { attempts, requests } = this.#parts;
+  /** Answers without a promise if this node has the key. */
+  #read(sequence: number, key: string, read: Read | null): void {
+    const { keys } = this.#parts.shards;
     const slow = (): void => {
-      requests.linearize(sessionTimeoutMs).then(answer, (error: unknown) => this.#refuse(sequence, error));
+      keys.get({ key, read }, sessionTimeoutMs).then(
+        (value) => this.#found(sequence, value),
+        (error: unknown) => this.#refuse(sequence, error),
+      );
     };
+    const group = keys.localOf(key);
+    if (group === undefined) return slow();
+    const { replica, attempts } = group;
+    const consistent = needsLeader(replica, read);
+    const answer = (): void => {
+      const { machine } = replica;
+      if (machine.share.size > 0 && keyHeldBack(machine, key) !== null) return slow();
+      this.#found(sequence, { freshness: freshness(replica, consistent), item: kvGet(machine, key) ?? null });
+    };
+    if (!consistent) return answer();
     attempts.read(sessionTimeoutMs, (attempt) => (attempt.kind === "readable" ? answer() : slow()));
+  }
+
+  #found(sequence: number, value: Init<KvGetResponse>): void {
+    if (!this.#ended) this.#stream.respond({ sequence, result: { kind: "get", value } });
   }
 }

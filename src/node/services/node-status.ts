@@ -19,6 +19,7 @@ import type { Certificates } from "../membership/certificates.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "./views.ts";
+import type { Shards } from "../shards/shards.ts";
 
 export interface StatusParts {
   readonly config: Pick<DaemonConfig, "dataDir">;
@@ -26,6 +27,7 @@ export interface StatusParts {
   readonly address: string;
   readonly uptimeSeconds: number;
   readonly replica: Replica;
+  readonly shards: Shards;
   readonly levels: Levels;
   readonly transport: Pick<PeerTransport, "contact">;
   readonly storage: Storage;
@@ -41,6 +43,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
   const { databaseBytes, walBytes, writeP50Ms, writeP99Ms } = storage.status();
   const group = groupStatus(replica);
   const groupMembers = group.members?.map((member) => ({ ...member, ...transport.contact(member.id ?? "") })) ?? [];
+  const shards = parts.shards.groups.shards.map((shard) => shard.replica);
   return {
     nodeId,
     name,
@@ -54,14 +57,14 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     dataDir: config.dataDir,
     program: levels.program(),
     nextLevel: levels.nextSummary,
-    groups: [{ ...group, members: groupMembers }],
+    groups: [{ ...group, members: groupMembers }, ...shards.map(groupStatus)],
     databaseBytes,
     walBytes,
     writeP50Ms,
     writeP99Ms,
     traceCheck: parts.checkDuty.status,
     certificates: certificatesOf(parts.keys),
-    tree: treeSizeOf(replica.machine),
+    tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     canSign: parts.certificates.canSign,
     drivers: [...probes].map(([name, { available, reason, version: of, accel }]) => {

@@ -14,7 +14,8 @@ import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";
 import type { Followers } from "../requests/followers.ts";
 import type { Requests } from "../requests/requests.ts";
-import { freshness, needsLeader } from "./views.ts";
+import { freshness, needsLeader } from "../requests/freshness.ts";
+import type { Shards } from "../shards/shards.ts";
 
 export interface ServiceParts {
   readonly replica: Replica;
@@ -24,6 +25,7 @@ export interface ServiceParts {
   /** Epoch of the cluster; grows with each recovery from a lost quorum. */
   readonly epoch: () => number;
   readonly followers: Followers;
+  readonly shards: Shards;
 }
 
 /** Time reserved for the response to reach the client before its deadline. */

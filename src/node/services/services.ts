@@ -42,6 +42,7 @@ import type { CopyLinks } from "../worker/copy-links.ts";
 import { networkStatus } from "./network-status.ts";
 import { projectHandlers } from "./project-service.ts";
 import { networkHandlers } from "./network-service.ts";
+import { shardHandlers } from "./shard-service.ts";
 
 export interface DaemonParts extends BackupParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -97,6 +98,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     cluster: {
       ...clusterService(parts),
       ...scheduleHandlers(parts),
+      ...shardHandlers(parts),
       ...userHandlers(parts),
       ...projectHandlers(parts),
       ...networkHandlers(parts),

@@ -18,10 +18,10 @@ import { kindOf } from "../../workload-name.ts";
 import { build, traceBytes } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { CheckDuty } from "../membership/check-duty.ts";
-import { stateInWords } from "./views.ts";
 import type { WaitingVms } from "./waiting-vms.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
-import { lagOf, treeSizeOf } from "./views.ts";
+import { stateInWords, treeSizeOf } from "./views.ts";
+import { lagOf } from "../requests/freshness.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;

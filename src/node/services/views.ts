@@ -26,9 +26,7 @@ import { committedConfiguration } from "../../raft/state.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type {
-  Freshness,
   GroupStatus,
-  Read,
   ReservationView,
   TreeSize,
   VmView,
@@ -42,7 +40,8 @@ import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { secondCopyOf } from "../../machine/state/query.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
-import { monotonicClock } from "../host/concrete.ts";
+import { lagOf } from "../requests/freshness.ts";
+import { groupName } from "../../machine/model/shard-layout.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -69,7 +68,7 @@ export function groupStatus(replica: Replica): Init<GroupStatus> {
   const { configuration, index } = committedConfiguration(raft);
   const all = members(configuration);
   return {
-    group: raft.group,
+    group: groupName(raft.group),
     role: roleOf(raft),
     term: raft.currentTerm,
     leaderId: raft.leader ?? "",
@@ -108,23 +107,10 @@ export function groupStatus(replica: Replica): Init<GroupStatus> {
   };
 }
 
-export function freshness(replica: Replica, consistent: boolean): Init<Freshness> {
-  const { raft, appliedIndex } = replica;
-  return { nodeId: raft.self, appliedIndex, stale: !consistent, lagMs: consistent ? null : lagOf(replica) };
-}
-
-export function lagOf(replica: Replica): number | null {
-  return replica.lagMs(monotonicClock());
-}
-
-/** Returns whether this read must wait for the leader. */
-export function needsLeader(replica: Replica, read: Partial<Read> | null): boolean {
-  const maxAgeMs = read?.maxAgeMs ?? 0;
-  return read?.consistent === true || (maxAgeMs > 0 && (lagOf(replica) ?? Infinity) > maxAgeMs);
-}
-
-export function treeSizeOf(machine: MachineState): TreeSize {
-  return { keys: machine.kv.size, bytes: machine.kv.bytes, limitBytes: treeLimitOf(machine) };
+/** Returns the size of the keys in these groups together, and the limit for each group. */
+export function treeSizeOf(machine: MachineState, ...others: readonly MachineState[]): TreeSize {
+  const sum = (field: "size" | "bytes"): number => others.reduce((all, { kv }) => all + kv[field], machine.kv[field]);
+  return { keys: sum("size"), bytes: sum("bytes"), limitBytes: treeLimitOf(machine) };
 }
 
 export interface Silence {

@@ -10,8 +10,9 @@ import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { inspectRun } from "../host/concrete.ts";
 import { timeoutOf } from "./service-parts.ts";
-import { freshness, vmView, workerNames } from "./views.ts";
+import { vmView, workerNames } from "./views.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { freshness } from "../requests/freshness.ts";
 
 /** Maximum number of events; the latest are returned. */
 const historyLimit = 100;

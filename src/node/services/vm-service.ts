@@ -39,7 +39,7 @@ import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from 
 import type { Asked } from "./service-parts.ts";
 import { slicesOf } from "./slices.ts";
 import type { VmHere } from "../peers.ts";
-import { freshness, type Silence, vmView, workerNames } from "./views.ts";
+import { type Silence, vmView, workerNames } from "./views.ts";
 import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
@@ -49,6 +49,7 @@ import { execOf, typeAt } from "./vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
 import { silences } from "./worker-health.ts";
+import { freshness } from "../requests/freshness.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(

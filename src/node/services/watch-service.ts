@@ -19,10 +19,12 @@ import type { Init } from "../../transport/wire.ts";
 import type { Feed } from "../requests/followers.ts";
 import { requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
+import { monotonicClock } from "../host/concrete.ts";
+import { firstCursors, watchShards } from "../shards/shard-watch.ts";
+import { compacted, compactedChanges, notYet, pageBytes, pageEntries } from "../shards/tree-questions.ts";
 
-/** Limits of a page: entries to search, and approximate size. A slow reader keeps no more than one page in memory. */
-const pageEntries = 1_024;
-const pageBytes = 256 * 1024;
+/** Time for the shards of a watch to answer, before it has begun. */
+const firstAnswerMs = 10_000;
 const eventsPerPage = 256;
 /** Size of the entries that are decoded for one page of events. One entry may be a batch of a thousand keys. */
 const keyEventBytes = 64 * 1024;
@@ -33,21 +35,22 @@ export async function* watchKeys(
   request: KvWatchRequest,
   context: CallContext,
 ): AsyncIterable<Init<KvWatchResponse>> {
-  const { replica } = parts;
-  await checkStart(parts, request.since ?? 0, request.epoch, context);
+  const { replica, shards, followers } = parts;
+  const { keys } = shards;
+  const { prefix, follow, position } = request;
+  const { signal } = context;
+  const isInMeta = (): boolean => !keys.isSharded && position === "";
+  await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
   const place = { epoch: parts.epoch(), nodeId: replica.raft.self };
+  let cursors = isInMeta() ? undefined : firstCursors(replica.machine, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {
     page(after) {
-      const { floor } = replica.history;
-      if (after < floor)
-        throw compacted(
-          parts,
-          "changes",
-          after,
-          floor,
-          "Read the present keys and their index with `blixard kv ls --json`, then watch from that index.",
-        );
-      const { entries, ...rest } = replica.history.after(after, request.prefix, pageEntries, pageBytes);
+      if (keys.isSharded) {
+        cursors = new Map([[0, after]]);
+        return { messages: [], reached: after, more: false, isOver: true };
+      }
+      if (after < replica.history.floor) throw compactedChanges(replica, after);
+      const { entries, ...rest } = replica.history.after(after, prefix, pageEntries, pageBytes);
       return {
         ...rest,
         messages: entries.map(({ index, changes }) => ({ index, changes: changes.map(changeOf), ...place })),
@@ -55,8 +58,13 @@ export async function* watchKeys(
     },
     marker: (index) => ({ index, ...place }),
   };
-  const since = request.since ?? replica.appliedIndex;
-  yield* parts.followers.read(feed, { since, follow: request.follow, signal: context.signal });
+  if (cursors === undefined)
+    yield* followers.read(feed, { since: request.since ?? replica.appliedIndex, follow, signal });
+  if (cursors === undefined) return;
+  const timeoutMs = Math.min(timeoutOf(context), firstAnswerMs);
+  const watch = { keys, meta: () => replica.machine, clock: monotonicClock, prefix, follow, signal, timeoutMs };
+  for await (const watched of followers.counted(watchShards(watch, cursors)))
+    yield { ...watched, changes: watched.changes.map(changeOf), ...place };
 }
 
 function changeOf({ key, record, version }: KeyChange): Init<KvChange> {
@@ -80,7 +88,7 @@ export async function* readEvents(
   const feed: Feed<Init<EventsResponse>> = {
     page(after) {
       const floor = eventFloor(replica.machine);
-      if (after < floor) throw compacted(parts, "events", after, floor, "Older ones were deleted.");
+      if (after < floor) throw compacted(replica, "events", after, floor, "Older ones were deleted.");
       const { events, reached, more } = eventsAfter(replica.machine, after, eventsPerPage);
       const end = more ? reached : Math.max(after, replica.appliedIndex);
       const keys = hasKeys ? keyEventsAfter(replica, after, end, by) : { events: [], reached: end };
@@ -164,9 +172,15 @@ function byEntry(events: readonly ShownEvent[], epoch: number): readonly Init<Ev
 /**
  * Checks the index from which a client wants to read. If this node has not applied the index yet, waits for it. Throws
  * if no node has it, because the entries that follow would not be those that the client expects. The same applies to an
- * index of another epoch.
+ * index of another epoch. `isOfMeta`: whether the index is one of `meta`.
  */
-async function checkStart(parts: ServiceParts, since: number, epoch: number, context: CallContext): Promise<void> {
+async function checkStart(
+  parts: ServiceParts,
+  since: number,
+  epoch: number,
+  context: CallContext,
+  isOfMeta = (): boolean => true,
+): Promise<void> {
   requireCluster(parts);
   const place = { node: parts.replica.raft.self, group: parts.replica.raft.group };
   if (epoch !== 0 && epoch !== parts.epoch()) {
@@ -179,24 +193,7 @@ async function checkStart(parts: ServiceParts, since: number, epoch: number, con
       },
     );
   }
-  if (since <= parts.replica.appliedIndex) return;
-  await parts.requests.linearize(timeoutOf(context));
-  if (since <= parts.replica.appliedIndex) return;
-  throw new UserError(
-    "INVALID_ARGUMENT",
-    `index ${since} does not exist yet: the last one is ${parts.replica.appliedIndex}`,
-    {
-      ...place,
-      next: "Give the index of the last message that you have.",
-    },
-  );
-}
-
-function compacted({ replica }: ServiceParts, what: string, after: number, floor: number, instead: string): UserError {
-  const message = `the ${what} after index ${after} are not all known here any more; the first --since that this node can serve is ${floor}`;
-  return new UserError("COMPACTED", message, {
-    node: replica.raft.self,
-    group: replica.raft.group,
-    next: `Ask another member, or begin with --since ${floor} and miss the earlier ones. ${instead}`,
-  });
+  const isAhead = (): boolean => isOfMeta() && since > parts.replica.appliedIndex;
+  if (isAhead()) await parts.requests.linearize(timeoutOf(context));
+  if (isAhead()) throw notYet(parts.replica, since);
 }

@@ -1,0 +1,60 @@
+/** What follows from the rows of batches over several shards: the next commands, and the reply to the client. */
+
+import { batchKey } from "./model/batch-record.ts";
+import type { BatchRecord, Reply, SpanningCommand } from "./model/commands.ts";
+import { levelOf } from "./model/level.ts";
+import { refusalOf } from "./state/session.ts";
+import { isOver, partsOf, pendingBatches, shareOf, type BatchPart } from "./state/shards.ts";
+import type { MachineState } from "./state/state.ts";
+
+type Finish = Extract<SpanningCommand, { kind: "batch-finish" }>;
+
+/** Returns undefined for a batch that ended so long ago that it is forgotten. */
+export function getBatch(meta: MachineState, id: number): BatchRecord | undefined {
+  return meta.batches.get(batchKey(id)) ?? meta.outcomes.get(batchKey(id));
+}
+
+/**
+ * Returns the undecided batches that began earlier and share a key with this one. It locks nothing until they are
+ * decided. So no two batches wait for each other, and the ids are the order in which each key is written.
+ */
+export function batchesBefore(meta: MachineState, { id, operations }: BatchRecord): readonly number[] {
+  const keys = new Set(operations.map(({ key }) => key));
+  return pendingBatches(meta).filter((other) => {
+    const batch = other < id ? getBatch(meta, other) : undefined;
+    return batch !== undefined && batch.outcome === undefined && batch.operations.some(({ key }) => keys.has(key));
+  });
+}
+
+/** Returns the command that tells one shard the outcome of a decided batch. */
+export function finishOf(meta: MachineState, { id, outcome }: BatchRecord, { operations }: BatchPart): Finish {
+  const pending = pendingBatches(meta).filter((other) => other < id);
+  return { kind: "batch-finish", id, pending, ...(outcome?.is === "committed" ? { operations } : {}) };
+}
+
+/**
+ * Returns, in order, the commands that bring an older state of a shard up to the decisions of `meta`. A lock whose
+ * batch is forgotten is only released.
+ */
+export function missedFinishes(meta: MachineState, state: MachineState): readonly Finish[] {
+  const share = shareOf(state);
+  if (share === undefined) return [];
+  const holders = state.locks.keys().map((key) => state.locks.get(key) ?? 0);
+  const ids = new Set([...pendingBatches(meta), ...meta.outcomes.keys().map(Number), ...holders]);
+  const missed = [...ids].filter((id) => !isOver(share, id)).sort((one, other) => one - other);
+  return missed.flatMap((id): readonly Finish[] => {
+    const batch = getBatch(meta, id);
+    if (batch === undefined) return [{ kind: "batch-finish", id, pending: pendingBatches(meta) }];
+    const part = partsOf(meta, batch.operations).find(({ shard }) => shard === share.shard);
+    return batch.outcome === undefined || part === undefined ? [] : [finishOf(meta, batch, part)];
+  });
+}
+
+/** Returns the reply to the client for an outcome that `meta` has. */
+export function replyOfOutcome(
+  meta: MachineState,
+  outcome: Exclude<NonNullable<BatchRecord["outcome"]>, { is: "answered" }>,
+): Reply {
+  const { index, items } = outcome;
+  return outcome.is === "committed" ? { ok: true, index, value: { items } } : refusalOf(outcome, index, levelOf(meta));
+}

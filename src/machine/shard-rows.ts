@@ -1,0 +1,54 @@
+/** The rows with which a shard is founded: from its parent, or from what is left of it. */
+
+import { parentOf, shardOf, type Layout } from "./model/shard-layout.ts";
+import { shareKey, type ShareRecord } from "./model/shard-record.ts";
+import { sessionRows } from "./state/session.ts";
+import { layoutOf, listShards, shareOf } from "./state/shards.ts";
+import type { MachineState, Store } from "./state/state.ts";
+import { kvCodec } from "./tables/kv-row.ts";
+import type { RowText } from "./tables/row-change.ts";
+
+const inheritedMarks = ["aheadMs", "displacedIndex", "displacedOnceIndex", "level", "timeMs", "treeLimitMib"];
+
+/** Returns the share of the new shard number `count`. `parent` must have given the keys away. */
+export function shareOfChild(parent: MachineState, { count, depth }: Layout): ShareRecord {
+  const { batchesUpTo = 0, pending = [], gave = [] } = shareOf(parent) ?? {};
+  const parted = gave.find(({ shard }) => shard === count)?.index ?? 0;
+  return { shard: count, count, depth, parted, gave: [], dropped: count, batchesUpTo, pending };
+}
+
+/** Returns the share of a lost shard. Its remains may lack the entries that gave keys away, so `meta` decides. */
+export function shareOfRecovered(meta: MachineState, shard: number, remains: MachineState | null): ShareRecord {
+  const layout = layoutOf(meta);
+  const gave = listShards(meta).flatMap(({ shard: child, indexes }) =>
+    parentOf(child) === shard && indexes !== undefined ? [{ shard: child, index: indexes.parted }] : [],
+  );
+  const { batchesUpTo = 0, pending = [] } = (remains && shareOf(remains)) ?? {};
+  return { shard, ...layout, parted: 0, gave, dropped: layout.count, batchesUpTo, pending };
+}
+
+/**
+ * Returns the rows of a shard in order, in portions that take some milliseconds each. Sessions and marks are read at
+ * once. `source` may go on between two portions, if it no longer changes the keys of `share`.
+ */
+export function foundingRows(source: MachineState, share: ShareRecord): Iterable<readonly RowText[]> {
+  const store = source as Store;
+  const isOwn = (key: string): boolean => shardOf(key, share) === share.shard;
+  const first = [...store.cluster.stored()];
+  const last = [
+    ...[...store.locks.stored()].filter(({ key }) => isOwn(key)),
+    ...[...store.marks.stored()].filter(({ key }) => inheritedMarks.includes(key)),
+    ...[...sessionRows(store)].sort((one, other) => (one.key < other.key ? -1 : 1)),
+    { table: "share", key: shareKey, value: JSON.stringify(share) },
+  ];
+  return (function* () {
+    yield first;
+    for (let keys = store.kvKeys.behind(""); keys.length > 0; keys = store.kvKeys.behind(keys.at(-1) ?? "")) {
+      yield keys.filter(isOwn).flatMap((key) => {
+        const record = store.kv.peek(key);
+        return record === undefined ? [] : [{ table: "kv", key, value: kvCodec.encode(record) }];
+      });
+    }
+    yield last;
+  })();
+}

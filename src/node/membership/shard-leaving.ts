@@ -1,0 +1,34 @@
+/** Takes members out of their shards before they leave the cluster (row G4). */
+
+import { UserError } from "../../errors.ts";
+import { shardName } from "../../machine/model/shard-layout.ts";
+import { holdersOf, listShards } from "../../machine/state/shards.ts";
+import type { Member } from "../../raft/configuration.ts";
+import type { Replica } from "../../replica/replica.ts";
+import type { Clock } from "../../shell/ports.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { Requests } from "../requests/requests.ts";
+
+/** Returns when other nodes have taken their places. That goes on from the rows of `meta` if this daemon dies. */
+export async function leaveShards(
+  { replica, requests, clock }: { readonly replica: Replica; readonly requests: Requests; readonly clock: Clock },
+  leaving: readonly Pick<Member, "id" | "name">[],
+  deadline: number,
+): Promise<void> {
+  if (replica.machine.layout.size === 0) return;
+  for (const { id: node } of leaving)
+    await requests.execute(oneTimeEnvelope({ kind: "shard-retire", node, isRetiring: true }), deadline - clock());
+  for (const { id, name } of leaving) {
+    for (; ; await requests.nextChange(deadline - clock())) {
+      const [held] = listShards(replica.machine).filter((shard) => holdersOf(shard).includes(id));
+      if (held === undefined) break;
+      if (clock() < deadline) continue;
+      const group = shardName(held.shard);
+      throw new UserError("TIMEOUT", `${name} is still a member of ${group}; the cluster goes on replacing it there`, {
+        node: id,
+        group,
+        next: `Repeat this command. If ${group} has lost its majority, see \`blixard cluster recover --group ${group}\`.`,
+      });
+    }
+  }
+}

@@ -1,0 +1,192 @@
+/** Founds the shards that `meta` has given to this node: writes the first state to the disk, and leads at once. */
+
+import { randomUUID } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { present } from "../../assert.ts";
+import { UserError } from "../../errors.ts";
+import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
+import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
+import { foundingRows, shareOfChild, shareOfRecovered } from "../../machine/shard-rows.ts";
+import { getShard, listShards, shareOf, wantedLayout } from "../../machine/state/shards.ts";
+import { StateLoader, type MachineState } from "../../machine/state/state.ts";
+import { members } from "../../raft/configuration.ts";
+import type { GroupId } from "../../raft/message.ts";
+import { committedConfiguration } from "../../raft/state.ts";
+import { foundGroup, recoveryGap, recoveryStateOf } from "../../replica/recovery-state.ts";
+import type { Loop } from "../../shell/loop.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { TraceWriter } from "../../trace/writer-contract.ts";
+import { loadGroup } from "../host/load-group.ts";
+import type { Log } from "../host/log.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { Groups } from "./groups.ts";
+import type { ShardCalls } from "./shard-calls.ts";
+
+export interface FounderParts {
+  readonly self: string;
+  readonly groups: Groups;
+  readonly calls: ShardCalls;
+  readonly loop: Loop;
+  readonly storage: Storage;
+  readonly trace: TraceWriter;
+  readonly log: Log;
+  readonly epoch: () => number;
+  /** Called when the new group runs. */
+  readonly founded: () => void;
+}
+
+/** What a shard is founded from. Its log continues after this entry. */
+interface Origin {
+  readonly machine: MachineState;
+  readonly share: ShareRecord;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+}
+
+const stepWithinMs = 5_000;
+const retryMs = 50;
+const pageRows = 4_000;
+
+export class Founder {
+  readonly #parts: FounderParts;
+  #isBusy = false;
+  #isStopped = false;
+  #group: GroupId | null = null;
+
+  constructor(parts: FounderParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the group that is being written, which nobody else may open. */
+  get founding(): GroupId | null {
+    const { self, groups } = this.#parts;
+    if (!this.#isBusy) return null;
+    // The row has the id before the reply does.
+    return (
+      this.#group ?? listShards(groups.meta.replica.machine).find(({ founder }) => founder === self)?.group ?? null
+    );
+  }
+
+  /** Call it periodically, and when `meta` has changed. */
+  maintain(): void {
+    const { self, groups, log } = this.#parts;
+    const record = listShards(groups.meta.replica.machine).find(
+      ({ founder, voters, group }) =>
+        founder === self && voters.length > 0 && (group === null || groups.isUnfounded(group)),
+    );
+    if (this.#isBusy || this.#isStopped || record === undefined) return;
+    this.#isBusy = true;
+    this.#found(record)
+      .catch(async (error: unknown) => {
+        log.warn("the shard is not founded yet", { group: shardName(record.shard), error: String(error) });
+        await groups.meta.requests.nextChange(1_000);
+      })
+      .finally(() => {
+        [this.#isBusy, this.#group] = [false, null];
+      });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** A group is founded once. After a failure or a restart, the founder asks for another id. */
+  async #found({ shard, source }: ShardRecord): Promise<void> {
+    const { self, groups } = this.#parts;
+    const { requests, replica } = groups.meta;
+    const claim = oneTimeEnvelope({ kind: "shard-found", shard, node: self });
+    const { index, value } = await requests.execute<ShardFound>(claim, stepWithinMs);
+    this.#group = value.group;
+    if (replica.appliedIndex < index) await requests.linearize(stepWithinMs);
+    const isWanted = (): boolean => !this.#isStopped && getShard(replica.machine, shard)?.group === value.group;
+    for (; isWanted(); await requests.nextChange(retryMs)) {
+      const origin = await (source === undefined ? this.#fromParent(shard) : this.#fromRemains(shard, source));
+      if (origin !== null) return this.#write(value.group, origin, isWanted);
+    }
+  }
+
+  /** Returns null if the parent has not given the keys away yet. */
+  async #fromParent(shard: number): Promise<Origin | null> {
+    const { groups, calls } = this.#parts;
+    const layout = { count: shard, depth: wantedLayout(groups.meta.replica.machine).depth };
+    const parent = calls.local(parentOf(shard));
+    if (parent === undefined) return null;
+    await parent.requests
+      .submit(oneTimeEnvelope({ kind: "shard-part", ...layout }), stepWithinMs)
+      .catch(() => undefined);
+    const { machine } = parent.replica;
+    if (shareOf(machine)?.gave.some((child) => child.shard === shard) !== true) return null;
+    const { index: lastIndex, term: lastTerm } = parent.replica.appliedState();
+    return { machine, share: shareOfChild(machine, layout), lastIndex, lastTerm };
+  }
+
+  /** Returns null while the lost group still runs here. Without a source, only the settings of `meta` are taken. */
+  async #fromRemains(shard: number, source: GroupId): Promise<Origin | null> {
+    const { groups, storage } = this.#parts;
+    if (groups.get(source) !== undefined) return null;
+    const { machine: meta } = groups.meta.replica;
+    const opened = getShard(meta, shard)?.indexes?.opened ?? 0;
+    if (source === "")
+      return {
+        machine: meta,
+        share: shareOfRecovered(meta, shard, null),
+        lastIndex: opened + recoveryGap,
+        lastTerm: 1,
+      };
+    const { stored, machine: rows } = await loadGroup(storage, source);
+    if (stored === undefined || shareOf(rows) === undefined)
+      throw new UserError(
+        "NOT_FOUND",
+        `this node has nothing of ${source}; repeat \`blixard cluster recover --group\``,
+      );
+    const { machine, lastIndex, lastTerm } = recoveryStateOf(stored, rows);
+    return { machine, share: shareOfRecovered(meta, shard, machine), lastIndex: lastIndex + recoveryGap, lastTerm };
+  }
+
+  /** The trace line is written before the state that it describes. */
+  async #write(group: GroupId, origin: Origin, isWanted: () => boolean): Promise<void> {
+    const { self, groups, storage, trace, loop, epoch, founded } = this.#parts;
+    const token = randomUUID();
+    const machine = await this.#stage(group, token, origin);
+    if (!isWanted()) return;
+    const all = members(committedConfiguration(groups.meta.replica.raft).configuration);
+    const member = present(
+      all.find(({ id }) => id === self),
+      "a founder is a member of the cluster",
+    );
+    const { event, hardState, applied } = foundGroup({ ...origin, machine, currentTerm: 0 }, member, epoch());
+    trace.append(group, event);
+    trace.flush();
+    await storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]);
+    const logStart = { index: applied.index, term: applied.term };
+    const opened = groups.open(group, {
+      stored: { group, hardState, applied, logStart, entries: [], rows: [] },
+      machine,
+    });
+    if (opened === undefined) return;
+    // It is the only voter, so it need not wait for a leader.
+    opened.replica.raft.electionDeadlineMs = 0;
+    loop.handle(group, { kind: "tick" });
+    for (let waits = 0; opened.replica.raft.role !== "Leader" && waits < 20; waits += 1)
+      await opened.requests.nextChange(retryMs);
+    founded();
+  }
+
+  /** Copies the rows in portions, so that the other groups of this node go on. Returns the state of these rows. */
+  async #stage(group: GroupId, token: string, { machine, share }: Origin): Promise<MachineState> {
+    const loader = new StateLoader();
+    let page: { table: string; key: string; value: string }[] = [];
+    let isFirst = true;
+    const flush = async (): Promise<void> => {
+      loader.add(page);
+      await this.#parts.storage.stageSnapshot(group, token, page, isFirst);
+      [page, isFirst] = [[], false];
+    };
+    for (const rows of foundingRows(machine, share)) {
+      for (const { table, key, value } of rows) if (value !== null) page.push({ table, key, value });
+      await (page.length >= pageRows ? flush() : nextTurn());
+    }
+    await flush();
+    return loader.finish();
+  }
+}

@@ -1,0 +1,85 @@
+/** Recovery of one shard that has lost its quorum for good, while the cluster goes on (row O7). */
+
+import { UserError } from "../../errors.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { shardName } from "../../machine/model/shard-layout.ts";
+import type { ShardCommand, ShardRecord } from "../../machine/model/shard-record.ts";
+import { shareOf } from "../../machine/state/shards.ts";
+import { hasQuorum, type Configuration, type Member } from "../../raft/configuration.ts";
+import type { GroupId } from "../../raft/message.ts";
+import { configurationInForce } from "../../raft/state.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { Groups } from "./groups.ts";
+
+/** What one node has of a group. */
+export interface Remains {
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  /** Absent if the group does not run there: the node has left it, or a recovery has begun. */
+  readonly configuration?: Configuration;
+}
+
+export type Survivor = Remains & { readonly node: NodeId; readonly name: string };
+
+/** Returns null if this node has no keys of the group. */
+export async function remainsOf(groups: Groups, storage: Storage, id: GroupId): Promise<Remains | null> {
+  const replica = groups.get(id)?.replica;
+  if (replica !== undefined) {
+    const { lastTerm, lastIndex } = replica.raft.log;
+    const { configuration } = configurationInForce(replica.raft);
+    return shareOf(replica.machine) === undefined ? null : { lastTerm, lastIndex, configuration };
+  }
+  const [stored] = await storage.load(() => {}, id);
+  if (stored === undefined || stored.applied.index === 0) return null;
+  const { term: lastTerm, index: lastIndex } = stored.entries.at(-1) ?? stored.applied;
+  return { lastTerm, lastIndex };
+}
+
+/** Asks all members. Returns those that have something of the shard, the one with the latest log first. */
+export async function survivorsOf(
+  { group, source }: ShardRecord,
+  all: readonly Member[],
+  ask: (member: NodeId, group: GroupId) => Promise<Remains | null>,
+): Promise<readonly Survivor[]> {
+  const id = source || group;
+  if (id === null) return [];
+  const answers = all.map(async ({ id: node, name }) => {
+    const remains = await ask(node, id).catch(() => null);
+    return remains === null ? [] : [{ ...remains, node, name }];
+  });
+  const survivors = (await Promise.all(answers)).flat();
+  return survivors.sort((one, other) => other.lastTerm - one.lastTerm || other.lastIndex - one.lastIndex);
+}
+
+/** Returns the command that recovers the shard. Throws if that is not needed, or would lose more than it must. */
+export function recoveryOf(
+  record: ShardRecord,
+  survivors: readonly Survivor[],
+  self: NodeId,
+  isEmpty: boolean,
+): Extract<ShardCommand, { kind: "shard-recover" }> {
+  const { shard } = record;
+  const group = shardName(shard);
+  const [best] = survivors;
+  const runs = (id: NodeId): boolean => survivors.some(({ node, configuration }) => node === id && configuration);
+  if (record.founder === null && best?.configuration !== undefined && hasQuorum(best.configuration, runs)) {
+    throw new UserError("WRONG_STATE", `a majority of the voters of ${group} answers, so it needs no recovery`, {
+      group,
+      next: "See `blixard cluster health`.",
+    });
+  }
+  if (best === undefined && !isEmpty) {
+    throw new UserError("NOT_FOUND", `no member that answers has keys of ${group}`, {
+      group,
+      next: "Start one of its nodes, or restore a backup. With --empty, the shard begins again without its keys.",
+    });
+  }
+  if (best !== undefined && isEmpty) {
+    throw new UserError("CONFLICT", `${best.name} has keys of ${group}, so it need not begin empty`, {
+      group,
+      next: "Leave out --empty.",
+    });
+  }
+  const lost = record.source || (record.group ?? group);
+  return { kind: "shard-recover", shard, group: lost, founder: best?.node ?? self, isEmpty };
+}

@@ -1,0 +1,134 @@
+/**
+ * A watch of keys that are in shards. It has a cursor in each group that has such keys, and follows the keys when a
+ * group gives them away. A shard continues the indexes of its parent, so inside one directory one index is enough.
+ */
+
+import { UserError } from "../../errors.ts";
+import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/shard-layout.ts";
+import type { KeyChange } from "../../machine/state/history.ts";
+import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import type { Clock } from "../../shell/ports.ts";
+import type { KeyGroups } from "./key-groups.ts";
+import { parsePosition, positionText } from "./position.ts";
+import { takesAll, type TreeAnswer, type TreeQuestion } from "./tree-questions.ts";
+
+/** For each shard, the index after which changes are wanted. Null: from now on. */
+export type Cursors = Map<number, number | null>;
+
+/** The changes of one entry. Without changes it says that all before `position` have been sent. */
+export interface Watched {
+  readonly index: number;
+  readonly position: string;
+  readonly changes: readonly KeyChange[];
+}
+
+export interface ShardWatch {
+  readonly keys: KeyGroups;
+  readonly meta: () => MachineState;
+  readonly clock: Clock;
+  readonly prefix: string;
+  readonly follow: boolean;
+  readonly signal: AbortSignal;
+  /** Time for the first answer of each shard, and for all answers if the watch does not follow. */
+  readonly timeoutMs: number;
+}
+
+type Page = TreeAnswer<Extract<TreeQuestion, { kind: "changes" }>>;
+
+const markerMs = 1_000;
+const markerEntries = 4_096;
+
+/** Returns where a watch begins. Throws if `since` or `position` cannot say that. */
+export function firstCursors(meta: MachineState, prefix: string, since: number | null, position: string): Cursors {
+  const layout = layoutOf(meta);
+  if (position !== "") return parsePosition(position);
+  if (since === null) return new Map(shardsUnder(prefix, layout).map((shard) => [shard, null]));
+  if (wantedLayout(meta).count > 1 && !isInOneDirectory(prefix, layout.depth)) {
+    const message = `the keys under ${JSON.stringify(prefix)} are in several shards, and each has its own indexes`;
+    throw new UserError("INVALID_ARGUMENT", message, {
+      next: "Continue with --position, which every message and `blixard kv ls --json` have. Or watch one directory, with a slash at its end.",
+    });
+  }
+  // A group that had given the keys away by then is not asked.
+  const passed = listShards(meta).filter(
+    ({ shard, indexes }) => indexes !== undefined && indexes.parted <= since && takesAll(shard, prefix, layout.depth),
+  );
+  return new Map([[passed.at(-1)?.shard ?? 0, since]]);
+}
+
+export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGenerator<Watched> {
+  const { clock, follow, signal } = watch;
+  const asked = new Map<number, Promise<readonly [number, Page]>>();
+  /** Shards whose last page was complete, and those that have answered at all. */
+  const [caughtUp, answered] = [new Set<number>(), new Set<number>()];
+  let marked = { position: "", sum: sumOf(cursors), ms: -Infinity };
+  while (!signal.aborted) {
+    for (const [shard, after] of cursors) {
+      if (asked.has(shard) || (caughtUp.has(shard) && !follow)) continue;
+      const page = pageOf(watch, shard, after, caughtUp.has(shard), !answered.has(shard), marked.ms > -Infinity);
+      const named = page.then((value) => [shard, value] as const);
+      // The reader may be gone when it fails.
+      named.catch(() => undefined);
+      asked.set(shard, named);
+    }
+    const [shard, page] = await Promise.race(asked.values());
+    asked.delete(shard);
+    answered.add(shard);
+    const after = cursors.get(shard) ?? null;
+    for (const { index, changes } of page.entries)
+      yield { index, changes, position: positionText(cursors.set(shard, index)) };
+    advance(watch, cursors, shard, after, page);
+    if (page.more) caughtUp.delete(shard);
+    else caughtUp.add(shard);
+    const [position, sum] = [positionText(cursors), sumOf(cursors)];
+    const isCurrent = [...cursors.keys()].every((one) => caughtUp.has(one));
+    const isDue = isCurrent && position !== marked.position && (!follow || clock() - marked.ms >= markerMs);
+    if (isDue || (marked.ms > -Infinity && sum - marked.sum >= markerEntries)) {
+      yield { index: Math.max(...[...cursors.values()].map((index) => index ?? 0)), changes: [], position };
+      marked = { position, sum, ms: clock() };
+    }
+    if (isCurrent && !follow) return;
+  }
+}
+
+const sumOf = (cursors: Cursors): number => [...cursors.values()].reduce<number>((sum, index) => sum + (index ?? 0), 0);
+
+/** Moves the cursor behind a page, and adds cursors for the shards that have taken watched keys by then. */
+function advance(
+  { meta, prefix }: ShardWatch,
+  cursors: Cursors,
+  shard: number,
+  after: number | null,
+  page: Page,
+): void {
+  const { depth } = wantedLayout(meta());
+  cursors.set(shard, page.reached);
+  for (const { shard: child, index } of page.gave) {
+    if (index > page.reached || parentOf(child) !== shard) continue;
+    if (takesAll(child, prefix, depth)) {
+      cursors.delete(shard);
+      cursors.set(child, after === null ? null : Math.max(after, index));
+      return;
+    }
+    if (!isInOneDirectory(prefix, depth) && !cursors.has(child)) cursors.set(child, index);
+  }
+}
+
+/** A watch that has begun waits for a shard as long as it takes. */
+async function pageOf(
+  { keys, meta, prefix, signal, timeoutMs }: ShardWatch,
+  shard: number,
+  cursor: number | null,
+  mayWait: boolean,
+  isFirst: boolean,
+  hasBegun: boolean,
+): Promise<Page> {
+  return keys.persist(hasBegun ? Infinity : timeoutMs, async (leftMs) => {
+    if (signal.aborted) return { entries: [], reached: cursor ?? 0, more: false, gave: [] };
+    const { quiet = 0, opened = 0 } = getShard(meta(), shard)?.indexes ?? {};
+    const after = cursor !== null && cursor >= quiet ? Math.max(cursor, opened) : cursor;
+    const question = { kind: "changes", prefix, after, waitMs: mayWait ? markerMs : 0, isFirst } as const;
+    return keys.calls.attempt(shard, question, Math.min(leftMs, 2 * markerMs));
+  });
+}

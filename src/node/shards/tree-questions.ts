@@ -1,0 +1,230 @@
+/** What a member of a group answers about its keys, to its own daemon and to those that do not have the group. */
+
+import { UserError } from "../../errors.ts";
+import { heldBack } from "../../machine/decisions/batch.ts";
+import type { Envelope, Reply } from "../../machine/model/commands.ts";
+import type { KvRecord } from "../../machine/model/records.ts";
+import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/shard-layout.ts";
+import type { ShareRecord } from "../../machine/model/shard-record.ts";
+import type { HistoryPage } from "../../machine/state/history.ts";
+import { kvGet, kvList, type KvPage } from "../../machine/state/query.ts";
+import { findReply } from "../../machine/state/session.ts";
+import { ownsKey, shareOf } from "../../machine/state/shards.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { textOf } from "../../machine/texts/wording.ts";
+import type { Replica } from "../../replica/replica.ts";
+import type { Freshness, Read } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import { monotonicClock } from "../host/concrete.ts";
+import { freshness, needsLeader } from "../requests/freshness.ts";
+import type { Group } from "./groups.ts";
+
+type Reading = { readonly read: Partial<Read> | null };
+
+export interface Listing extends Reading {
+  readonly prefix: string;
+  readonly limit: number;
+  readonly after: string;
+  readonly bytes: number;
+}
+
+/** For each kind: what is asked, and the answer. */
+interface Questions {
+  submit: [{ readonly envelope: Envelope }, Reply];
+  /** The reply that the session has. */
+  reply: [{ readonly envelope: Envelope }, Reply | null];
+  get: [Reading & { readonly key: string }, { readonly freshness: Init<Freshness>; readonly item: KvRecord | null }];
+  /** The keys that the group has under `layout`. */
+  list: [Listing & { readonly layout: Layout }, KvPage & { readonly freshness: Init<Freshness> }];
+  /** Waits up to `waitMs` for a change. `after` null: from the applied index on. */
+  changes: [
+    { readonly prefix: string; readonly after: number | null; readonly waitMs: number; readonly isFirst: boolean },
+    HistoryPage & { readonly gave: ShareRecord["gave"] },
+  ];
+  /** Nothing but the index that comes with every answer. */
+  index: [object, null];
+}
+
+export type TreeQuestion = { [Kind in keyof Questions]: { readonly kind: Kind } & Questions[Kind][0] }[keyof Questions];
+export type TreeAnswer<Question extends TreeQuestion> = Questions[Question["kind"]][1];
+type Asked<Kind> = Extract<TreeQuestion, { kind: Kind }>;
+
+/** Limits of a page of changes: entries to search, and approximate size. A slow reader keeps one page in memory. */
+export const pageEntries = 1_024;
+export const pageBytes = 256 * 1024;
+
+/**
+ * Answers when the group has applied `atLeast`. Throws `CHANGE_PENDING` if the keys have left the group or stay
+ * locked: then the question must be asked again.
+ */
+export function answerTree(group: Group, question: TreeQuestion, atLeast: number, timeoutMs: number): Promise<unknown> {
+  const deadline = monotonicClock() + timeoutMs;
+  switch (question.kind) {
+    case "submit":
+      return submit(group, question.envelope, deadline);
+    case "reply":
+      return group.requests.linearize(timeoutMs).then(() => {
+        return findReply(group.replica.machine, question.envelope, group.replica.appliedIndex) ?? null;
+      });
+    case "get":
+      return get(group, question, atLeast, deadline);
+    case "list":
+      return list(group, question, atLeast, deadline);
+    case "changes":
+      return changes(group, question, atLeast, deadline);
+    case "index":
+      return Promise.resolve(null);
+  }
+}
+
+const again = ({ id }: Group, why: string): UserError => new UserError("CHANGE_PENDING", why, { group: groupName(id) });
+
+/** Waits until `obstacle` returns null. */
+async function until(group: Group, deadline: number, obstacle: () => string | null): Promise<void> {
+  for (let why = obstacle(); why !== null; why = obstacle()) {
+    if (monotonicClock() >= deadline) throw again(group, why);
+    await group.requests.nextChange(deadline - monotonicClock());
+  }
+}
+
+/** A request that would be held back does not go to the log. */
+async function submit(group: Group, envelope: Envelope, deadline: number): Promise<Reply> {
+  const { replica, requests } = group;
+  const obstacle = (): string | null => {
+    const { machine } = replica;
+    const held = machine.share.size === 0 ? null : heldBack(machine, envelope.command);
+    if (held === null || findReply(machine, envelope, 0) !== undefined) return null;
+    const why = textOf(held.message, Infinity);
+    if (held.message[0] === "key-moved") throw again(group, why);
+    return why;
+  };
+  if (obstacle() !== null) await until(group, deadline, obstacle);
+  const reply = await requests.submit(envelope, deadline - monotonicClock());
+  if (!reply.ok && reply.code === "CHANGE_PENDING") throw again(group, reply.message);
+  return reply;
+}
+
+const lacks =
+  ({ replica }: Group, index: number) =>
+  (): string | null =>
+    replica.appliedIndex < index ? `node ${replica.raft.self} has not applied index ${index} yet` : null;
+
+/**
+ * Waits until the state may be read. A locked key may be written already in the eyes of a reader of another shard.
+ * Only the locks that exist now matter: later ones are of batches that are decided after this read began.
+ */
+async function ready(
+  group: Group,
+  { read }: Reading,
+  atLeast: number,
+  deadline: number,
+  keysIn: (state: MachineState) => readonly string[],
+): Promise<Init<Freshness>> {
+  const { replica, requests } = group;
+  const consistent = needsLeader(replica, read);
+  if (consistent) await requests.linearize(deadline - monotonicClock());
+  if (replica.appliedIndex < atLeast) await until(group, deadline, lacks(group, atLeast));
+  for (const [key, batch] of keysIn(replica.machine).map((key) => [key, replica.machine.locks.get(key)] as const)) {
+    if (batch === undefined) continue;
+    const why = textOf(["key-locked", key, batch], Infinity);
+    await until(group, deadline, () => (replica.machine.locks.get(key) === batch ? why : null));
+  }
+  return { stale: !consistent };
+}
+
+const freshnessOf = (replica: Replica, { stale }: Init<Freshness>): Init<Freshness> => freshness(replica, !stale);
+
+/** Records may decode their fields on demand, which JSON does not do. */
+function plain({ key, value, version, createdIndex, changedIndex }: KvRecord): KvRecord {
+  return { key, value, version, createdIndex, changedIndex };
+}
+
+async function get(group: Group, asked: Asked<"get">, atLeast: number, deadline: number) {
+  const { key } = asked;
+  const read = await ready(group, asked, atLeast, deadline, () => [key]);
+  const { machine } = group.replica;
+  if (!ownsKey(machine, key)) throw again(group, textOf(["key-moved", key], Infinity));
+  const item = kvGet(machine, key);
+  return { freshness: freshnessOf(group.replica, read), item: item === undefined ? null : plain(item) };
+}
+
+async function list(group: Group, asked: Asked<"list">, atLeast: number, deadline: number) {
+  const { prefix, limit, after, bytes, layout } = asked;
+  const lockedIn = ({ locks }: MachineState): readonly string[] => locks.keys().filter((key) => key.startsWith(prefix));
+  const read = await ready(group, asked, atLeast, deadline, lockedIn);
+  const { machine } = group.replica;
+  const share = shareOf(machine);
+  const isNarrow = isInOneDirectory(prefix, share?.depth ?? 1);
+  if (share !== undefined && (isNarrow ? !ownsKey(machine, prefix) : share.count > layout.count))
+    throw again(group, textOf(["key-moved", prefix], Infinity));
+  // The group may still have keys that it has given away.
+  const isOwn = share === undefined || isNarrow ? undefined : (key: string) => shardOf(key, layout) === share.shard;
+  const { records, more } = kvList(machine, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
+  return { freshness: freshnessOf(group.replica, read), records: records.map(plain), more };
+}
+
+async function changes(group: Group, asked: Asked<"changes">, atLeast: number, deadline: number) {
+  const { replica, requests } = group;
+  const { prefix, waitMs, isFirst } = asked;
+  if (asked.after === null) await until(group, deadline, lacks(group, atLeast));
+  let after = asked.after ?? replica.appliedIndex;
+  const hasLeft = (): boolean => leftAt(replica.machine, prefix) <= after;
+  if (isFirst && after > replica.appliedIndex && !hasLeft()) {
+    await requests.linearize(deadline - monotonicClock());
+    if (after > replica.appliedIndex && !hasLeft()) throw notYet(replica, after);
+  }
+  const untilMs = monotonicClock() + waitMs;
+  for (const began = after; ; await requests.nextChange(untilMs - monotonicClock())) {
+    const gave = shareOf(replica.machine)?.gave ?? [];
+    if (hasLeft()) return { entries: [], reached: after, more: false, gave };
+    if (after < replica.history.floor) throw compactedChanges(replica, after);
+    const { entries, reached, more } = replica.history.after(after, prefix, pageEntries, pageBytes);
+    const hasNews = entries.length > 0 || more || gave.some(({ index }) => began < index && index <= reached);
+    if (hasNews || reached - began >= pageEntries || monotonicClock() >= untilMs) {
+      const shown = entries.map(({ index, changes: all }) => ({
+        index,
+        changes: all.map((change) => ({ ...change, record: change.record && plain(change.record) })),
+      }));
+      return { entries: shown, reached, more, gave };
+    }
+    after = reached;
+  }
+}
+
+/** Returns the index at which the group gave away all keys with this prefix; Infinity if it has not. */
+function leftAt(state: MachineState, prefix: string): number {
+  const share = shareOf(state);
+  if (share === undefined) return Infinity;
+  return share.gave.find(({ shard }) => takesAll(shard, prefix, share.depth))?.index ?? Infinity;
+}
+
+/** Returns whether this shard takes all keys with the prefix from its parent. */
+export function takesAll(shard: number, prefix: string, depth: number): boolean {
+  return shard === 1 || (isInOneDirectory(prefix, depth) && shardOf(prefix, { count: shard, depth }) === shard);
+}
+
+const placeOf = ({ raft }: Replica) => ({ node: raft.self, group: groupName(raft.group) });
+
+export function notYet(replica: Replica, since: number): UserError {
+  return new UserError(
+    "INVALID_ARGUMENT",
+    `index ${since} does not exist yet: the last one is ${replica.appliedIndex}`,
+    {
+      ...placeOf(replica),
+      next: "Give the index of the last message that you have.",
+    },
+  );
+}
+
+export function compacted(replica: Replica, what: string, after: number, floor: number, instead: string): UserError {
+  const message = `the ${what} after index ${after} are not all known here any more; the first --since that this node can serve is ${floor}`;
+  return new UserError("COMPACTED", message, {
+    ...placeOf(replica),
+    next: `Ask another member, or begin with --since ${floor} and miss the earlier ones. ${instead}`,
+  });
+}
+
+export function compactedChanges(replica: Replica, after: number): UserError {
+  const instead = "Read the present keys and their index with `blixard kv ls --json`, then watch from that index.";
+  return compacted(replica, "changes", after, replica.history.floor, instead);
+}
