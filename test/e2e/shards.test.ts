@@ -71,8 +71,11 @@ function countEverywhere(prefix: string): () => Promise<readonly number[]> {
 const directoryIn = (shard: number, count: number, name = "d"): string =>
   Array.from({ length: 200 }, (_, at) => `/${name}${at}`).find((one) => shardOf(one, { count, depth: 1 }) === shard)!;
 
-/** A batch whose keys are in one group at first, and in two later. */
-const early = { ...newId(), operations: batchOf({ [`${directoryIn(1, 2)}/x`]: "1", [`${directoryIn(2, 2)}/x`]: "1" }) };
+/** Batches whose keys are in one group at first, `meta` or `shard-1`, and in two later. */
+const early = ["x", "y"].map((name) => ({
+  ...newId(),
+  operations: batchOf({ [`${directoryIn(1, 3)}/${name}`]: "1", [`${directoryIn(2, 3)}/${name}`]: "1" }),
+}));
 
 test("the keys move to one shard while programs write, read and watch at every daemon", async () => {
   const node = cluster.any;
@@ -80,7 +83,7 @@ test("the keys move to one shard while programs write, read and watch at every d
     const pairs = Array.from({ length: 500 }, (_, at) => [`/old${at % 20}/${round}-${at}`, `é ${at}`]);
     await node.ask(({ kv }) => kv.batch({ ...newId(), operations: batchOf(Object.fromEntries(pairs)) }));
   }
-  await node.ask(({ kv }) => kv.batch(early));
+  await node.ask(({ kv }) => kv.batch(early[0]!));
   const id = newId();
   const answer = await put(node, "/once", "1", id);
   const before = await listAll(node, "/old");
@@ -127,6 +130,7 @@ test("without a majority of the shard, VMs can be created, and a write names the
 
 test("a watch of all keys follows two splits by its position, and listings stay whole", async () => {
   const node = cluster.any;
+  await node.ask(({ kv }) => kv.batch(early[1]!));
   const before = await listAll(node, "/old");
   const { position: first, freshness } = await node.ask(({ kv }) => kv.list({ prefix: "/", limit: 1, read }));
   const directory = `${directoryIn(3, 3, "count")}/`;
@@ -182,9 +186,11 @@ test("a batch over shards is written whole or not at all, once", async () => {
     );
     expect(refused.refusal).toMatchObject({ code: "ALREADY_EXISTS", message: expect.stringContaining("2 of 2") });
     expect(refused.results.map(({ outcome }) => outcome)).toEqual(["withheld", "refused"]);
-    expect((await node.ask(({ kv }) => kv.batch(early))).results).toMatchObject([{ version: 1 }, { version: 1 }]);
+    for (const again of early)
+      expect((await node.ask(({ kv }) => kv.batch(again))).results).toMatchObject([{ version: 1 }, { version: 1 }]);
   }
-  for (const key of [a, b, c, `${directoryIn(2, 2)}/x`]) expect((await get(cluster.any, key))?.version).toBe(1);
+  for (const key of [a, b, c, `${directoryIn(2, 3)}/x`, `${directoryIn(2, 3)}/y`])
+    expect((await get(cluster.any, key))?.version).toBe(1);
 });
 
 test("nobody sees half of a batch while the leaders of meta and of the shards are killed", async () => {

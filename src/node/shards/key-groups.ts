@@ -102,8 +102,9 @@ export class KeyGroups {
     const begin: Envelope = { ...envelope, command: { kind: "batch-begin", asked, operations } };
     const begun = await this.calls.attempt(0, { kind: "submit", envelope: begin }, timeoutMs);
     const { id: group, replica, requests } = this.#meta;
-    if (!begun.ok) return { reply: begun, group };
-    const { id } = begun.value as BatchBegun;
+    // Without an id, it is the reply from the time when `meta` had the keys.
+    const { id } = begun.ok ? (begun.value as Partial<BatchBegun>) : {};
+    if (id === undefined) return { reply: begun, group };
     for (; ; await requests.nextChange(deadline - this.#clock())) {
       const batch = getBatch(this.#machine, id);
       const outcome = batch?.outcome;
