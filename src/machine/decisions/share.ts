@@ -61,6 +61,16 @@ export function keyHeldBack(state: MachineState, key: string, holder?: number): 
   return batch === undefined || batch === holder ? null : refuse("CHANGE_PENDING", "key-locked", key, batch);
 }
 
+/**
+ * Returns why the key cannot be read here now, or null. `holder` had locked it when the read could begin. A later lock
+ * is of a batch that is decided after the read began, so it does not matter.
+ */
+export function readHeldBack(state: MachineState, key: string, holder?: number): Refused | null {
+  if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
+  const isLocked = holder !== undefined && state.locks.get(key) === holder;
+  return isLocked ? refuse("CHANGE_PENDING", "key-locked", key, holder) : null;
+}
+
 export function keysHeldBack(
   state: MachineState,
   operations: readonly { readonly key: string }[],

@@ -11,7 +11,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "./voter-plan.ts";
+import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "../../shell/voter-plan.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };

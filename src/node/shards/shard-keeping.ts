@@ -1,29 +1,21 @@
 /** On the leader of a shard: gives it the members and settings that `meta` wants, opens it, and deletes moved keys. */
 
 import { missedFinishes } from "../../machine/batch-steps.ts";
-import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { levelOf } from "../../machine/model/level.ts";
-import type { NodeId } from "../../machine/model/records.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";
-import { layoutOf, shareOf } from "../../machine/state/shards.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import { isVoter, members } from "../../raft/configuration.ts";
-import { lagOf } from "../../raft/learner-turns.ts";
-import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
+import { shareOf } from "../../machine/state/shards.ts";
+import { configurationInForce } from "../../raft/state.ts";
+import { nextKeepingStep, upkeepOf, waitsForAllMs } from "../../shell/keeping-step.ts";
+import type { MemberStep } from "../../shell/member-step.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Log } from "../host/log.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { addMember } from "../membership/add-member.ts";
-import { heardWithinMs } from "../membership/voter-plan.ts";
 import type { Group, Groups } from "./groups.ts";
-import { hasOnlyWanted, nextMemberStep, type MemberStep } from "./member-step.ts";
 
 const stepWithinMs = 5_000;
-/** After this time a majority of the voters is enough to open a shard. */
-const waitsForAllMs = 2_000;
 const foundingPauseMs = 5;
 
 type Step = () => Promise<unknown>;
@@ -80,21 +72,12 @@ export class ShardKeeping {
 
   #forMembers(group: Group, record: ShardRecord, isLate: boolean): Step | null {
     const { meta } = this.#parts.groups;
-    const { raft, appliedIndex } = group.replica;
-    const { configuration, index } = configurationInForce(raft);
-    if (index > raft.commitIndex || raft.log.termAt(appliedIndex) !== raft.currentTerm) return null;
-    const voting = record.voters.filter((id) => isVoter(configuration, id)).length;
-    if (record.founder !== null && (isLate ? 2 * voting > record.voters.length : voting === record.voters.length))
-      return () => this.#open(group, record);
-    const all = members(committedConfiguration(meta.replica.raft).configuration);
-    const step = nextMemberStep({
-      ...{ configuration, wanted: record, self: raft.self },
-      memberOf: (id) => all.find((member) => member.id === id),
-      isHeard: (id: NodeId) => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs) < heardWithinMs,
-      hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
-    });
-    if (step !== null) return () => this.#change(group, record, step);
-    if (record.founder !== null || record.leaving.length === 0 || !hasOnlyWanted(configuration, record)) return null;
+    const { raft } = group.replica;
+    const { index } = configurationInForce(raft);
+    const step = nextKeepingStep(group.replica, meta.replica, record, isLate);
+    if (step === null) return null;
+    if (step.kind === "open") return () => this.#open(group, record);
+    if (step.kind !== "settle") return () => this.#change(group, record, step);
     return async () => {
       // A leader that was deposed may not know the latest configuration.
       await group.requests.linearize(stepWithinMs);
@@ -140,15 +123,4 @@ export class ShardKeeping {
     const reply = await promiseOf(session.submit(command, stepWithinMs));
     if (!reply.ok) throw new Error(reply.message);
   }
-}
-
-/** Returns the next command that makes a group follow `meta`, or null. */
-export function upkeepOf(meta: MachineState, state: MachineState): Command | null {
-  const share = shareOf(state);
-  if (share === undefined) return null;
-  // All members support a level of `meta`.
-  if (levelOf(state) < levelOf(meta)) return { kind: "cluster-level", level: levelOf(state) + 1 };
-  if (treeLimitOf(state) !== treeLimitOf(meta)) return { kind: "tree-limit", limitMib: treeLimitOf(meta) / 2 ** 20 };
-  const count = Math.min(share.count, layoutOf(meta).count);
-  return count > share.dropped ? { kind: "shard-drop", count } : null;
 }

@@ -9,7 +9,7 @@ import { committedConfiguration } from "../../raft/state.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Group } from "./groups.ts";
-import { nextShardCommand } from "./shard-plan.ts";
+import { nextShardCommand } from "../../shell/shard-plan.ts";
 
 const submitWithinMs = 5_000;
 /** A member that is still there so long after it left its shards was not removed, and may join shards again. */

@@ -2,6 +2,7 @@
 
 import { UserError } from "../../errors.ts";
 import { heldBack } from "../../machine/decisions/batch.ts";
+import { readHeldBack } from "../../machine/decisions/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { KvRecord } from "../../machine/model/records.ts";
 import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/shard-layout.ts";
@@ -127,7 +128,8 @@ async function ready(
   for (const [key, batch] of keysIn(replica.machine).map((key) => [key, replica.machine.locks.get(key)] as const)) {
     if (batch === undefined) continue;
     const why = textOf(["key-locked", key, batch], Infinity);
-    await until(group, deadline, () => (replica.machine.locks.get(key) === batch ? why : null));
+    const isLocked = (): boolean => readHeldBack(replica.machine, key, batch)?.message[0] === "key-locked";
+    await until(group, deadline, () => (isLocked() ? why : null));
   }
   return { stale: !consistent };
 }
@@ -143,7 +145,8 @@ async function get(group: Group, asked: Asked<"get">, atLeast: number, deadline:
   const { key } = asked;
   const read = await ready(group, asked, atLeast, deadline, () => [key]);
   const { machine } = group.replica;
-  if (!ownsKey(machine, key)) throw again(group, textOf(["key-moved", key], Infinity));
+  const moved = readHeldBack(machine, key);
+  if (moved !== null) throw again(group, textOf(moved.message, Infinity));
   const item = kvGet(machine, key);
   return { freshness: freshnessOf(group.replica, read), item: item === undefined ? null : plain(item) };
 }

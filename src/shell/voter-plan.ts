@@ -3,9 +3,9 @@
  * other members are learners, and take the place of voters that fail.
  */
 
-import { type Configuration, type Member, isJoint } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/message.ts";
-import type { MachineState } from "../../machine/state/state.ts";
+import { type Configuration, type Member, isJoint } from "../raft/configuration.ts";
+import type { NodeId } from "../raft/message.ts";
+import type { MachineState } from "../machine/state/state.ts";
 
 /** What the leader knows of the members. */
 export interface VoterOptions {

@@ -1,14 +1,14 @@
 /** What the leader of `meta` does next for its shards: founds them, and chooses their members and leaders (row G4). */
 
-import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
-import type { NodeId } from "../../machine/model/records.ts";
-import { parentOf } from "../../machine/model/shard-layout.ts";
-import type { ShardCommand, ShardMembers, ShardRecord } from "../../machine/model/shard-record.ts";
-import { wantedVoters } from "../../machine/state/query.ts";
-import { getShard, listShards, wantedLayout } from "../../machine/state/shards.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import { isVoter, members, type Configuration } from "../../raft/configuration.ts";
-import { heardWithinMs, replacedAfterMs, zoneOf } from "../membership/voter-plan.ts";
+import { preferredRegionOf, regionOf } from "../machine/decisions/region.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import { parentOf } from "../machine/model/shard-layout.ts";
+import type { ShardCommand, ShardMembers, ShardRecord } from "../machine/model/shard-record.ts";
+import { wantedVoters } from "../machine/state/query.ts";
+import { getShard, listShards, wantedLayout } from "../machine/state/shards.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import { isVoter, members, type Configuration } from "../raft/configuration.ts";
+import { heardWithinMs, replacedAfterMs, zoneOf } from "./voter-plan.ts";
 
 /** What the leader knows. */
 export interface ClusterView {

@@ -1,15 +1,10 @@
-/** Which members vote (`src/node/membership/voter-plan.ts`). Members have names such as `a1`: the first letter is the zone. */
+/** Which members vote (`src/shell/voter-plan.ts`). Members have names such as `a1`: the first letter is the zone. */
 
 import { expect, test } from "vitest";
-import {
-  type VoterOptions,
-  nextPreferred,
-  nextVoterChange,
-  replacedAfterMs,
-} from "../../../../src/node/membership/voter-plan.ts";
-import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
-import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
-import { seededRandom } from "../../../../src/raft/random.ts";
+import { type VoterOptions, nextPreferred, nextVoterChange, replacedAfterMs } from "../../../src/shell/voter-plan.ts";
+import type { Configuration, Member } from "../../../src/raft/configuration.ts";
+import { nextConfiguration } from "../../../src/raft/next-configuration.ts";
+import { seededRandom } from "../../../src/raft/random.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 const listOf = (ids: string): readonly Member[] => ids.split(" ").filter(Boolean).map(member);
