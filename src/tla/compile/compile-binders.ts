@@ -1,5 +1,6 @@
 import { countCaptured } from "./captured.ts";
 import { compileBounds, compilePattern, inOrder, someBinding, someInOneSet, type CompiledBound } from "./bounds.ts";
+import { compileChoice } from "./compile-choice.ts";
 import { asSet, compileExpression, placed, truth } from "./compile.ts";
 import { located, TlaError } from "../values/fault.ts";
 import { FiniteSet, FiniteSetBuilder } from "../values/finite-set.ts";
@@ -42,14 +43,14 @@ export function compileChoose(node: Kind<"choose">, scope: Scope): Code {
   const set = compileExpression(bound.set, scope);
   const bind = compilePattern(bound, inside);
   const body = compileExpression(node.body, inside);
-  return (frame) => {
+  return compileChoice(node, scope, set, (frame) => {
     const from = asSet(set(frame), bound.set.at);
     for (const element of inOrder(from, node.at)) {
       bind(frame, element);
       if (truth(body(frame), node.body.at)) return element;
     }
     throw new TlaError(`CHOOSE finds no such element in ${printShort(from)}`, node.at);
-  };
+  });
 }
 
 const partOfVast = "a part of a set without enumeration";

@@ -1,4 +1,5 @@
 import { resolve, type Apply } from "./compile-apply.ts";
+import { compileFold } from "./compile-fold.ts";
 import { compileExpression } from "./compile.ts";
 import { TlaError } from "../values/fault.ts";
 import { primesParameter } from "./mentions.ts";
@@ -22,7 +23,7 @@ export function operatorCode(operator: Operator): CompiledOperator {
   const before = compilation.dependencies;
   compilation.dependencies = operator.dependencies;
   try {
-    compiled.body = compileExpression(definition.body, scope);
+    compiled.body = compileFold(operator, scope, compileExpression(definition.body, scope));
   } catch (error) {
     delete operator.compiled;
     throw error;

@@ -100,3 +100,13 @@ function visitBound(
   for (const bound of bounds) visit(bound.set, none);
   visit(body, namesOf(bounds));
 }
+
+/** Returns the name that `node` is, or undefined if it is any other expression. */
+export function nameOf(node: Expression | undefined): string | undefined {
+  return node?.kind === "apply" && node.path.length === 0 && node.args.length === 0 ? node.name : undefined;
+}
+
+/** Returns the arguments if `node` applies this operator, and otherwise none. */
+export function argumentsOf(node: Expression | undefined, operator: string): readonly Expression[] {
+  return node?.kind === "apply" && node.path.length === 0 && node.name === operator ? node.args : [];
+}

@@ -121,3 +121,26 @@ export function visitEntries(node: TrieNode | undefined, visit: (entry: Entry) =
   else if (node instanceof Clash) node.entries.forEach(visit);
   else for (const child of node.slots) visitEntries(child, visit);
 }
+
+/** Branches with the same mark have equal entries. A mark refers to no branch, so it keeps none alive. */
+const marks = new WeakMap<Branch, object>();
+
+/**
+ * Whether two maps have equal entries. Their shape depends only on the hashes of their keys. Later versions share most
+ * branches with these, so their comparison visits only the changed ones.
+ */
+export function sameEntries(a: TrieNode | undefined, b: TrieNode | undefined): boolean {
+  if (a === b) return true;
+  if (a instanceof Entry) return b instanceof Entry && equal(a.key, b.key) && equal(a.value, b.value);
+  if (a instanceof Clash) {
+    const isInOther = (entry: Entry): boolean => sameEntries(entry, find(b, entry.hash, entry.key));
+    return b instanceof Clash && a.entries.length === b.entries.length && a.entries.every(isInOther);
+  }
+  if (a === undefined || !(b instanceof Branch) || a.bitmap !== b.bitmap) return false;
+  const mark = marks.get(a);
+  if (mark !== undefined && mark === marks.get(b)) return true;
+  if (!a.slots.every((child, index) => sameEntries(child, b.slots[index]))) return false;
+  const common = mark ?? marks.get(b) ?? {};
+  marks.set(a, common).set(b, common);
+  return true;
+}

@@ -1,6 +1,6 @@
 import { compare, equal, hashOf, sameImages } from "./equality.ts";
 import { FiniteSet } from "./finite-set.ts";
-import { Entry, find, insert, visitEntries, type TrieNode } from "./hash-trie.ts";
+import { Entry, find, insert, sameEntries, visitEntries, type TrieNode } from "./hash-trie.ts";
 import { hashPair, interned } from "./hashing.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, SetValue, type Value } from "./value-kinds.ts";
@@ -173,7 +173,7 @@ class LargeFunction extends FunctionValue {
   }
 
   override matches(other: FunctionValue): boolean {
-    return sameImages(this, other);
+    return other instanceof LargeFunction ? sameEntries(this.trie, other.trie) : sameImages(this, other);
   }
 
   override domain(): SetValue {

@@ -25,6 +25,8 @@ const linesAfter = 6;
 const linesBetweenLooks = 64;
 /** Maximum time between pauses, in which the event loop can handle other events, such as signals. */
 const msBetweenPauses = 50;
+/** A pass with many VMs can take minutes, in which the last state would say that the check is not behind. */
+const msBetweenStates = 2_000;
 const defaultCheckpointEveryMs = 600_000;
 /** Recording a checkpoint in the cluster causes new lines. Without this limit, an idle cluster would write on. */
 const fewestLinesBetweenCheckpoints = 256;
@@ -43,7 +45,7 @@ export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgre
   readonly once?: boolean;
   /** Ends the check. */
   readonly signal: AbortSignal;
-  /** Called after each pass over the files. */
+  /** Called after each pass over the files, and during a long one. */
   readonly onState?: (state: FollowState) => void;
   /**
    * Time for which a line waits for lines of other nodes. Then they count as missing, which ends the check. With a
@@ -247,13 +249,18 @@ class Follower {
   }
 
   async #checkLines(): Promise<Verdict | undefined> {
-    const { signal, workShare = 1 } = this.#options;
+    const { signal, onState, workShare = 1 } = this.#options;
     let pausedMs = performance.now();
+    let reportedMs = pausedMs;
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       if (this.#waitsForTraces(placed)) return undefined;
       const refusal = this.#take(placed);
       if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal);
       if (this.#progress % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
+      if (performance.now() - reportedMs >= msBetweenStates) {
+        onState?.(this.state());
+        reportedMs = performance.now();
+      }
       if (workShare < 1) await this.#rest((performance.now() - pausedMs) * (1 / workShare - 1));
       else await new Promise((resolve) => setImmediate(resolve));
       if (signal.aborted) return undefined;

@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { latestCheckpoint, writeCheckpoint } from "../../../../src/verify/checkpoint.ts";
 import { Continuation } from "../../../../src/verify/continuation.ts";
 import { ownSpecDirectory } from "../../../../src/verify/load-specification.ts";
@@ -39,6 +39,17 @@ test.each([1, 2, 3])("a correct run is accepted while it is written (seed %i)", 
   await writing;
   expect(verdict).toMatchObject({ kind: "accepted", steps });
   expect(state).toMatchObject({ steps, absent: [], missing: null });
+});
+
+test("a follower says during a long pass how far it is behind", async () => {
+  await writeSlowly(sample, directory, { seed: 1 });
+  let nowMs = performance.now();
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 500));
+  onTestFinished(() => clock.mockRestore());
+  const stop = new AbortController();
+  const { state } = await following(() => false, { signal: stop.signal, onState: () => stop.abort() });
+  expect(state.steps).toBeLessThan(steps / 2);
+  expect(state.behindMs).toBeGreaterThan(2_000);
 });
 
 test("the next follower continues at the checkpoint of the last one, while the nodes write", async () => {

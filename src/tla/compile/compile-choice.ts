@@ -1,0 +1,76 @@
+/** Two usual forms of CHOOSE, for which a search takes quadratic time. They have the results of the search. */
+
+import { compileExpression } from "./compile.ts";
+import type { Code } from "./registers.ts";
+import type { Scope } from "./scope.ts";
+import type { Bound, Expression } from "../parse/syntax.ts";
+import { argumentsOf, nameOf } from "../parse/walk.ts";
+import { FiniteSet, Interval } from "../values/finite-set.ts";
+import { Sequence } from "../values/sequence.ts";
+import { FunctionValue, type Value } from "../values/value-kinds.ts";
+
+type Choose = Extract<Expression, { kind: "choose" }>;
+
+/** Smaller sets are searched. */
+const fewestElements = 32;
+
+/** `set` is the compiled set of the CHOOSE, and `search` all of it. The search also makes all errors. */
+export function compileChoice(node: Choose, scope: Scope, set: Code, search: Code): Code {
+  if (node.bound?.tuple !== false) return search;
+  // The search evaluates the set a second time, which is cheap only for a name or an interval.
+  if (nameOf(node.bound.set) !== undefined && isMaximum(node, scope)) return compileMaximum(set, search);
+  return argumentsOf(node.bound.set, "..").length === 2 ? compileLookup(node, scope, set, search) : search;
+}
+
+/** `CHOOSE x \in S : \A y \in S : y <= x`, or with `x >= y`. */
+function isMaximum({ bound, body }: Choose, scope: Scope): boolean {
+  if (body.kind !== "quantifier" || !body.every || body.bounds.length !== 1) return false;
+  const [{ names, tuple, set }] = body.bounds as [Bound];
+  const [x, y, all] = [bound?.names[0], names[0], nameOf(bound?.set)];
+  const compares = (operator: string, ...wanted: readonly unknown[]): boolean =>
+    scope.lookup(operator)?.kind === "builtin" &&
+    argumentsOf(body.body, operator).filter((arg, at) => nameOf(arg) === wanted[at]).length === 2;
+  if (tuple || nameOf(set) !== all || new Set([x, y, all]).size < 3) return false;
+  return compares("\\leq", y, x) || compares("\\geq", x, y);
+}
+
+function compileMaximum(set: Code, search: Code): Code {
+  return (frame) => {
+    const from = set(frame);
+    if (!(from instanceof FiniteSet) || from.size < fewestElements) return search(frame);
+    const all = from.unordered();
+    return all.every((one) => typeof one === "number") ? all.reduce((a, b) => Math.max(a, b)) : search(frame);
+  };
+}
+
+/** `CHOOSE k \in 1..Len(s) : s[k].field = text`. All lookups in one sequence share an index. */
+function compileLookup({ bound, body }: Choose, scope: Scope, set: Code, search: Code): Code {
+  const [left, right] = argumentsOf(body, "=");
+  if (bound === null || left?.kind !== "field" || left.record.kind !== "call") return search;
+  const { fn, args } = left.record;
+  const isOtherName = (node: Expression): boolean => ![undefined, bound.names[0]].includes(nameOf(node));
+  if (args.length !== 1 || nameOf(args[0]) !== bound.names[0]) return search;
+  if (right === undefined || !isOtherName(fn) || !isOtherName(right)) return search;
+  const [records, wanted] = [compileExpression(fn, scope), compileExpression(right, scope)];
+  const indexes = new WeakMap<Sequence, ReadonlyMap<Value, number>>();
+  return (frame) => {
+    const from = set(frame);
+    if (!(from instanceof Interval) || from.low !== 1 || from.high < fewestElements) return search(frame);
+    const sequence = records(frame);
+    if (!(sequence instanceof Sequence) || sequence.size !== from.high) return search(frame);
+    if (!indexes.has(sequence)) indexes.set(sequence, firstPlaces(sequence, left.name));
+    return indexes.get(sequence)?.get(wanted(frame)) ?? search(frame);
+  };
+}
+
+/** The index ends before the first element that has no text in this field. */
+function firstPlaces(sequence: Sequence, field: string): ReadonlyMap<Value, number> {
+  const places = new Map<Value, number>();
+  for (let place = 1; place <= sequence.size; place++) {
+    const record = sequence.get(place);
+    const text = record instanceof FunctionValue ? record.get(field) : undefined;
+    if (typeof text !== "string") break;
+    if (!places.has(text)) places.set(text, place);
+  }
+  return places;
+}
