@@ -82,7 +82,7 @@ function mtuFindings(ways: readonly Way[], { isEncrypted }: Tunnel): readonly Ne
       return [{ ...pair, kind: "small-mtu", text, next: `${raise}, or give their network devices the true one.` }];
     }
     if (pathMtu === 0 || pathMtu >= overlayMtu) return [];
-    const text = `${way}: the MTU is small: guests are told by ICMP to send at most ${pathMtu} bytes`;
+    const text = `${way}: the MTU is small: ICMP messages limit the packets of guests to ${pathMtu} bytes`;
     return [{ ...pair, kind: "reduced-mtu", text, next: `${raise} if guests ignore ICMP.` }];
   });
 }

@@ -125,7 +125,8 @@ export function vmChanged(name: string, done: string, { vm, index }: VmResponse)
     json: { name, index, vm: vm === null ? null : vmJson(vm) },
     text: () => {
       if (vm === null) return `VM ${name} ${done}`;
-      return `VM ${name} ${done} ${done === "has moved" ? "to" : "on"} ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
+      const where = done.startsWith("has moved") ? "to" : done.startsWith("is to move") ? "from" : "on";
+      return `VM ${name} ${done} ${where} ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
     },
   };
 }

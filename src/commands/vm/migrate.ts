@@ -34,7 +34,7 @@ export default class VmMigrate extends DaemonCommand {
       const seen = wait ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed) : changed;
       return this.print(
         flags,
-        vmChanged(name, wait ? "runs after its move, with its memory" : "is to move with its memory", seen),
+        vmChanged(name, wait ? "has moved with its memory" : "is to move with its memory", seen),
       );
     }
     if (!wait) return this.print(flags, vmChanged(name, "is to move", changed));
@@ -43,6 +43,6 @@ export default class VmMigrate extends DaemonCommand {
       return this.print(flags, vmChanged(name, "has moved", await awaitStoppedMove(waiting, name, changed)));
     const seen = await awaitVm(waiting, name, "running");
     await requireMoved(daemon, name, changed, seen);
-    await this.print(flags, vmChanged(name, "runs after its move", seen));
+    await this.print(flags, vmChanged(name, "has moved", seen));
   }
 }

@@ -97,21 +97,21 @@ test("a user logs in on a second machine with another token", async () => {
   });
 });
 
-test("the connections of a removed user end within a second, and new ones are refused", async () => {
+test("the connections of a removed user end with the removal, and new ones are refused", async () => {
   await login("dora", "viewer");
   const { security } = await readContext("dora");
   const connection = connectClient(daemon.address, { timeoutMs: 5_000, security });
   onTestFinished(() => connection.close());
   const events = connection.cluster.events({ since: 0, follow: true })[Symbol.asyncIterator]();
   await events.next();
-  const ended = (async () => {
+  let failure: unknown;
+  void (async () => {
     while ((await events.next()).done !== true);
-  })();
-  ended.catch(() => undefined);
+  })().catch((error: unknown) => (failure = error));
   await admin("user", "remove", "dora", "--yes");
-  const startMs = performance.now();
-  await expect(ended).rejects.toThrow();
-  expect(performance.now() - startMs).toBeLessThan(1_000);
+  // The daemon has closed the connection before its answer. During one more request, this process reads that end.
+  await admin("user", "list");
+  expect(failure).toBeInstanceOf(Error);
   const refused = await refusal("vm", "list", "--context", "dora");
   expect(refused).toContain("n1 does not know you: no user dora has this key");
   expect(refused).toContain("blixard login");
