@@ -35,6 +35,7 @@ const sharedFiles = [
   "holes.ts",
   "interval-map.ts",
   "ip-address.ts",
+  "lane-drawing.ts",
   "loopback-address.ts",
   "nic.ts",
   "own-directory.ts",

@@ -1,5 +1,7 @@
 /** What the server sends to the browser. The server makes all texts about the cluster; the page only arranges them. */
 
+import type { Mark, Stretch } from "../lane-drawing.ts";
+
 /** A text as parts, so that no text of a user is ever parsed as markup. The browser shows times in its own zone. */
 export type Sentence = readonly (string | { readonly bold: string } | { readonly timeMs: number })[];
 
@@ -81,6 +83,8 @@ export interface WorkerRow {
   readonly isSilent: boolean;
   /** The VMs that no lease ends. */
   readonly bound: string;
+  /** Why the cluster would refuse the statement that it is off; empty if it would not. */
+  readonly offRefusal: string;
 }
 
 export interface Paging {
@@ -175,30 +179,16 @@ export interface TimelinePage {
   readonly timeline: Timeline;
 }
 
-/** A lane, and the rows from one to another. */
-export interface Stretch {
-  readonly lane: number;
-  readonly from: number;
-  readonly to: number;
-  readonly kind: "runs" | "maybe" | "leads" | "silent";
-}
-
 export interface Timeline {
   readonly lanes: readonly string[];
   readonly rows: readonly Step[];
   readonly stretches: readonly Stretch[];
 }
 
-export interface Step {
+export interface Step extends Mark {
   /** Stays the same while rows come and go. */
   readonly id: string;
   readonly text: Sentence;
-  readonly lane?: number | undefined;
-  /** The lanes of the nodes that have stored the entry before it was decided. */
-  readonly stored?: readonly number[] | undefined;
-  /** The row that has sent the message. */
-  readonly sender?: number | undefined;
-  readonly isBad?: boolean | undefined;
   /** The first row without a verdict. */
   readonly beginsUnchecked?: boolean | undefined;
   readonly timeMs?: number | undefined;

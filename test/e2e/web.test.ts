@@ -4,8 +4,10 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import type { Update } from "../../src/web/page-data.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { echoDisk } from "./boot-disk.ts";
 import {
@@ -21,13 +23,14 @@ import {
 import type { Cluster } from "./cluster.ts";
 import { atThisPace, eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
+import { killIfThere } from "./own-processes.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
-// The check on n3 reads all lines before the 10,000 VMs are created.
+// The check on n3 reads the lines while the tests run.
 run.isVerified = false;
 const noBrowser = missingProgram("chromium");
 if (noBrowser !== null) process.stdout.write(`the web page is not tested in a browser: ${noBrowser}\n`);
@@ -304,6 +307,8 @@ async function manageVm(tab: Tab, name: string): Promise<void> {
 
   await tab.press("Stop");
   await tab.sees("stopped on n2", ".lead");
+  await tab.sees(`${name} has ended on n2: it was asked to stop`, ".timeline li");
+  await tab.sees("by a local admin", ".timeline li");
   // The last output stays.
   await tab.page.frameLocator("iframe").getByText("blixard-guest: ready").waitFor();
   await tab.press("Start");
@@ -370,7 +375,7 @@ async function useGuest(tab: Tab, word: string): Promise<void> {
   await tab.press("Type");
   await hasFocus();
   // These keys mean something outside of the console.
-  await keyboard.type(`c/?${word}\n`);
+  await keyboard.type(`\nc/?${word}\n`);
   await guest.getByText(`c/?${word}`).waitFor();
   await keyboard.press("Control+Shift+Escape");
   await tab.page.locator("button:focus").waitFor();
@@ -417,7 +422,7 @@ async function useGuest(tab: Tab, word: string): Promise<void> {
 
 async function seeRoom(tab: Tab): Promise<void> {
   await tab.press("Overview", "link");
-  await tab.sees(/^n1healthydbmail13 GiB/, "tr");
+  await tab.sees(/^n1healthydbmaildb, mail13 GiB/, "tr");
   expect(await tab.page.getByRole("link", { name: "db: 2 GiB" }).getAttribute("style")).toContain("12.5%");
   expect(await tab.overflow()).toBe(0);
 }
@@ -434,8 +439,52 @@ test.skipIf(noBrowser !== null).each(looks)(
     await tab.sees(/markup\s*completed/, "tr");
     for (const key of ["j", "Enter"]) await tab.page.keyboard.press(key);
     await tab.page.frameLocator("iframe").getByText("<script>alert(1)</script>").waitFor();
+    await tab.sees(`echo '${markup}'`, "dd");
   },
 );
+
+test.skipIf(noBrowser !== null || !hasQemu)("a VM pauses, and moves with its memory, and has one bar", async () => {
+  await createVm("hopper", n3, "--memory", "64", "--image", "echo");
+  const tab = await open(looks[0]!, web.url.replace("/#", "/vms/hopper#"));
+  for (const [button, state] of [
+    ["Pause", "paused"],
+    ["Resume", "running"],
+  ] as const) {
+    await tab.press("More");
+    await tab.press(button);
+    await tab.sees(`${state} on n3`, ".lead");
+  }
+  await tab.press("Move");
+  await tab.sees("vm migrate hopper --to n2 --live", "dialog");
+  await tab.press("Move");
+  await tab.sees("running on n2", ".lead");
+  await tab.press("All steps, with the verdict", "link");
+  await tab.sees(/n3 has paused hopper.*to n2 with its memory.*hopper continues on n2.*is running/, ".timeline");
+  await tab.sees("hopper never ran on two nodes at once", "h1");
+  const bars = await Promise.all((await tab.page.locator(".drawing .runs").all()).map((bar) => bar.boundingBox()));
+  expect(bars).toHaveLength(2);
+  expect(bars[0]!.y + bars[0]!.height).toBeLessThanOrEqual(bars[1]!.y);
+  const { stdout } = succeeded(await n2.cli(["vm", "migrate", "hopper", "--to", "n3", "--wait"]));
+  expect(stdout).toContain("VM hopper has moved to n3: running");
+  await n2.json(["vm", "delete", "hopper", "--yes", "--wait"]);
+});
+
+test.skipIf(noBrowser !== null)("the report of verify has the drawing of the timeline", async () => {
+  const report = join(run.directory, "finding.html");
+  const sample = join(import.meta.dirname, "../../traces/rejected/leader-without-votes");
+  expect((await run.cli(["verify", sample, "--html", report])).stderr).toContain("shows the lines around it");
+  const tab = await open(looks[0]!, pathToFileURL(report).href);
+  await tab.sees("Why it does not fit", "#details");
+  await tab.sees("BecomeLeader", ".row.bad.chosen");
+  expect(await tab.page.locator(".step.bad").count()).toBe(1);
+  await tab.page.getByRole("searchbox").fill("HandleAppendEntriesRequest");
+  await tab.page.keyboard.press("Enter");
+  await tab.sees(/It received what n\d sent at clock/, "#details");
+  expect(await tab.page.locator(".sent.selected").count()).toBeGreaterThan(0);
+  expect(await tab.page.evaluate(`getComputedStyle(document.querySelector(".sent")).stroke`)).toMatch(/^rgb/);
+  await tab.page.locator(".row:not(.chosen)", { hasText: "Persist" }).last().click();
+  await tab.sees(/^Persist of n\d/, "#details h2");
+});
 
 async function seeTrouble(tab: Tab): Promise<void> {
   await tab.sees(/^1 of \d VMs waits for n1$/, "h1");
@@ -457,6 +506,32 @@ async function seeTrouble(tab: Tab): Promise<void> {
   await tab.sees("n1 falls silent. mail may still run there", "[role=option]");
 }
 
+/** How often n1 has failed while it ran mail. */
+let failures = 0;
+
+async function seeProof(tab: Tab): Promise<void> {
+  await tab.sees(new RegExp(`(n1 is back.*n1 may run VMs again.*){${failures}}`), ".timeline");
+  await tab.sees("mail never ran on two nodes at once", "h1");
+  await tab.sees("Every step follows the specification", ".lead");
+  await tab.reach(tab.page.locator("[role=option][aria-selected=true]"));
+  await tab.page.keyboard.press("Home");
+  await tab.sees(/mail is assigned to n1.*stored it before it was decided.*Allowed/, "#step");
+  const expiry = (await tab.page.getByRole("option").allInnerTexts()).findLastIndex((text) =>
+    text.includes("has not heard n1"),
+  );
+  for (let row = 0; row < expiry; row++) await tab.page.keyboard.press("j");
+  await tab.sees(/may give up n1 after 30 s.*ExpireLease/s, "#step");
+  expect(await tab.page.locator(".drawing .runs.maybe").count()).toBe(failures);
+  expect(await tab.page.evaluate(`getComputedStyle(document.querySelector(".runs")).fill`)).not.toBe("rgb(0, 0, 0)");
+  expect(await tab.overflow()).toBe(0);
+  // The selected step has an address.
+  await tab.page.reload();
+  await tab.sees("has not heard n1", "[aria-selected=true]");
+  await tab.press("Every message around this step", "link");
+  await tab.sees(/proposes entr.*the lease of n1 ends/, "[role=option]");
+  expect(await tab.page.locator(".sent").count()).toBeGreaterThan(1);
+}
+
 test.skipIf(noBrowser !== null)(
   "a killed node appears on open pages, and then the timeline proves that its VM never ran twice",
   async () => {
@@ -465,6 +540,7 @@ test.skipIf(noBrowser !== null)(
     await all[0]!.sees("Verified", ".top");
     // It is the daemon that the server asks.
     await n1.kill9();
+    failures++;
     const isSilent = async () =>
       (await n2.ask((client) => client.worker.list({}))).workers.some(
         ({ name, health }) => name === "n1" && ["degraded", "failed"].includes(health),
@@ -483,24 +559,7 @@ test.skipIf(noBrowser !== null)(
 
     await n1.start();
     for (const tab of all) {
-      await tab.sees("n1 is back", "[role=option]");
-      await tab.sees("mail never ran on two nodes at once", "h1");
-      await tab.reach(tab.page.locator("[role=option][aria-selected=true]"));
-      await tab.page.keyboard.press("Home");
-      await tab.sees(/mail is assigned to n1.*stored it before it was decided.*Allowed/, "#step");
-      const expiry = (await tab.page.getByRole("option").allInnerTexts()).findIndex((text) =>
-        text.includes("has not heard n1"),
-      );
-      for (let row = 0; row < expiry; row++) await tab.page.keyboard.press("j");
-      await tab.sees(/may give up n1 after 30 s.*ExpireLease/s, "#step");
-      expect(await tab.page.locator(".drawing .runs.maybe").count()).toBe(1);
-      expect(await tab.overflow()).toBe(0);
-      // The selected step has an address.
-      await tab.page.reload();
-      await tab.sees("has not heard n1", "[aria-selected=true]");
-      await tab.press("Every message around this step", "link");
-      await tab.sees(/proposes entr.*the lease of n1 ends/, "[role=option]");
-      expect(await tab.page.locator(".sent").count()).toBeGreaterThan(1);
+      await seeProof(tab);
       await tab.press("Overview", "link");
       await tab.sees("All 3 VMs run", "h1");
     }
@@ -508,9 +567,6 @@ test.skipIf(noBrowser !== null)(
 );
 
 test.skipIf(noBrowser !== null)("the ten tasks work with 10,000 VMs, of which the browser gets 100", async () => {
-  // The check of so many VMs would take all of the machine.
-  n3.launchOptions = { flags };
-  await n3.restart();
   await n2.json(["vm", "migrate", "mail", "--to", "n1", "--wait"]);
   let next = 0;
   const create = () =>
@@ -521,7 +577,7 @@ test.skipIf(noBrowser !== null)("the ten tasks work with 10,000 VMs, of which th
           { timeoutMs: patienceMs },
         );
     });
-  await Promise.all(Array.from({ length: 100 }, create));
+  await Promise.all(Array.from({ length: 500 }, create));
   await pageWith(web.url, "/vms", ({ page }) => page.is === "list" && page.counts.all === 10_003);
 
   const tab = await open({ width: 1280, colorScheme: "dark" });
@@ -553,15 +609,72 @@ test.skipIf(noBrowser !== null)("the ten tasks work with 10,000 VMs, of which th
   expect(firstMs).toBeLessThan(200);
   expect(Math.min(...changes)).toBeLessThan(16);
 
-  await tab.find("idle-9999");
-  await seeRoom(tab);
-  await manageVm(tab, "shop-large");
-  if (hasQemu) await useGuest(tab, "large");
-  await tab.press("Overview", "link");
+  const all = [tab, await open({ width: 390, colorScheme: "light" })];
+  for (const [at, one] of all.entries()) {
+    await one.sees(/./, "h1");
+    await one.find("idle-9999");
+    await seeRoom(one);
+    await manageVm(one, `shop-large-${at}`);
+    if (hasQemu) await useGuest(one, `large${at}`);
+    await one.press("Overview", "link");
+  }
   await n1.kill9();
-  await seeTrouble(tab);
-  await tab.sees("Not checked", ".lead");
+  failures++;
+  for (const one of all) await seeTrouble(one);
+  await n1.start();
+  const beganMs = performance.now();
+  await awaitCheck();
+  process.stdout.write(
+    `web: the check of 10,000 VMs needs ${((performance.now() - beganMs) / 1000).toFixed(0)} s more\n`,
+  );
+  for (const one of all) await seeProof(one);
 });
+
+/** The check takes a quarter of a processor, and needs minutes for 10,000 VMs. It must only not stand still. */
+async function awaitCheck(): Promise<void> {
+  const check = async () => (await n3.ask((client) => client.cluster.nodeStatus({}))).traceCheck!;
+  for (let last = await check(); last.behindMs > 10_000 || last.detail !== ""; last = await check()) {
+    expect(last.state).toBe("following");
+    await eventually(async () => (await check()).lines > last.lines, patienceMs, "the check makes progress");
+  }
+}
+
+test.skipIf(noBrowser !== null)(
+  "with a context, the page outlives its daemon; the user says that it is off",
+  async () => {
+    if (!n1.isUp) await n1.start();
+    await createVm("pinned", n1, "--driver", "process", "--failover", "never");
+    const { token } = await n2.json(["user", "add", "ben", "--role", "operator"]);
+    succeeded(await run.cli(["login", n1.address, "--token", token, "--context", "ops"], { environment }));
+    const { url, stop } = await startWebCommand(run.directory, ["--context", "ops"], environment);
+    const isAsked = (node: TestNode, { page }: Update): boolean => page.is === "workers" && page.seed === node.address;
+    await pageWith(url, "/workers", (update) => isAsked(n1, update));
+    const tab = await open(looks[1]!, url.replace("/#", "/workers#"));
+    await tab.sees(/^n1.*healthy/, "tr");
+    const { pid } = await cluster.vm("pinned", n2);
+    await n1.kill9();
+    killIfThere(pid, "SIGKILL");
+    await pageWith(url, "/workers", (update) => isAsked(n2, update) || isAsked(n3, update));
+
+    // While n1 holds its lease, the cluster would refuse it. The button waits for the end.
+    await tab.press("n1 is off…");
+    await tab.sees("These VMs are bound to it, and no lease ends them: pinned.", "dialog");
+    await tab.fill("Type n1 to confirm this in the cluster ops", "n1");
+    expect(await tab.page.getByRole("button", { name: "It is off", exact: true }).isDisabled()).toBe(true);
+    await tab.fill("How do you know?", "pulled <b>the plug</b>");
+    await tab.sees("worker drain n1 --dead --assert 'pulled <b>the plug</b>' --context ops", "dialog");
+    await tab.press("It is off");
+    await tab.closed();
+    await tab.find("pinned");
+    await tab.sees(/running on n[23]/, ".lead");
+    await tab.press("All steps, with the verdict", "link");
+    await tab.sees(/relies on what an operator has asserted: .*pulled <b>the plug<\/b>/, ".lead");
+    await tab.sees("An operator asserts that n1 is off", "[role=option]");
+    await tab.page.close();
+    await n2.json(["vm", "delete", "pinned", "--yes", "--wait"]);
+    expect(await stop()).toBe(0);
+  },
+);
 
 test.skipIf(noBrowser !== null)(
   "without a quorum, a daemon or the server, the page says so and keeps its content; a violation is red",

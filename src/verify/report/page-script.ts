@@ -1,16 +1,24 @@
+import { LaneDrawing } from "../../lane-drawing.ts";
+
 /**
  * Script of the HTML page for a finding. It draws the visible rows and shows the details of the selected one. It
- * inserts texts only through `textContent`, so that nothing in a trace can become HTML.
+ * inserts texts only through `textContent`, so that nothing in a trace can become HTML. Under `bin/dev.js`, the source
+ * text of a class calls `__name`.
  */
 export const pageScript = String.raw`"use strict";
+const __name = (named) => named;
+const LaneDrawing = ${LaneDrawing.toString()};
 const data = JSON.parse(document.getElementById("data").textContent);
 const { nodes, files, lines, failing, finding } = data;
 const byId = (id) => document.getElementById(id);
 const [plane, names, height, drawing, details, summary, search] = ["plane", "names", "height", "drawing", "details", "summary", "search"].map(byId);
 const svgSpace = "http://www.w3.org/2000/svg";
-const left = 96;
+const left = 84;
+const laneWidth = Math.max(44, ...nodes.map(({ name }) => Math.min(140, 9 * name.length + 12)));
+const textX = left + nodes.length * laneWidth + 12;
+const marks = lines.map(({ column, sender, early }, at) => ({ lane: column, sender, isSentEarlier: early, isBad: at === failing }));
 let rowHeight = 24;
-let columnWidth = 250;
+let width = 0;
 let chosen = -1;
 
 const receivers = new Map();
@@ -28,16 +36,12 @@ function element(parent, name, attributes, text) {
   return made;
 }
 
-const xOf = (column) => left + column * columnWidth;
-const yOf = (row) => row * rowHeight + rowHeight / 2;
-
 function layOut() {
-  columnWidth = Math.max(150, Math.min(270, (plane.clientWidth - left - 20) / Math.max(1, nodes.length))) * Math.max(0.6, Math.min(1.6, rowHeight / 24));
+  width = Math.max(plane.clientWidth, textX + 280);
   height.style.height = lines.length * rowHeight + "px";
-  height.style.width = xOf(nodes.length) + "px";
-  names.style.width = height.style.width;
+  names.style.width = height.style.width = width + "px";
   names.replaceChildren();
-  nodes.forEach((node, column) => (element(names, "span", { title: node.id }, node.name).style.left = xOf(column) - 6 + "px"));
+  nodes.forEach((node, lane) => Object.assign(element(names, "span", { title: node.id }, node.name).style, { left: left + lane * laneWidth + "px", width: laneWidth + "px" }));
 }
 
 /** Rows in sight, with some above and below. */
@@ -51,48 +55,29 @@ function draw() {
   const [first, last] = span();
   drawing.replaceChildren();
   drawing.style.top = first * rowHeight + "px";
-  drawing.setAttribute("width", xOf(nodes.length));
+  drawing.setAttribute("width", width);
   drawing.setAttribute("height", (last - first) * rowHeight);
-  drawing.setAttribute("viewBox", [0, first * rowHeight, xOf(nodes.length), (last - first) * rowHeight].join(" "));
-  const backs = element(drawing, "g");
-  nodes.forEach((node, column) => element(drawing, "line", { class: "life", x1: xOf(column), x2: xOf(column), y1: first * rowHeight, y2: last * rowHeight }));
-  const drawn = new Set();
-  for (let at = first; at < last; at++) {
-    if (lines[at].sender !== undefined) drawArrow(lines[at].sender, at, drawn);
-    for (const receiver of receivers.get(at) || []) drawArrow(at, receiver, drawn);
-  }
-  // Texts come over the arrows, what is clicked over all.
-  for (let at = first; at < last; at++) drawRow(backs, element(drawing, "g"), at);
+  drawing.setAttribute("viewBox", [0, first * rowHeight, width, (last - first) * rowHeight].join(" "));
+  for (let at = first; at < last; at++) drawRow(at);
+  const lanes = new LaneDrawing({ lanes: nodes, rows: marks, stretches: [] }, { lane: laneWidth, row: rowHeight, first, last });
+  drawShapes(element(drawing, "g", { id: "lanes", transform: "translate(" + left + ")" }), lanes.shapes(chosen));
 }
 
-function drawRow(backs, front, at) {
-  const line = lines[at];
-  const kind = (at === failing ? " bad" : "") + (at === chosen ? " chosen" : "");
-  const back = element(backs, "g", { class: "row" + kind, "data-at": at });
-  element(back, "rect", { x: 0, y: at * rowHeight, width: xOf(nodes.length), height: rowHeight });
-  const row = element(front, "g", { class: "row" + kind, "data-at": at });
-  const x = xOf(line.column);
-  if (rowHeight >= 12) element(row, "text", { class: "quiet", x: 8, y: yOf(at) + 4 }, String(line.event.clock));
-  element(row, "circle", { class: "dot", cx: x, cy: yOf(at), r: at === failing ? 6 : Math.min(4, rowHeight / 4) });
-  if (line.early) element(row, "line", { class: "stub", x1: x - 26, x2: x - 6, y1: yOf(at) - rowHeight / 3, y2: yOf(at) });
+function drawShapes(parent, shapes) {
+  for (const [tag, attributes, children = []] of shapes) drawShapes(element(parent, tag, attributes), children);
+}
+
+function drawRow(at) {
+  const { event, column } = lines[at];
+  const row = element(drawing, "g", { class: "row" + (at === failing ? " bad" : "") + (at === chosen ? " chosen" : ""), "data-at": at });
+  element(row, "rect", { x: 0, y: at * rowHeight, width, height: rowHeight });
+  const y = (at + 0.5) * rowHeight + 4;
+  if (rowHeight >= 12) element(row, "text", { class: "quiet", x: 18, y }, String(event.clock));
   if (rowHeight < 10) return;
-  const text = element(row, "text", { x: x + 10, y: yOf(at) + 4 }, line.event.event);
-  text.style.fontSize = Math.max(8, Math.min(14, rowHeight / 2)) + "px";
-}
-
-function drawArrow(from, to, drawn) {
-  const name = from + " " + to;
-  if (drawn.has(name)) return;
-  drawn.add(name);
-  const [x1, x2] = [xOf(lines[from].column), xOf(lines[to].column)];
-  const [y1, y2] = [yOf(from), yOf(to)];
-  const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-  const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-  const [hx, hy] = [x2 - dx * 5, y2 - dy * 5];
-  const near = from === chosen || to === chosen ? " chosen" : "";
-  element(drawing, "line", { class: "arrow" + near, x1: x1 + dx * 5, y1: y1 + dy * 5, x2: hx, y2: hy });
-  const points = [[hx, hy], [hx - dx * 9 - dy * 4, hy - dy * 9 + dx * 4], [hx - dx * 9 + dy * 4, hy - dy * 9 - dx * 4]];
-  element(drawing, "polygon", { class: "head", points: points.map((point) => point.join(",")).join(" ") });
+  const text = element(row, "text", { x: textX, y });
+  element(text, "tspan", { "font-weight": 600 }, nodes[column].name);
+  element(text, "tspan", {}, " " + event.event);
+  text.style.fontSize = Math.max(8, Math.min(14, rowHeight * 0.55)) + "px";
 }
 
 function table(title, rows) {

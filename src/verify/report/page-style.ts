@@ -17,7 +17,7 @@ input { width: 260px; } #summary { color: var(--quiet); }
 main { flex: 1; min-height: 0; display: flex; }
 #plane { flex: 1; min-width: 0; overflow: auto; position: relative; outline: none; }
 #names { position: sticky; top: 0; height: 26px; background: var(--paper); border-bottom: 1px solid var(--rule); z-index: 1; }
-#names span { position: absolute; top: 3px; font-weight: 600; white-space: nowrap; }
+#names span { position: absolute; top: 3px; font-weight: 600; white-space: nowrap; text-align: center; overflow: hidden; text-overflow: ellipsis; }
 #height { position: relative; }
 #drawing { position: absolute; left: 0; overflow: visible; }
 #details { width: 42%; max-width: 680px; min-width: 320px; overflow: auto; border-left: 1px solid var(--rule); background: var(--card); padding: 10px 16px 30px; }
@@ -28,9 +28,8 @@ pre.bad { background: var(--badPaper); }
 table { border-collapse: collapse; width: 100%; font: 12px/1.5 ui-monospace, monospace; }
 td { border-top: 1px solid var(--rule); padding: 2px 8px 2px 0; vertical-align: top; overflow-wrap: anywhere; } td:first-child { white-space: nowrap; color: var(--quiet); }
 .row { cursor: pointer; } .row rect { fill: transparent; } .row:hover rect { fill: var(--code); } .row.chosen rect { fill: var(--chosen); }
-.row.bad rect { fill: var(--badPaper); } .row.bad text { stroke: var(--badPaper); fill: var(--bad); font-weight: 700; } .row.bad circle { fill: var(--bad); }
+.row.bad rect { fill: var(--badPaper); } .row text { stroke: none; } .row.bad text { fill: var(--bad); font-weight: 700; }
 svg text { fill: var(--ink); font: 12px system-ui, sans-serif; paint-order: stroke; stroke: var(--paper); stroke-width: 4px; stroke-linejoin: round; } svg text.quiet { fill: var(--quiet); font-size: 11px; }
-.life { stroke: var(--life); stroke-width: 1.5; } .dot { fill: var(--ink); } .arrow { stroke: var(--arrow); stroke-width: 1.4; fill: none; opacity: .8; }
-.arrow.chosen { stroke-width: 3; opacity: 1; } .head { fill: var(--arrow); } .stub { stroke: var(--arrow); stroke-dasharray: 3 3; opacity: .8; }
+#lanes { pointer-events: none; --edge: var(--quiet); --blue: var(--arrow); }
 @media (max-width: 800px) { main { flex-direction: column; } #details { width: 100%; max-width: none; border-left: 0; border-top: 1px solid var(--rule); height: 45%; } }
 `;

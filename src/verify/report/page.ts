@@ -1,5 +1,6 @@
 /** Formats a finding as a self-contained HTML page with an interactive space-time diagram of the lines around it. */
 
+import { laneStyle } from "../../lane-drawing.ts";
 import { namesById, shortName } from "../../trace/render.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { TraceFault } from "../../trace/fault.ts";
@@ -49,7 +50,7 @@ export function findingPage(
     '<!doctype html><html lang="en"><head><meta charset="utf-8">',
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">`,
-    `<title>${escaped(title)}</title><style>${pageStyle}</style></head><body>`,
+    `<title>${escaped(title)}</title><style>${pageStyle}${laneStyle}</style></head><body>`,
     `<header><h1>${escaped(titleOf(verdict))}</h1><p>${escaped(named(verdict.what, names))}.</p></header>`,
     '<nav><button id="failure">to the failing line</button><button id="closer" title="zoom in">+</button><button id="wider" title="zoom out">−</button>',
     '<input id="search" type="search" placeholder="find an event, a node, a value"><span id="summary"></span></nav>',

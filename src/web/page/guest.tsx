@@ -8,7 +8,7 @@ import type { Modifier, Order, Report } from "./guest-frame.ts";
 import { ChangeButton, Heading } from "./parts.tsx";
 import { serviceOf } from "./vm-dialogs.tsx";
 
-export function Guest({ page: { row, mayHaveScreen } }: { page: WorkloadPage }) {
+export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadPage }) {
   const { frame } = useShell();
   const [shown, show] = useState<"console" | "screen">("console");
   const [held, setHeld] = useState<readonly Modifier[]>([]);
@@ -16,6 +16,7 @@ export function Guest({ page: { row, mayHaveScreen } }: { page: WorkloadPage }) 
   // A lost connection must not load the frame again: its last output would be gone.
   const hasTyped = useRef(false);
   const mayType = (hasTyped.current ||= row.kind === "vm" && frame.refusals.type === "");
+  const takesKeys = mayType && group === "running";
   useReports(guest, (report) => {
     if (report === "released") return setHeld([]);
     if (document.fullscreenElement !== null) void document.exitFullscreen();
@@ -36,7 +37,7 @@ export function Guest({ page: { row, mayHaveScreen } }: { page: WorkloadPage }) 
   return (
     <section ref={section}>
       <Heading title={title}>
-        {mayType && <InputButtons {...{ held, order, toggle }} />}
+        {takesKeys && <InputButtons {...{ held, order, toggle }} />}
         {mayHaveScreen && (
           <ChangeButton class="small" needs="type" onClick={() => (show(other), setHeld([]))}>
             Show {other}
@@ -54,7 +55,7 @@ export function Guest({ page: { row, mayHaveScreen } }: { page: WorkloadPage }) 
         tabIndex={-1}
         src={`/files/${shown}.html?${query}`}
       />
-      {mayType && <p class="quiet note spare">The guest gets all keys. Ctrl+Shift+Esc or Ctrl+] leaves it.</p>}
+      {takesKeys && <p class="quiet note spare">The guest gets all keys. Ctrl+Shift+Esc or Ctrl+] leaves it.</p>}
     </section>
   );
 }

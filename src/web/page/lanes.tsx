@@ -1,7 +1,10 @@
 /** Draws a timeline: nodes are lanes, time runs down. Each row is a sentence, so the list is complete by itself. */
 
+import { type ComponentChildren, h } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { LaneDrawing, laneStyle, type Shape, type Sight } from "../../lane-drawing.ts";
 import type { Step, Timeline } from "../page-data.ts";
+import { authorText } from "../sentence.ts";
 import { clockTime, dayOf, Said } from "./parts.tsx";
 
 interface LanesProps {
@@ -12,12 +15,10 @@ interface LanesProps {
   readonly onSelect?: (row: number) => void;
 }
 
-interface Sight {
-  readonly lane: number;
-  readonly row: number;
-  readonly first: number;
-  readonly last: number;
-}
+// The content security policy allows no `<style>` element.
+const sheet = new CSSStyleSheet();
+sheet.replaceSync(laneStyle);
+document.adoptedStyleSheets = [sheet];
 
 const steps: Record<string, number> = {
   ArrowDown: 1,
@@ -99,7 +100,9 @@ export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) 
               ),
           )}
         </ol>
-        <Drawing timeline={timeline} sight={sight} />
+        <svg width={lanes.length * sight.lane} height={rows.length * sight.row} aria-hidden="true">
+          {new LaneDrawing(timeline, sight).shapes(selected).map(elementOf)}
+        </svg>
       </div>
     </div>
   );
@@ -145,64 +148,12 @@ function Row({ row, at, count, time, isSelected, onSelect }: RowProps) {
       <span>
         <Said text={text} />
       </span>
-      <span class="by">{[entry && `entry ${entry}`, by && `by ${by}`].filter(Boolean).join(" · ")}</span>
+      <span class="by">{[entry && `entry ${entry}`, by && `by ${authorText(by)}`].filter(Boolean).join(" · ")}</span>
       {beginsUnchecked && <span class="rule">not checked yet</span>}
     </li>
   );
 }
 
-function Drawing({ timeline: { lanes, rows, stretches }, sight }: { timeline: Timeline; sight: Sight }) {
-  const x = (lane: number): number => (lane + 0.5) * sight.lane;
-  const y = (row: number): number => (row + 0.5) * sight.row;
-  const height = rows.length * sight.row;
-  const marks = rows.slice(sight.first, sight.last).map(({ id, lane, stored = [], sender, isBad }, offset) => {
-    if (lane === undefined) return null;
-    const [cy, ends] = [y(sight.first + offset), [lane, ...stored].map(x)];
-    return (
-      <g key={id}>
-        {sender !== undefined && <path class="sent" d={arrow(x(rows[sender]?.lane ?? 0), y(sender), x(lane), cy)} />}
-        {stored.length > 0 && <line class="agreed" x1={Math.min(...ends)} x2={Math.max(...ends)} y1={cy} y2={cy} />}
-        {stored.map((other) => (
-          <circle class="step stored" cx={x(other)} cy={cy} r={4} />
-        ))}
-        <circle class={`step ${isBad ? "bad" : ""}`} cx={x(lane)} cy={cy} r={5.5} />
-      </g>
-    );
-  });
-  return (
-    <svg width={lanes.length * sight.lane} height={height} aria-hidden="true">
-      <pattern id="maybe" width={4} height={4} patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
-        <rect class="hatch" width={1.5} height={4} />
-      </pattern>
-      {lanes.map((_, lane) => {
-        const gaps = stretches
-          .filter((one) => one.lane === lane && one.kind === "silent")
-          .map(({ from, to }) => `V${y(from)}M${x(lane)},${y(to)}`);
-        return <path class="life" d={`M${x(lane)},0${gaps.join("")}V${height}`} />;
-      })}
-      {stretches.map(({ lane, from, to, kind }) =>
-        kind === "runs" || kind === "maybe" ? (
-          <rect
-            class={kind === "runs" ? kind : "runs maybe"}
-            x={x(lane) - 6}
-            y={y(from)}
-            width={12}
-            height={(to - from) * sight.row}
-            rx={3}
-          />
-        ) : (
-          <line class={`life ${kind}`} x1={x(lane)} x2={x(lane)} y1={y(from)} y2={y(to)} />
-        ),
-      )}
-      {marks}
-    </svg>
-  );
-}
-
-function arrow(x1: number, y1: number, x2: number, y2: number): string {
-  const length = Math.hypot(x2 - x1, y2 - y1);
-  const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-  const [tipX, tipY] = [x2 - dx * 8, y2 - dy * 8];
-  const wing = (side: number): string => `${tipX - dx * 6 - side * dy * 3.5},${tipY - dy * 6 + side * dx * 3.5}`;
-  return `M${x1},${y1}L${tipX},${tipY}M${wing(1)}L${tipX},${tipY}L${wing(-1)}`;
+function elementOf([tag, attributes, children = []]: Shape): ComponentChildren {
+  return h(tag, attributes, children.map(elementOf));
 }

@@ -102,7 +102,7 @@ const columns = [
 function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?: boolean }) {
   return (
     <div class="wide">
-      <table>
+      <table class="workloads">
         <thead>
           <tr>
             {columns.map(([title, classes, sort]) => (

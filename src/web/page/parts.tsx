@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Frame, Paging, Sentence, State } from "../page-data.ts";
-import { asSentence, digits } from "../sentence.ts";
+import { asSentence, commandText, digits } from "../sentence.ts";
 import { type Action, useShell } from "./action.ts";
 import { withQuery } from "./address.ts";
 
@@ -26,7 +26,11 @@ export function Said({ text }: { text: Sentence }) {
 
 /** A text of the daemon, in which commands stand between backticks. */
 export function Prose({ text }: { text: string }) {
-  return <>{text.split("`").map((part, at) => (at % 2 === 1 ? <code>{part}</code> : part))}</>;
+  // A line must not end at a hyphen of a flag.
+  const unbroken = (word: string) => (word === " " ? word : <span>{word}</span>);
+  return (
+    <>{text.split("`").map((part, at) => (at % 2 === 1 ? <code>{part.split(/( )/).map(unbroken)}</code> : part))}</>
+  );
 }
 
 export function StateWord({ state: { word, tone, reason } }: { state: State }) {
@@ -42,13 +46,15 @@ interface ChangeProps {
   readonly class?: string;
   readonly needs?: keyof Frame["refusals"];
   readonly label?: string;
+  /** A further reason to disable it. */
+  readonly refusal?: string;
   readonly onClick: () => void;
   readonly children: ComponentChildren;
 }
 
 /** A button that is disabled before the click if the change would be refused. */
-export function ChangeButton({ needs = "change", label, ...props }: ChangeProps) {
-  const refusal = useShell().frame.refusals[needs];
+export function ChangeButton({ needs = "change", label, refusal: own = "", ...props }: ChangeProps) {
+  const refusal = useShell().frame.refusals[needs] || own;
   return <button type="button" {...props} aria-label={label} disabled={refusal !== ""} title={refusal || undefined} />;
 }
 
@@ -97,9 +103,7 @@ export function Loading({ text }: { text: string }) {
 /** The command that does the same, for a POSIX shell. */
 export function Command({ words, isWhole = false }: { words: readonly string[]; isWhole?: boolean }) {
   const { commandFlags } = useShell().frame;
-  const quoted = (word: string): string =>
-    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-  return <pre class="command">{["blixard", ...words, ...(isWhole ? [] : commandFlags)].map(quoted).join(" ")}</pre>;
+  return <pre class="command">{commandText(["blixard", ...words, ...(isWhole ? [] : commandFlags)])}</pre>;
 }
 
 export function Heading({ title, children }: { title: string; children?: ComponentChildren }) {

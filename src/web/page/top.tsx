@@ -59,7 +59,7 @@ function Find({ page }: { page: PageData | null }) {
     <input
       class="find"
       type="search"
-      placeholder="Find a VM, worker or event"
+      placeholder="Find a VM or worker"
       aria-label="Find"
       aria-keyshortcuts="/"
       value={isFinding ? queried("q") : ""}

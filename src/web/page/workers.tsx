@@ -62,11 +62,14 @@ function Worker({ worker, isWhole }: { worker: WorkerRow; isWhole: boolean }) {
               class={`${block.waits ? "wait" : ""} ${block.share * share < 0.04 ? "tiny" : ""}`}
               style={percent(block.share)}
             >
-              {block.label}
+              <span>{block.label}</span>
             </a>
           ))}
         </div>
-        {isWhole && <span class="why">{worker.use}</span>}
+        <span class="why narrow" aria-hidden="true">
+          {blocks.map(({ label }) => label).join(", ")}
+        </span>
+        {isWhole && <span class="why">{worker.offRefusal || worker.use}</span>}
       </td>
       <td class={`number ${free.memory && "free"}`}>{free.memory || "–"}</td>
       <td class="number spare">{free.cpus || "–"}</td>
@@ -85,7 +88,12 @@ function WorkerButtons({ worker }: { worker: WorkerRow }) {
   const { name: node, isSilent, isDraining } = worker;
   if (isSilent)
     return (
-      <ChangeButton class="small" label={`${node} is off…`} onClick={() => open(<OffDialog worker={worker} />)}>
+      <ChangeButton
+        class="small"
+        label={`${node} is off…`}
+        refusal={worker.offRefusal}
+        onClick={() => open(<OffDialog worker={worker} />)}
+      >
         It is off…
       </ChangeButton>
     );
@@ -133,7 +141,8 @@ function OffDialog({ worker: { name: node, bound } }: { worker: WorkerRow }) {
       command={["worker", "drain", node, "--dead", "--assert", assert || "TEXT"]}
     >
       <p>
-        Its VMs start elsewhere at once. If the machine still runs, they run twice: only your statement prevents that.
+        Its VMs start elsewhere at once, except those whose only disk is there. If the machine still runs, they run
+        twice: only your statement prevents that.
         {bound && ` These VMs are bound to it, and no lease ends them: ${bound}.`}
       </p>
       <Field label="How do you know?" placeholder="powered off, checked by hand" value={assert} onInput={setAssert} />

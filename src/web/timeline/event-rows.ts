@@ -25,7 +25,7 @@ const ofOthers: Readonly<Record<string, string>> = {
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy"];
 /** Their texts repeat what the sentence says. */
-const complete = ["created", "moved", "registered", "joined", "promoted", "copy-in-sync"];
+const complete = ["created", "moved", "registered", "joined", "promoted", "copy-in-sync", "used"];
 
 export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
   return kind === "vm" || kind === "service" || kind === "task" ? kind : null;

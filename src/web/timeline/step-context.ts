@@ -1,8 +1,9 @@
 /** What the rows of a timeline need besides the lines of traces, and what all of them say about a line. */
 
+import type { Stretch } from "../../lane-drawing.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import type { Step, Stretch, Timeline } from "../page-data.ts";
+import type { Step, Timeline } from "../page-data.ts";
 
 export interface Violation {
   readonly node: string;

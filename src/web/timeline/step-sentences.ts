@@ -1,11 +1,29 @@
 /** Says in a sentence what a line of a trace means. */
 
+import type { VmExit } from "../../machine/model/records.ts";
 import type { TracedEntries, TraceLine } from "../../trace/event.ts";
-import { shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../workload-name.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say, seconds } from "../sentence.ts";
 
 type NameOf = (node: string) => string;
+
+const endings: Readonly<Record<VmExit["how"], string>> = {
+  exited: "its program has exited",
+  "timed-out": "its time limit has passed",
+  "guest-shutdown": "the guest has shut down",
+  "guest-reset": "the guest has asked for a reboot",
+  "host-stop": "it was asked to stop",
+  "host-kill": "it was powered off",
+  signal: "a signal has ended it",
+  "boot-timeout": "it has not booted in time",
+  "lease-expired": "the lease of its worker has ended",
+  crash: "it has crashed",
+  unknown: "the reason is not known",
+};
+
+/** Says how a workload has ended. A later version may know more ways. */
+export const endingText = (how: string): string => endings[how as VmExit["how"]] ?? how;
 
 /** Returns null for a line that is not about a workload or a lease. */
 export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | null {
@@ -19,12 +37,12 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
   if (line.event === "VmEnded")
     return line.how === "lease-expired"
       ? say`${vm} had ended on ${node} with its lease`
-      : say`${vm} has ended on ${node}: ${line.how}`;
+      : say`${vm} has ended on ${node}: ${endingText(line.how)}`;
   if (line.event === "ReportVm") return say`${node} submits that ${vm} is ${line.observed}`;
   if (line.event === "SyncCopy") return say`${nameOf(line.to)} has a copy of the disk of ${vm} that is in sync`;
   const sentences: Readonly<Record<typeof line.event, Sentence>> = {
     LaunchVm: say`${node} starts the process of ${vm}`,
-    VmReady: say`The guest of ${vm} is up`,
+    VmReady: say`The ${kindOf(line.vm) === "vm" ? "guest" : "program"} of ${vm} is up`,
     AdoptVm: say`${node} finds ${vm} still running`,
     FreeVm: say`${vm} is bound to ${node}, and runs on without a lease`,
     EndSurvivor: say`${node} still runs ${vm}, although its machine was said to be off`,

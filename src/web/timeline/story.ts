@@ -245,7 +245,8 @@ function changeSentence(
   if (fromDesired !== toDesired) return say`${vm} is to ${verbs[toDesired] ?? `be ${toDesired}`}`;
   if (before !== undefined && before.generation !== generation && toDesired === "running")
     return say`${vm} is to start again`;
-  return fromObserved === toObserved ? null : say`${nameOf(owner)} reports: ${vm} is ${toObserved}`;
+  if (fromObserved === toObserved) return null;
+  return say`${nameOf(owner)} reports: ${vm} ${toObserved === "failed" ? "has" : "is"} ${toObserved}`;
 }
 
 function deciders({ index, leader, stored }: Decision, nameOf: (node: string) => string): string {

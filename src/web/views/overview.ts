@@ -49,7 +49,7 @@ function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
   const idle = stopped === 0 ? "" : `${counted(stopped, "VM")} ${stopped === 1 ? "is" : "are"} stopped.`;
   const lead = [others, idle, riskText(state)].filter(Boolean).join(" ");
   if (state.lost !== null) return { headline: "The cluster does not answer", lead: `The last state was: ${headline}.` };
-  // Without a leader nobody knows whether the workers still answer.
+  // Only the leader tracks the health of workers.
   if (state.lacksLeader)
     return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
   return { headline, lead };
@@ -143,10 +143,14 @@ function nodeNeeds(state: ClusterState): readonly Need[] {
 
 function workloadNeeds(state: ClusterState): readonly Need[] {
   const all = troubled(state);
+  const given = new Set<string>();
   const needs = all.slice(0, mostNeeds).map((one): Need => {
     const { kind, name, state: shown } = one.row;
     const link = { label: "Open", href: hrefOf(kind, name) };
-    const advice = asSentence(one.view.advice);
+    // Advice that differs only in the name is given once.
+    const general = one.view.advice.replaceAll(/[\w.-]*\w/g, (word) => (word === name ? "" : word));
+    const advice = given.has(general) ? "" : asSentence(one.view.advice);
+    given.add(general);
     if (shown.tone === "good")
       return {
         tone: "wait",

@@ -1,14 +1,14 @@
 /** The page of one VM, service or task. */
 
-import { settingText, wordsOf } from "../../cli/flags/setting-forms.ts";
+import { comesFromFile, settingText, wordsOf } from "../../cli/flags/setting-forms.ts";
 import { formatMebibytes } from "../../cli/flags/size.ts";
 import { settingsIn } from "../../cli/views/vm-spec-view.ts";
-import type { Placement } from "../../machine/model/records.ts";
+import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import type { ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
-import { differingSettings, type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
+import { type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
 import { disksOf } from "../../volume-layout.ts";
 import type { Kind, State, Timeline, WorkloadPage } from "../page-data.ts";
-import { asSentence } from "../sentence.ts";
+import { asSentence, commandText } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { canStartWithoutDisk, type Workload } from "./workloads.ts";
@@ -19,7 +19,10 @@ const mostWorkers = 5;
 /** The settings that the dialogs have fields for. */
 export const formSettings = ["cpus", "memory", "disk", "publish", "label", "restart", "description"] as const;
 
-const titles: Readonly<Partial<Record<SettingName, string>>> = { cpus: "CPUs", label: "Labels", publish: "Ports" };
+const titles: Readonly<Record<string, string>> = {
+  ...{ cpus: "CPUs", label: "Labels", publish: "Ports", "ssh-key": "SSH keys" },
+  ...{ command: "Program", env: "Environment", cwd: "Directory" },
+};
 /** Other parts of the page show them. */
 const elsewhere: readonly SettingName[] = ["description", "disk", "volume", "replicas"];
 
@@ -77,19 +80,19 @@ function endOf({ lanes, rows, stretches }: Timeline): Timeline {
   };
 }
 
-function placementOf({ placement }: VmView, nameOf: (node: string) => string): WorkloadPage["placement"] {
+function placementOf({ placement, diskMib }: VmView, nameOf: (node: string) => string): WorkloadPage["placement"] {
   const { node, strategy, score, rejected } = JSON.parse(placement) as Placement;
   if (node === "") return [];
   const words: Readonly<Record<string, string>> = {
     // A failover to the second copy names its worker, too.
-    manual: "chosen by name, or for its disk",
+    manual: diskMib === 0 ? "chosen by name" : "chosen by name, or for its disk",
     "most-available": "chosen, most room",
   };
   return [
     { worker: nameOf(node), reason: words[strategy] ?? `chosen by ${strategy}`, free: formatMebibytes(score) },
     ...rejected.slice(0, mostWorkers).map((other) => ({
       worker: nameOf(other.node),
-      reason: other.score === undefined ? String(other.reason) : "",
+      reason: other.score === undefined ? String(other.reason).replace("is where it is now", "had it before") : "",
       free: other.score === undefined ? "" : formatMebibytes(other.score),
     })),
   ];
@@ -108,19 +111,27 @@ function secondCopyOf({ details: { secondCopy } }: Workload): State | null {
 
 function settingsOf({ view, details, row }: Workload): WorkloadPage["settings"] {
   const { present, wanted, hidden } = settingsIn(view);
-  const later = differingSettings(present, wanted);
   const unused: readonly SettingName[] = row.kind === "vm" ? elsewhere : [...elsewhere, "driver", "image"];
-  const textOf = (name: SettingName, spec: typeof present): string =>
-    name === "memory"
-      ? formatMebibytes(spec.memoryMib)
-      : settingText(name, hidden.includes(name) || settingValue(name, spec));
   const settings = settingNames
     .filter((name) => !unused.includes(name))
-    .map((name) => {
-      const next = later.includes(name) ? ` (${textOf(name, wanted)} from its next start on)` : "";
-      const title = titles[name] ?? name.charAt(0).toUpperCase() + name.slice(1).replaceAll("-", " ");
-      return [title, textOf(name, present) + next] as const;
-    })
-    .filter(([, text]) => text !== "none");
+    .flatMap((name) => {
+      const [now = {}, next = {}] = [present, wanted].map((spec) => textsOf(name, spec, hidden.includes(name)));
+      return Object.keys({ ...now, ...next }).map((flag) => {
+        const later = now[flag] === next[flag] ? "" : ` (${next[flag] ?? "none"} from its next start on)`;
+        const title = titles[flag] ?? flag.charAt(0).toUpperCase() + flag.slice(1).replaceAll("-", " ");
+        return [title, (now[flag] ?? "none") + later] as const;
+      });
+    });
   return details.addresses === undefined ? settings : [...settings, ["Address", details.addresses.join(", ")]];
+}
+
+/** Returns the parts of a setting by their flags, without those that are not set. */
+function textsOf(name: SettingName, spec: VmSpec, isHidden: boolean): Readonly<Record<string, string>> {
+  const value = settingValue(name, spec);
+  if (name === "memory") return { memory: formatMebibytes(spec.memoryMib) };
+  if (name === "cpus" && value === 0) return { cpus: "none reserved" };
+  if (isHidden || (comesFromFile(name) && value !== null)) return { [name]: settingText(name, isHidden || value) };
+  const textOf = (word: unknown): string =>
+    word === true ? "yes" : name === "program" ? commandText([word].flat() as string[]) : [word].flat().join(" ");
+  return Object.fromEntries(Object.entries(wordsOf(name, value)).map(([flag, word]) => [flag, textOf(word)]));
 }

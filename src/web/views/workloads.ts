@@ -7,6 +7,7 @@ import { userAddress } from "../../nic.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
+import { endingText } from "../timeline/step-sentences.ts";
 
 export interface Details extends SettingDetails {
   readonly state?: string;
@@ -168,7 +169,7 @@ function stateOf(word: string, group: Group, view: VmView, details: Details): St
   if (word === "running" && health === "unhealthy") return { word: health, tone: "bad", reason: healthDetail };
   const tone =
     word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
-  const ended = group === "failed" ? (exitText(view.exit) ?? "") : "";
+  const ended = group === "failed" ? (exitText(view.exit)?.replace(/^[\w-]+/, endingText) ?? "") : "";
   const reason = waiting || view.doing || view.failure || ended || (moving === true ? "moves to another worker" : "");
   return { word, tone, reason };
 }

@@ -82,6 +82,34 @@ test("the overview names a worker whose VMs would find no room, and a second cop
   expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a second copy in sync"]);
 });
 
+test("VMs that wait for the same reason get their advice once", () => {
+  const waiting = (name: string, worker: string): VmView =>
+    vmOf(name, { observed: "waiting", advice: `start the daemon on ${worker}, and ${name} starts there` });
+  const { needs } = overviewPage(stateOf([waiting("a", "n1"), waiting("b-2", "n1"), waiting("c", "n2")]));
+  expect(needs.map(({ advice }) => advice)).toEqual([
+    "Start the daemon on n1, and a starts there.",
+    "",
+    "Start the daemon on n2, and c starts there.",
+  ]);
+});
+
+test("a worker with bound VMs cannot be called off while it holds its lease", () => {
+  const state = stateOf([vmOf("a", {}, { failover: "never" })], {
+    silentSinceMs: new Map([
+      ["n1", 0],
+      ["n2", 0],
+    ]),
+  });
+  const refusals = (health: string) =>
+    overviewPage({ ...state, workers: state.workers.map((one) => ({ ...one, health })) }).workers.map(
+      ({ offRefusal }) => offRefusal !== "",
+    );
+  expect([refusals("degraded"), refusals("failed")]).toEqual([
+    [true, false, false],
+    [false, false, false],
+  ]);
+});
+
 const stamp = { group: "meta", node: "n1", incarnation: 1, vm: "a", uuid: "u", generation: 1 };
 const launch = { ...stamp, seq: 5, clock: 5, event: "LaunchVm" } as const;
 const checked = { nodes: [{ node: "n1", seq: 9 }] };

@@ -6,6 +6,7 @@ import type { TraceLine } from "../../../../src/trace/event.ts";
 import { openRun } from "../../../../src/trace/merge.ts";
 import { findRuns } from "../../../../src/trace/trace-files.ts";
 import { verifyLines, verifyRuns, type VerifyResult } from "../../../../src/verify/check.ts";
+import { LaneDrawing } from "../../../../src/lane-drawing.ts";
 import { findingPage, type PageOptions } from "../../../../src/verify/report/page.ts";
 import { pageScript } from "../../../../src/verify/report/page-script.ts";
 import { githubAnnotations } from "../../../../src/verify/report/report-github.ts";
@@ -201,6 +202,23 @@ test("a page contains everything that it needs, with lines, arrows and states", 
   expect(data.lines[4]!.state).toEqual([]);
   expect(data["finding"]).toMatchObject({ differences: [{ conjunct: "i \\in holders" }] });
   expect(() => new Script(pageScript)).not.toThrow();
+});
+
+test("the script of a page contains the drawing of the timeline, which needs nothing else", () => {
+  const rows = [
+    { lane: 0, stored: [1] },
+    { lane: 1, sender: 0, isBad: true },
+    { lane: 0, isSentEarlier: true },
+  ];
+  const drawn = { lanes: ["n1", "n2"], rows, stretches: [{ lane: 0, from: 0, to: 1, kind: "silent" }] } as const;
+  const sight = { lane: 40, row: 30, first: 0, last: 3 };
+  const shapes = new LaneDrawing(drawn, sight).shapes(0);
+  const beginning = pageScript.slice(0, pageScript.indexOf("const data ="));
+  const script = new Script(`${beginning}; JSON.stringify(new LaneDrawing(drawn, sight).shapes(0))`);
+  expect(JSON.parse(script.runInNewContext({ drawn, sight }))).toEqual(shapes);
+  expect(shapes.map(([, attributes]) => attributes["class"] ?? "").join()).toBe(
+    ",life,life,life silent,sent selected,sent earlier,agreed,step stored,step,step bad,step",
+  );
 });
 
 test("a page of a long run shows a part of it", async () => {
