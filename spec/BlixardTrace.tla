@@ -11,13 +11,15 @@
 EXTENDS Disks, Reads
 
 VARIABLES
+    origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
     trimmed, \* trimmed[i]: i has removed its log up to this index from its disk, where the rows have what it did
     heard    \* heard[i]: the last time, by i's clock, at which i is known to have heard a leader, how long it then waits, and until
                  \* when it may have promised a leader to do so
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, origin, trimmed, heard>>
 
-Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
+Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
+        /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
 (* What the JSON of a line means.                                          *)
@@ -153,6 +155,11 @@ HeardAsTold(e) ==
                [] e.event \in {"HandlePreVoteRequest", "HandleRequestVoteRequest"} -> [heard EXCEPT ![e.node].atMs = e.heardMs]
                [] OTHER -> heard
 
+(* A shard adds a learner, who may have been a member before.              *)
+Readmits(i, e) ==
+    /\ origin.isShard /\ ToSet(e.voters) = Voters(i)
+    /\ \E j \in Server \ Members(i) : ToSet(e.learners) = Learners(i) \cup {j}
+
 RaftAction(i, e) ==
     CASE e.event = "Restart"                     -> RestartAs(i, e)
       [] e.event = "Bootstrap"                   -> e.voters = <<i>> /\ Bootstrap(i)
@@ -170,7 +177,8 @@ RaftAction(i, e) ==
       [] e.event = "HandleTimeoutNowRequest"     -> HandleTimeoutNowRequest(i, ShortIn(e, "TimeoutNowRequest"))
       [] e.event = "ClientRequest"               -> LET entries == Entries(e.entries)
                                                     IN  ReportsAreMade(entries) /\ ClientRequest(i, entries)
-      [] e.event = "ChangeConfiguration"         -> ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
+      [] e.event = "ChangeConfiguration"         -> IF Readmits(i, e) THEN \E j \in ToSet(e.learners) : Readmit(i, j)
+                                                    ELSE ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
       [] e.event = "EnterJoint"                  -> EnterJoint(i, ToSet(e.voters), ToSet(e.learners))
       [] e.event = "LeaveJoint"                  -> LeaveJoint(i)
       [] e.event = "AppendEntries"               -> IF Resumed(i) THEN AppendAssumed(i, e) ELSE AppendEntriesAs(i, e)
@@ -199,6 +207,11 @@ ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "DeleteDisk"}
+
+(* ShardsTrace judges these.  Here they must be about an entry that the    *)
+(* node is applying.                                                       *)
+ShardEvents == {"ClaimShard", "PartKeys", "OpenShard", "DropKeys", "RecoverShard", "WriteKeys",
+                "BeginBatch", "LockKeys", "CommitBatch", "AbortBatch", "FinishBatch", "EndBatch"}
 
 (* No node keeps silent about what it came to: whoever applies tells the   *)
 (* digest of all that it has then, and of every state in which a VM        *)
@@ -230,7 +243,9 @@ NameAsTold(i, e) == \A vm \in DOMAIN vms[i] : vms[i][vm].uuid = e.uuid => vm = e
 
 (* Only what i has applied can be in its rows.                             *)
 (* After a crash, i may trim its log to the same index again.              *)
-TrimmedAsTold(e) == trimmed' = IF e.event = "Trim" /\ e.index > trimmed[e.node] THEN [trimmed EXCEPT ![e.node] = e.index] ELSE trimmed
+TrimmedAsTold(e) ==
+    trimmed' = IF e.event = "Trim" /\ e.index > trimmed[e.node] THEN [trimmed EXCEPT ![e.node] = e.index]
+               ELSE IF origin' # origin THEN [i \in Server |-> 0] ELSE trimmed
 
 (* The digest is a sum over the rows, and before the first entry there are *)
 (* none.  Later digests are compared with those of other lines.            *)
@@ -314,7 +329,7 @@ StillAsTold(i, e) ==
 
 -----------------------------------------------------------------------------
 (* The cluster is founded anew after its quorum was lost: the first line   *)
-(* of a run.                                                               *)
+(* of a run.  Or a shard is founded.                                       *)
 RecoveredTable(told) ==
     [vm \in {told[k].vm : k \in 1..Len(told)} |->
         LET v == told[CHOOSE k \in 1..Len(told) : told[k].vm = vm]
@@ -329,8 +344,8 @@ RecoveredOffers(told, table) ==
         IN  [Offer(offer.cpus, offer.memoryMib) EXCEPT !.usedCpus = used[1], !.usedMemoryMib = used[2]]]
 
 RecoverAs(i, e) ==
-    /\ e.epoch > 1
-    /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm)
+    /\ e.epoch > 1 \/ "share" \in DOMAIN e
+    /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm, IF "share" \in DOMAIN e THEN {i} ELSE Server)
     /\ LET table == RecoveredTable(e.vms)
        IN  RecoverRows(i, e.lastLogIndex, e.digest, table, LeasesIn(e), RecoveredOffers(ToldIn(e, "offers"), table))
     /\ UNCHANGED <<readVars, taskVars, fileVars>>
@@ -380,12 +395,42 @@ TellsWhatIsKnown(i, e) ==
 (* unknown until it resumes.                                               *)
 GoesOnUnknown(e) ==
     /\ e.event \in {"InstallSnapshot", "ApplySnapshot", "RestoreRows"}
-    /\ e.index > 0 /\ SomeAreAssumed
+    /\ e.index > 0
+    /\ \/ SomeAreAssumed
+       \* All members of a shard but its founder begin with a snapshot.
+       \/ Lost # {} /\ (origin.isShard \/ committedLog = <<>>) /\ e.event # "RestoreRows"
     /\ IF e.event = "InstallSnapshot" THEN e.index > Len(committedLog)
        ELSE \/ ~AreKnownAt(e.index)
             \/ \E k \in (e.index + 1)..Len(log[e.node]) : log[e.node][k].kind = "assumed"
 
-Step(e) ==
+-----------------------------------------------------------------------------
+(* The log of a shard begins where that of its parent was, and a recovery  *)
+(* leaves out RecoveryGap indices.  No line refers to these entries, so    *)
+(* the logs here leave them out: the founding is entry 2.  If its line is  *)
+(* missing, only the gaps are left out.                                    *)
+RecoveryGap == 1000000000
+
+OriginAfter(line) ==
+    IF line.event \notin {"Recover", "Resume"} \/ "shard" \notin DOMAIN line \/ committedLog # <<>> THEN origin
+    ELSE [isShard |-> TRUE,
+          skipped |-> IF line.event = "Recover" THEN Max(line.lastLogIndex - 2, 0)
+                      ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
+
+IndexFields == {"index", "lastLogIndex", "commitIndex", "lastLogIndexAsked", "prevLogIndex", "leaderCommit",
+                "matchIndex", "configurationIndex"}
+
+Renumbered(line, skipped) ==
+    LET Less(k)     == IF k > skipped THEN k - skipped ELSE Min(k, 1)
+        Moved(told) == [told EXCEPT !.index = Less(@)]
+    IN  [field \in DOMAIN line |->
+            CASE field \in IndexFields                   -> Less(line[field])
+              [] field \in {"digests", "configurations"} -> [k \in 1..Len(line[field]) |-> Moved(line[field][k])]
+              [] field = "configuration"                 -> Moved(line[field])
+              [] OTHER                                   -> line[field]]
+
+Step(line) ==
+  \E e \in {IF OriginAfter(line).skipped = 0 THEN line ELSE Renumbered(line, OriginAfter(line).skipped)} :
+    /\ origin' = OriginAfter(line)
     /\ HeardAsTold(e) /\ TrimmedAsTold(e)
     /\ IF role[e.node] = Unknown /\ e.event \notin {"Resume", "Recover"}
        THEN UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
@@ -402,6 +447,8 @@ Step(e) ==
        THEN ClusterAction(e.node, e) /\ TaskAction(e.node, e) /\ ClusterDiskAction(e.node, e) /\ UNCHANGED <<raftVars, readVars>>
        ELSE IF e.event \in DiskEvents
        THEN DiskAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
+       ELSE IF e.event \in ShardEvents
+       THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE /\ RaftAction(e.node, e)
             /\ StateAsTold(e.node, e)
             /\ UNCHANGED <<taskVars, fileVars>>
@@ -426,6 +473,12 @@ WithoutCommands(l, from, k) ==
                     LET entry == l[from + n - 1] IN IF entry.kind = "vm" THEN Trimmed(entry.term) ELSE entry]
             \o SubSeq(l, k + 1, Len(l))
 
+(* A node that has left a shard holds nothing back.  It may return with    *)
+(* the rows that it had, so their digests stay.                            *)
+DigestsFrom(k) ==
+    IF ~origin.isShard THEN Later(digests, k - 1)
+    ELSE [n \in {m \in DOMAIN digests : m >= k \/ \E j \in Server : trimmed[j] <= m /\ m <= commitIndex[j]} |-> digests[n]]
+
 DropUpTo(k) ==
     LET tables  == TablesAt(k)
         first   == [ok |-> TRUE, table |-> tables.table, held |-> tables.held, offers |-> tables.offers, upTo |-> k]
@@ -436,7 +489,7 @@ DropUpTo(k) ==
     IN  /\ outcomes'     = (0 :> first) @@ recent
         /\ grants'       = Later(grants, k)
         /\ rooms'        = Later(rooms, k)
-        /\ digests'      = Later(digests, k - 1)
+        /\ digests'      = DigestsFrom(k)
         /\ reports'      = {c \in reports : c.uuid \in named \cup {""}}
         /\ finished'     = [i \in Server |-> OfVms(finished[i])]
         /\ begun'        = OfVms(begun)
@@ -458,7 +511,7 @@ DropHistory ==
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, trimmed, heard>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

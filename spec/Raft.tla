@@ -268,8 +268,9 @@ Bootstrap(i) ==
 (* what is left at i.  That is the first step of a run of its own: nobody  *)
 (* else has anything, and members of the former run take no part.  Of the  *)
 (* n - 1 entries that i keeps only the term of the last is known; entry n  *)
-(* is the configuration that has i alone.                                  *)
-Recover(i, n, term, formerTerm) ==
+(* is the configuration that has i alone.  A shard is founded like this.   *)
+(* No line of the nodes in `known` is missing from here on.                *)
+Recover(i, n, term, formerTerm, known) ==
     /\ \A j \in Server : log[j] = <<>> /\ currentTerm[j] = 0
     /\ committedLog = <<>> /\ messages = {}
     /\ n > 1 /\ formerTerm < term
@@ -281,7 +282,7 @@ Recover(i, n, term, formerTerm) ==
     /\ currentTerm'        = [currentTerm EXCEPT ![i] = term]
     /\ commitIndex'        = [commitIndex EXCEPT ![i] = n]
     /\ configurationIndex' = [configurationIndex EXCEPT ![i] = n]
-    /\ role'               = [j \in Server |-> Follower]
+    /\ role'               = [j \in Server |-> IF j \in known THEN Follower ELSE role[j]]
     /\ UNCHANGED <<messages, votedFor, votes, matchIndex, pending, leaders>>
 
 (* The earlier lines of i were removed unchecked.  From here on i is        *)
@@ -508,6 +509,15 @@ ChangeConfiguration(i, voters, learners) ==
     /\ TermAt(log[i], commitIndex[i]) = currentTerm[i]
     /\ IsOneChange(i, voters, learners)
     /\ AppendConfiguration(i, voters, learners, {})
+
+(* In a shard, a former member may return as a learner.  It has kept its   *)
+(* disk, so it has forgotten nothing: see Restart.                         *)
+Readmit(i, j) ==
+    /\ role[i] = Leader
+    /\ configurationIndex[i] <= commitIndex[i] /\ Outgoing(i) = {}
+    /\ TermAt(log[i], commitIndex[i]) = currentTerm[i]
+    /\ j \notin Members(i)
+    /\ AppendConfiguration(i, Voters(i), Learners(i) \cup {j}, {})
 
 (* Several members change at once: in between, both sets of voters decide. *)
 EnterJoint(i, voters, learners) ==

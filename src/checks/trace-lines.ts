@@ -3,6 +3,7 @@
 import { UserError } from "../errors.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import type { TraceLine } from "../trace/event.ts";
+import { isSelected } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";
 import { lineTitles, namesById, renderLine } from "../trace/render.ts";
 import { findRuns } from "../trace/trace-files.ts";
@@ -43,5 +44,5 @@ export async function showTrace(paths: readonly string[], filter: TraceFilter): 
 
 function passes(line: TraceLine, { event, group }: TraceFilter): boolean {
   if (event !== undefined && !event.includes(line.event)) return false;
-  return group === undefined || line.group === group;
+  return isSelected(line.group, group);
 }

@@ -14,6 +14,7 @@ import { configurationOf } from "../raft/configuration.ts";
 import type { Row, StoredGroup, AppliedState, HardState } from "../storage/storage.ts";
 import type { TraceEvent } from "../trace/event.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
+import { tracedFounding } from "./shard-lines.ts";
 import { recoveredVms, tracedLeases, tracedOffers } from "./traced.ts";
 
 /** State of the group according to one member's data. */
@@ -114,6 +115,7 @@ export function foundGroup(
       vms: recoveredVms(machine),
       ...tracedLeases(machine),
       ...tracedOffers(machine),
+      ...tracedFounding(machine),
       ...state,
     },
     hardState: { currentTerm: term, votedFor: null },

@@ -33,6 +33,7 @@ import { refusedId } from "./used-ids.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
 import { configurationsIn, tracedLeases, tracedStep, tracedVms } from "./traced.ts";
+import { ShardLines } from "./shard-lines.ts";
 import { Waiters } from "./waiters.ts";
 import { Lag } from "./lag.ts";
 
@@ -62,6 +63,9 @@ export class Replica {
   readonly #waiters = new Waiters();
   readonly #unread = new UnreadRows();
   readonly #lag = new Lag();
+  readonly #shardLines = new ShardLines();
+  /** True when a step of shards has a line that may not be written yet. */
+  #hasShardLine = false;
   #reads: { id: number; index: number }[] = [];
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
@@ -286,6 +290,7 @@ export class Replica {
     Object.assign(this.#applied, { index, term });
     this.#members = placedMembers(effect.snapshot.configuration);
     this.history.restart(index);
+    this.#shardLines.restart();
     this.#filesWithState = 0;
     this.#append({
       event: "ApplySnapshot",
@@ -330,6 +335,9 @@ export class Replica {
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurationsIn(entries)));
+    // Other groups act on the reply to such a step, so its line must not be lost with this process.
+    if (this.#hasShardLine && this.raft.role === "Leader") this.#trace.flush();
+    this.#hasShardLine = false;
     this.#outputs.push({ kind: "applied", index, vmsChanged: traced.vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;
     this.#answerReads();
@@ -358,6 +366,11 @@ export class Replica {
     );
     for (const change of applied.changes) rows.push(change);
     this.history.append(index, applied.writes);
+    const shardLine = this.#shardLines.lineOf(this.#machine, entry, applied);
+    if (shardLine !== undefined) {
+      this.#append(shardLine);
+      this.#hasShardLine = true;
+    }
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied);
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });

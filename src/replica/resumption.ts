@@ -6,6 +6,7 @@
 import { digest, type MachineState } from "../machine/state/state.ts";
 import { committedConfiguration, type RaftState } from "../raft/state.ts";
 import type { TraceEvent } from "../trace/event.ts";
+import { tracedShard } from "./shard-lines.ts";
 import { recoveredVms, tracedConfiguration, tracedEntries, tracedLeases, tracedOffers } from "./traced.ts";
 
 /** Returns whether no write, read, election or transfer is in progress, and everything committed is applied. */
@@ -41,5 +42,6 @@ export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
     vms: recoveredVms(machine),
     ...tracedLeases(machine),
     ...tracedOffers(machine),
+    ...tracedShard(machine),
   };
 }

@@ -5,6 +5,7 @@
 
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
+import type { TracedShardStep, TracedShare } from "./traced-shard.ts";
 import type { Role } from "../raft/message.ts";
 
 export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
@@ -137,8 +138,9 @@ interface Received {
 }
 
 /**
- * The recovery of the cluster in a new epoch from the state of one node. It is the first line of a run. `formerTerm` is
- * the term of the last entry that was kept. `seen` is the generation to which `observed` refers.
+ * The recovery of the cluster in a new epoch from the state of one node, or the founding of a shard. It is the first
+ * step of its group. `formerTerm` is the term of the last entry that was kept. `seen` is the generation to which
+ * `observed` refers.
  */
 export interface TracedRecovery {
   readonly event: "Recover";
@@ -153,6 +155,9 @@ export interface TracedRecovery {
   })[];
   readonly leases?: readonly TracedLease[];
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
+  /** Only for a shard: its number, and what it has. */
+  readonly shard?: number;
+  readonly share?: TracedShare;
 }
 
 /**
@@ -181,6 +186,8 @@ export interface TracedResumption {
   readonly vms: TracedRecovery["vms"];
   readonly leases?: readonly TracedLease[];
   readonly offers?: NonNullable<TracedRecovery["offers"]>;
+  /** Only for a shard: its number. */
+  readonly shard?: number;
 }
 
 /**
@@ -440,5 +447,5 @@ export type TracedClusterStep =
       readonly asserted: string;
     };
 
-export type TraceEvent = (TracedRaftStep & TracedConsensus) | TracedClusterStep;
+export type TraceEvent = (TracedRaftStep & TracedConsensus) | TracedClusterStep | TracedShardStep;
 export type TraceLine = TraceHeader | (TraceStamp & TraceEvent);

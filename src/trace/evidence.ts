@@ -15,6 +15,7 @@ import { createHash } from "node:crypto";
 import { closeSync, openSync, writeSync } from "node:fs";
 import type { TraceLine } from "./event.ts";
 import { TraceFault } from "./fault.ts";
+import { isSelected } from "./group-names.ts";
 import { LineFile } from "./line-file.ts";
 import { NodeOrder } from "./node-order.ts";
 import { redaction } from "./redaction.ts";
@@ -67,7 +68,7 @@ export function writeEvidence(
   try {
     write("head", { form: evidenceForm, redacted: redact, group: group ?? null });
     for (const { line } of lines) {
-      if (group !== undefined && line.event !== "Header" && line.group !== group) continue;
+      if (line.event !== "Header" && !isSelected(line.group, group)) continue;
       write("line", rename(line));
       count++;
     }

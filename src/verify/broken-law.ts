@@ -1,6 +1,7 @@
 import type { State } from "../tla/search/state.ts";
 import { FunctionValue, type Value } from "../tla/values/value-kinds.ts";
 import type { TracedConsensus, TraceLine, TraceStamp } from "../trace/event.ts";
+import { isShard } from "../trace/group-names.ts";
 import type { BrokenLaw } from "./verdict.ts";
 import { brokenAgreement } from "./broken-agreement.ts";
 import { brokenDiskLaw } from "./broken-disk-law.ts";
@@ -13,6 +14,8 @@ import { Facts, field } from "./state-facts.ts";
  * `conjunct` is the false conjunct before which the most others were true.
  */
 export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
+  // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
+  if (isShard(line.group)) return undefined;
   const ofDisk = brokenDiskLaw(line, conjunct);
   if (ofDisk !== undefined) return ofDisk;
   const noQuorum = conjunct.includes("IsQuorum(");

@@ -7,6 +7,7 @@ import { State } from "../tla/search/state.ts";
 import { readValues, type ValueReference, ValueWriter } from "../tla/values/value-records.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
+import { isShard } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import type { Checkpoint, CheckpointContent, CheckpointNode } from "./checkpoint.ts";
 import { LineChain } from "./line-chain.ts";
@@ -141,7 +142,7 @@ export class Continuation {
 }
 
 function membersIn(line: TraceLine): readonly string[] | undefined {
-  if (!("voters" in line)) return undefined;
+  if (!("voters" in line) || isShard(line.group)) return undefined;
   return [...line.voters, ...("learners" in line ? line.learners : [])];
 }
 

@@ -1,7 +1,8 @@
 import type { State } from "../tla/search/state.ts";
-import { FunctionValue, type Value } from "../tla/values/values.ts";
+import { FunctionValue, type SetValue, type Value } from "../tla/values/values.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
+import { epochOf, isShard, laterFoundings } from "../trace/group-names.ts";
 import { ofNode, withOfNode } from "./late-lines.ts";
 import type { TracedNode } from "./traced-node.ts";
 
@@ -41,12 +42,35 @@ export class CutTraces {
   }
 }
 
-/** Returns the nodes whose state is unknown at the end of the last group. */
-export function unknownNodes(frontiers: Iterable<readonly State[]>): ReadonlySet<string> {
-  const state = [...frontiers].at(-1)?.[0];
-  const roles = state?.variables.includes("role") === true ? state.get("role") : undefined;
-  if (!(roles instanceof FunctionValue)) return new Set();
-  return new Set(roles.keys().filter((node): node is string => roles.get(node) === "Unknown"));
+/** Returns the nodes whose state is unknown in a group that goes on. In a shard, only its members count. */
+export function unknownNodes(frontiers: ReadonlyMap<string, readonly State[]>): ReadonlySet<string> {
+  const groups = [...frontiers.keys()];
+  const last = groups.findLast((group) => !isShard(group));
+  const shards = groups.filter(
+    (group) => isShard(group) && epochOf(group) === epochOf(last ?? group) && laterFoundings(group, groups) === 0,
+  );
+  const stateOf = (group: string | undefined): readonly State[] => frontiers.get(group ?? "")?.slice(0, 1) ?? [];
+  return new Set([...stateOf(last).flatMap(unknownIn), ...shards.flatMap(stateOf).flatMap(unknownMembers)]);
+}
+
+function unknownIn(state: State): readonly string[] {
+  const roles = state.variables.includes("role") ? state.get("role") : undefined;
+  if (!(roles instanceof FunctionValue)) return [];
+  return roles.keys().filter((node): node is string => roles.get(node) === "Unknown");
+}
+
+/** The members are those that the node with the highest commit index has. */
+function unknownMembers(state: State): readonly string[] {
+  const unknown = unknownIn(state);
+  if (unknown.length === 0) return unknown;
+  const numberOf = (variable: string, node: string): number => Number(ofNode(state, variable, node));
+  const [newest = ""] = ((state.get("role") as FunctionValue).keys() as readonly string[]).toSorted(
+    (one, other) => numberOf("commitIndex", other) - numberOf("commitIndex", one),
+  );
+  const entry = (ofNode(state, "log", newest) as FunctionValue).get(numberOf("configurationIndex", newest));
+  if (!(entry instanceof FunctionValue)) return [];
+  const sets = ["voters", "learners", "outgoing"].map((name) => entry.get(name) as SetValue);
+  return unknown.filter((node) => sets.some((set) => set.contains(node)));
 }
 
 /** Returns the state after the action `LoseTrack(node)` of the specification. */
@@ -61,5 +85,7 @@ export function withUnknown(state: State, node: string): State {
 export function isAhead(line: Extract<TraceLine, { readonly event: "Restart" }>, state: State): boolean {
   const known = (variable: string): Value => ofNode(state, variable, line.node);
   if (line.term !== known("currentTerm")) return line.term > Number(known("currentTerm"));
-  return line.lastLogIndex > (known("log") as FunctionValue).size || line.commitIndex > Number(known("commitIndex"));
+  const skipped = Number((state.get("origin") as FunctionValue).get("skipped"));
+  const [last, commit] = [line.lastLogIndex - skipped, line.commitIndex - skipped];
+  return last > (known("log") as FunctionValue).size || commit > Number(known("commitIndex"));
 }

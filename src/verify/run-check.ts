@@ -3,6 +3,7 @@
 import type { State } from "../tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
+import { isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
 import { contextLine, Examination } from "./examination.ts";
@@ -186,7 +187,7 @@ async function checkLines(
 }
 
 function finishAt(frontiers: Frontiers, options: RunCheckOptions): ReadonlySet<string> {
-  const unknown = unknownNodes(frontiers.values());
+  const unknown = unknownNodes(frontiers);
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
@@ -201,7 +202,7 @@ function checkLine(
   { options, examination, late }: CheckParts,
 ): Omit<Stop, "after"> | undefined {
   const { line } = placed;
-  if (line.event === "Header" || (options.group !== undefined && line.group !== options.group)) {
+  if (line.event === "Header" || !isSelected(line.group, options.group)) {
     examination.remember(placed, undefined);
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { TraceFault } from "../trace/fault.ts";
+import { isShard } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 
 /**
@@ -22,7 +23,8 @@ export class SharedNames {
 
   check({ line, file, number }: PlacedLine): void {
     if (this.#names.size === 0) return;
-    if ("voters" in line) this.#setMembers([...line.voters, ...("learners" in line ? line.learners : [])]);
+    if ("voters" in line && !isShard(line.group))
+      this.#setMembers([...line.voters, ...("learners" in line ? line.learners : [])]);
     const name = this.#names.get(line.node) ?? "";
     if (this.#together.get(name)?.has(line.node) !== true) return;
     const other = this.#writer.get(name) ?? line.node;

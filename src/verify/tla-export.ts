@@ -20,6 +20,7 @@ import {
 import { dirname, join, resolve } from "node:path";
 import { UserError } from "../errors.ts";
 import type { TraceLine } from "../trace/event.ts";
+import { isSelected } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";
 import { findRuns, type TraceRun } from "../trace/trace-files.ts";
 import { SharedNames } from "./shared-names.ts";
@@ -113,7 +114,7 @@ function exportGroups(run: TraceRun, directory: string, options: TlaExportOption
     const { line } = placed;
     // The exported lines contain no headers, so TLC cannot check the names.
     names.check(placed);
-    if (line.event === "Header" || (group !== undefined && line.group !== group)) continue;
+    if (line.event === "Header" || !isSelected(line.group, group)) continue;
     let writer = writers.get(line.group);
     if (writer === undefined)
       writers.set(line.group, (writer = new GroupWriter(join(directory, line.group), line.group)));

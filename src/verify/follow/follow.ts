@@ -2,6 +2,7 @@
 
 import { setTimeout } from "node:timers/promises";
 import { TraceFault } from "../../trace/fault.ts";
+import { isSelected } from "../../trace/group-names.ts";
 import { type GrowingTrace, GrowingTraces } from "../../trace/growing-traces.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import { specificationHash } from "../continuation.ts";
@@ -345,7 +346,7 @@ class Follower {
   #waitsForTraces(placed: PlacedLine): boolean {
     const { group, source } = this.#options;
     const { line } = placed;
-    const isChecked = line.event !== "Header" && (group === undefined || line.group === group);
+    const isChecked = line.event !== "Header" && isSelected(line.group, group);
     const node = isChecked ? namedIn(line).find((named) => !this.#checker.servers.has(named)) : undefined;
     if (node === undefined) {
       this.#missing = undefined;

@@ -3,6 +3,7 @@
 import { fromJson, type Value } from "../../tla/values/values.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { State } from "../../tla/search/state.ts";
+import { isSelected } from "../../trace/group-names.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
 import type { Examination } from "../examination.ts";
@@ -93,7 +94,7 @@ export class StreamChecker {
 
   /** Returns the nodes that are not lost and whose state is unknown. */
   unknownIn(frontiers: Frontiers): ReadonlySet<string> {
-    return new Set([...unknownNodes(frontiers.values())].filter((node) => !this.#lost.has(node)));
+    return new Set([...unknownNodes(frontiers)].filter((node) => !this.#lost.has(node)));
   }
 
   /** Adds those of `nodes` that are new. This must happen before a line names them. */
@@ -147,7 +148,7 @@ export class StreamChecker {
     const { line } = placed;
     const { group } = this.#options;
     this.#names.check(placed);
-    if (line.event === "Header" || (group !== undefined && line.group !== group)) {
+    if (line.event === "Header" || !isSelected(line.group, group)) {
       examination.read(line);
       examination.remember(placed, undefined);
       return undefined;
