@@ -102,12 +102,14 @@ class Reads {
       case "apply":
         if (!hidden.has(node.name) && !this.#names.includes(node.name)) this.#noteName(node, scope);
         break;
+      case "let":
+        if (node.definitions.some(({ kind }) => kind === "instance")) this.known = false;
+        break;
       case "unchanged":
       case "enabled":
       case "temporal":
       case "step":
       case "fairness":
-      case "let":
       case "lambda":
       case "unsupported":
         this.known = false;

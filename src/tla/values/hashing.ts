@@ -56,5 +56,7 @@ export function internedJson(text: string): string {
 /** Returns the hash of a string that is a value. */
 export function hashString(text: string): number {
   const seed = 0x811c9dc5;
-  return text.length <= shortText ? hashText(text, seed) : (known(text).hash ??= hashText(text, seed));
+  // A pass over more keys than are kept would replace all of them, again and again.
+  const entry = text.length <= shortText ? undefined : knownTexts.get(text);
+  return entry === undefined ? hashText(text, seed) : (entry.hash ??= hashText(text, seed));
 }

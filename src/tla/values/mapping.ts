@@ -132,6 +132,8 @@ class LargeFunction extends FunctionValue {
   readonly within: number;
   #sorted: readonly Value[] | undefined;
   #set: SetValue | undefined;
+  /** An expression often reads several fields of one entry. */
+  #last: Entry | undefined;
 
   constructor(size: number, hash: number, trie: TrieNode | undefined, within: number) {
     super();
@@ -142,7 +144,8 @@ class LargeFunction extends FunctionValue {
   }
 
   override get(key: Value): Value | undefined {
-    return find(this.trie, hashOf(key), key)?.value;
+    if (this.#last?.key !== key) this.#last = find(this.trie, hashOf(key), key);
+    return this.#last?.value;
   }
 
   /** `key` may be outside the domain, unless the result would be a sequence. */

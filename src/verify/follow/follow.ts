@@ -58,7 +58,7 @@ export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgre
   /** Called regularly, and at the end if all lines were accepted, when `continuation` contains the next checkpoint. */
   readonly onCheckpoint?: () => void;
   readonly checkpointEveryMs?: number;
-  /** The largest part of the time in which the check works. If that is not enough, it falls behind. Default: 1. */
+  /** The largest part of a processor that the check takes. If that is not enough, it falls behind. Default: 1. */
   readonly workShare?: number;
 }
 
@@ -253,6 +253,7 @@ class Follower {
     const { signal, onState, workShare = 1 } = this.#options;
     let pausedMs = performance.now();
     let reportedMs = pausedMs;
+    let used = process.cpuUsage();
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       if (this.#waitsForTraces(placed)) return undefined;
       const refusal = this.#take(placed);
@@ -262,10 +263,12 @@ class Follower {
         onState?.(this.state());
         reportedMs = performance.now();
       }
-      if (workShare < 1) await this.#rest((performance.now() - pausedMs) * (1 / workShare - 1));
+      // The time in which a busy machine has run other processes counts as rest.
+      const { user, system } = process.cpuUsage(used);
+      if (workShare < 1) await this.#rest((user + system) / 1000 / workShare - (performance.now() - pausedMs));
       else await new Promise((resolve) => setImmediate(resolve));
       if (signal.aborted) return undefined;
-      pausedMs = performance.now();
+      [pausedMs, used] = [performance.now(), process.cpuUsage()];
     }
     return undefined;
   }

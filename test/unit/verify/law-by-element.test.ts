@@ -17,6 +17,7 @@ Agree      == \\A i, j \\in Server : a[i] = a[j] => b[i] = b[j]
 Behind     == Ordered
 ByOperator == \\A i \\in Server : Total(i) <= 9
 WithLet    == \\A i \\in Server : LET both == a[i] + b[i] IN both < 9
+LetOthers  == \\A i \\in Server : LET At(j) == a[j] IN b[i] = 3 => \\A j \\in Server : At(j) <= 4
 NoValue    == \\A i \\in Server : a[i] # 5 \\/ <<1>>[a[i]] = 1
 Odd        == \\A i \\in Server, j \\in Two : a[i] # b[j]
 Grows      == [][\\A i \\in Server : a'[i] >= a[i] \\/ b'[i] # b[i]]_<<a, b, c>>
@@ -30,6 +31,7 @@ const invariants = [
   "Behind",
   "ByOperator",
   "WithLet",
+  "LetOthers",
   "NoValue",
   "Odd",
 ];
@@ -142,7 +144,8 @@ test("the laws about servers are evaluated for each server", () => {
   expect(parts("SeenElsewhere")).toEqual({ names: 1, at: ["b"], whole: ["a"] });
   expect(parts("Agree")).toEqual({ names: 2, at: ["a", "b"], whole: [] });
   expect(parts("ByOperator")).toEqual({ names: 1, at: [], whole: ["a", "c"] });
-  expect(parts("WithLet")).toBeUndefined();
+  expect(parts("WithLet")).toEqual({ names: 1, at: ["a", "b"], whole: [] });
+  expect(parts("LetOthers")).toEqual({ names: 1, at: ["b"], whole: ["a"] });
   expect(specification.conjunctsOfStep("Kept").map(parts)).toEqual([
     { names: 1, at: ["a", "b"], whole: ["c"] },
     { names: 1, at: ["b"], whole: [] },
