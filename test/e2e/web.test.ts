@@ -464,6 +464,9 @@ test.skipIf(noBrowser !== null || !hasQemu)("a VM pauses, and moves with its mem
   const bars = await Promise.all((await tab.page.locator(".drawing .runs").all()).map((bar) => bar.boundingBox()));
   expect(bars).toHaveLength(2);
   expect(bars[0]!.y + bars[0]!.height).toBeLessThanOrEqual(bars[1]!.y);
+  await tab.press("Messages", "link");
+  await tab.sees(/^Every message/, "h1");
+  await tab.page.locator(".drawing .runs").first().waitFor({ state: "attached" });
   const { stdout } = succeeded(await n2.cli(["vm", "migrate", "hopper", "--to", "n3", "--wait"]));
   expect(stdout).toContain("VM hopper has moved to n3: running");
   await n2.json(["vm", "delete", "hopper", "--yes", "--wait"]);

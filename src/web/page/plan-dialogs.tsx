@@ -124,7 +124,7 @@ export function CreateDialog() {
       </div>
       <div class="fields">
         <Field label="CPUs" {...field("cpus")} />
-        <Field label="Memory" placeholder="as the image needs" {...field("memory")} />
+        <Field label="Memory" placeholder="automatic" {...field("memory")} />
         <Field label="Disk" placeholder="none" {...field("disk")} />
       </div>
       <FurtherFields field={field} />

@@ -80,6 +80,11 @@ export class ClusterMirror implements ClusterState {
     return () => this.#listeners.delete(listener);
   }
 
+  /** A browser loads the page. The poll runs meanwhile, so that its first request need not wait for one. */
+  prepare(): void {
+    if (!this.isFresh) this.#status.wake();
+  }
+
   /** A page shows what machines use. */
   seeUse(): void {
     this.#useSeenMs = Date.now();

@@ -85,7 +85,8 @@ export class Pages {
     const latest =
       events.findLast(({ what }) => about === "" || what === "moved" || what === "created") ?? events.at(-1);
     const read = this.#traces.section(query.get("at") || String(latest?.index ?? 1));
-    return read === null ? readingTraces : messagesPage(mirror, check, about, read);
+    const landmarks = about === "" ? [] : (this.#story(about)?.items ?? []);
+    return read === null ? readingTraces : messagesPage(mirror, check, about, read, landmarks);
   }
 
   /** The story begins with the oldest event that the cluster keeps about the workload, or with its last change. */

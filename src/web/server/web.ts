@@ -92,8 +92,10 @@ async function answer(request: IncomingMessage, response: ServerResponse, parts:
   const isCall = pathname.startsWith("/call/");
   const notFound = new UserError("NOT_FOUND", `the page has no ${request.method} ${pathname.slice(0, 80)}`);
   if (request.method !== (isCall ? "POST" : "GET")) return refuse(405, notFound);
-  if (!isCall && pathname !== "/live")
-    return parts.files.send(pathname, request, response) ? undefined : refuse(404, notFound);
+  if (!isCall && pathname !== "/live") {
+    if (!parts.files.send(pathname, request, response)) return refuse(404, notFound);
+    return parts.mirror.prepare();
+  }
   if (!hasToken(request.headers, parts.token)) {
     const next = "Open the whole address that `blixard web` has printed. Each start makes a new one.";
     return refuse(401, new UserError("UNAUTHENTICATED", "the token is missing or wrong", { next }));

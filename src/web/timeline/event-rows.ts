@@ -5,6 +5,7 @@ import { fullName } from "../../workload-name.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
+import { endingText } from "./step-sentences.ts";
 
 type NameOf = (node: string) => string;
 
@@ -41,7 +42,8 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
     "@",
     () => nameOf(nodeId) || "no worker",
   );
-  const detail = text === "" || complete.includes(what) ? "" : `${what.endsWith("-asked") ? "" : ":"} ${text}`;
+  const said = workloadKindOf(event) === null ? text : endingText(text);
+  const detail = text === "" || complete.includes(what) ? "" : `${what.endsWith("-asked") ? "" : ":"} ${said}`;
   const noun = ["vm", "worker", "member", "trace", "cluster"].includes(kind) ? "" : `${kind} `;
   return say`${noun}${bold(subject)} ${predicate}${detail}`;
 }

@@ -22,8 +22,15 @@ const endings: Readonly<Record<VmExit["how"], string>> = {
   unknown: "the reason is not known",
 };
 
-/** Says how a workload has ended. A later version may know more ways. */
-export const endingText = (how: string): string => endings[how as VmExit["how"]] ?? how;
+/**
+ * Says how a workload has ended, from a text of the daemon such as `host-stop, code 0`. A reason after the code says
+ * all by itself. Other texts are not changed.
+ */
+export function endingText(text: string): string {
+  const [, how = "", code, signal, reason] = /^([\w-]+)(, code -?\d+)?(, signal \w+)?(?:, (.+))?$/s.exec(text) ?? [];
+  if (!Object.hasOwn(endings, how)) return text;
+  return reason ?? [endings[how as VmExit["how"]], code === ", code 0" ? "" : code, signal].join("");
+}
 
 /** Returns null for a line that is not about a workload or a lease. */
 export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | null {

@@ -27,8 +27,8 @@ export interface Story {
 
 type Expiry = Extract<TraceLine, { readonly event: "ExpireLease" }>;
 
-const starts = ["LaunchVm", "AdoptVm", "ContinueVm"];
-const ends = ["VmEnded", "SuspendVm"];
+export const starts = ["LaunchVm", "AdoptVm", "ContinueVm"];
+export const ends = ["VmEnded", "SuspendVm"];
 /** They say nothing that the next row does not say. */
 const unshown = ["ReportVm", "OpenDisk"];
 const alive = ["starting", "running", "paused"];

@@ -88,8 +88,9 @@ export function messagesPage(
   check: CheckState,
   about: string,
   read: Reading<TraceLine>,
+  landmarks: readonly Landmark[],
 ): TimelinePage {
-  const timeline = messageRows(read.items, check);
+  const timeline = messageRows(read.items, check, landmarks);
   const [first, last] = [timeline.rows[0], timeline.rows.at(-1)];
   const anchor = timeline.rows.find(({ id }) => id === read.anchor);
   const href = (at: string): string => timelineHref({ about, level: "messages", at });

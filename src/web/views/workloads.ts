@@ -169,7 +169,7 @@ function stateOf(word: string, group: Group, view: VmView, details: Details): St
   if (word === "running" && health === "unhealthy") return { word: health, tone: "bad", reason: healthDetail };
   const tone =
     word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
-  const ended = group === "failed" ? (exitText(view.exit)?.replace(/^[\w-]+/, endingText) ?? "") : "";
+  const ended = group === "failed" ? endingText(exitText(view.exit) ?? "") : "";
   const reason = waiting || view.doing || view.failure || ended || (moving === true ? "moves to another worker" : "");
   return { word, tone, reason };
 }

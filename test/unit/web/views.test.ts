@@ -14,7 +14,9 @@ import {
 } from "../../../src/transport/messages.generated.ts";
 import { decode } from "../../../src/transport/wire.ts";
 import { bold, plainText, say } from "../../../src/web/sentence.ts";
+import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
 import { Landmarks } from "../../../src/web/timeline/landmarks.ts";
+import { messageRows } from "../../../src/web/timeline/message-rows.ts";
 import { checkState } from "../../../src/web/views/check-state.ts";
 import type { ClusterState } from "../../../src/web/views/cluster-state.ts";
 import { frameOf } from "../../../src/web/views/frame.ts";
@@ -158,6 +160,31 @@ test("the timeline claims that a VM never ran twice only if the check has shown 
 test("a wrong assertion is no violation, but the timeline says that the VM may have run twice", () => {
   const survivor = { ...stamp, seq: 6, clock: 6, event: "EndSurvivor", asserted: "anna" } as const;
   expect(decisions(checked, [launch, survivor]).headline).toBe("a may have run on two nodes at once");
+});
+
+test("among all messages, a VM has a bar as far as the lines of its node show its process", () => {
+  const other = (node: string, seq: number) =>
+    ({ ...stamp, node, vm: "b", seq, clock: seq, event: "VmReady" }) as const;
+  const moved = { ...launch, node: "n2", seq: 13, clock: 13 };
+  const section = [other("n2", 10), other("n1", 11), other("n2", 12), moved, other("n2", 14)];
+  const bars = (...earlier: readonly TraceLine[]) => {
+    const landmarks = new Landmarks("a");
+    for (const line of [...earlier, ...section]) landmarks.add(line);
+    return messageRows(section, checkState(stateOf([])), landmarks.all).stretches;
+  };
+  const second = { lane: 1, kind: "runs", from: 3, to: 4.5 };
+  expect(bars(launch)).toEqual([second, { lane: 0, kind: "runs", from: -0.5, to: 1.5 }]);
+  expect(bars(launch, { ...stamp, seq: 6, clock: 6, event: "VmEnded", how: "crash" } as TraceLine)).toEqual([second]);
+});
+
+test.each([
+  ["host-stop, code 0", "it was asked to stop"],
+  ["signal, signal SIGKILL", "a signal has ended it, signal SIGKILL"],
+  ["exited, code 3, it exited with code 3: no", "it exited with code 3: no"],
+  ["no room, try again", "no room, try again"],
+])("the end %s is said in words", (text, words) => {
+  const sentence = eventSentence(eventOf({ kind: "vm", subject: "a", what: "stopped", text }), String);
+  expect(plainText(sentence)).toBe(`a has stopped: ${words}`);
 });
 
 test("the browser gets 2,000 events, without times for elections, and a link to the earlier ones", () => {
