@@ -3,7 +3,7 @@ groups:
   - name: blixard
     rules:
       - alert: BlixardNoLeader
-        expr: max without (instance) (blixard_raft_has_leader) == 0
+        expr: max without (instance) (blixard_raft_has_leader{group!~"shard-.*"}) == 0
         for: 30s
         labels:
           severity: critical
@@ -11,13 +11,29 @@ groups:
           summary: The cluster has no leader, so it accepts no changes and no VM is started elsewhere.
           next: Run `blixard cluster health`, and start the members that are off. If most of them are lost, see `blixard cluster recover`.
       - alert: BlixardQuorumAtRisk
-        expr: max without (instance) (blixard_raft_spare_voters) < 1
+        expr: max without (instance) (blixard_raft_spare_voters{group!~"shard-.*"}) < 1
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: If one more voter fails, the cluster accepts no changes.
           next: Run `blixard cluster health`, and repair or replace the members that are off.
+      - alert: BlixardShardNoLeader
+        expr: max without (instance) (blixard_cluster_shard_open) unless max without (instance) (blixard_raft_has_leader) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.group }} has no leader, so its keys cannot be written."
+          next: "Run `blixard cluster health`: it names the voters to start, and says what to do if most of them are lost."
+      - alert: BlixardShardQuorumAtRisk
+        expr: max without (instance) (blixard_raft_spare_voters{group=~"shard-.*"}) < 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: If one more voter of {{ $labels.group }} fails, its keys cannot be written.
+          next: Run `blixard cluster health`, and repair the members that are off, or let another node join.
       - alert: BlixardMemberSilent
         expr: max without (instance) (blixard_raft_replication_lag_seconds) > 10
         for: 5m

@@ -1,5 +1,5 @@
 import { Flags } from "@oclif/core";
-import { indexFlag } from "../cli/flags/arguments.ts";
+import { indexFlag, positionFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { parseName } from "../cli/flags/name.ts";
 import { writeEvents } from "../cli/views/follow-view.ts";
@@ -27,7 +27,7 @@ const kinds = [
 export default class Events extends DaemonCommand {
   static override summary = "Print the events of the cluster in order.";
   static override description =
-    "All nodes report the same events with the same indices, so you can continue at another node. With --json, prints one object for each line; an object with `progress` means that no event up to its index is missing.";
+    "All nodes report the same events with the same indices, so you can continue at another node. With --json, prints one object for each line; an object with `progress` means that no event up to its index is missing. With shards, requests about keys (--kind key, --by) come from several logs: then continue from a position.";
   static override examples = [
     "<%= config.bin %> events",
     "<%= config.bin %> events --kind vm,worker --since 1204 --follow",
@@ -35,6 +35,7 @@ export default class Events extends DaemonCommand {
   ];
   static override flags = {
     since: indexFlag({ description: "Print events after this index. [default: all kept events]" }),
+    position: positionFlag,
     follow: Flags.boolean({ char: "f", description: "Continue with new events." }),
     kind: Flags.custom<readonly string[]>({ parse: async (text) => parseKinds(text) })({
       description: `Only these kinds, with commas: ${kinds.join(", ")}.`,
@@ -49,12 +50,13 @@ export default class Events extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(Events);
-    const { since, follow, kind: wanted = [], by = "", epoch = 0, json } = flags;
+    const { since, position = "", follow, kind: wanted = [], by = "", epoch = 0, json } = flags;
     await writeEvents(
       this.daemon(flags).stream((daemon, options) =>
-        daemon.cluster.events({ since, follow, kinds: wanted, by, epoch }, options),
+        daemon.cluster.events({ since, position, follow, kinds: wanted, by, epoch }, options),
       ),
       json,
+      Boolean(since) || position !== "",
     );
   }
 }

@@ -18,11 +18,14 @@ export interface Alert {
 /** Several nodes report the same value, and each cluster is a job of Prometheus. So only the name of the node goes. */
 const ofCluster = (name: MetricName, selector = ""): string => `max without (instance) (${name}${selector})`;
 
+const ofMeta = '{group!~"shard-.*"}';
+const ofShards = '{group=~"shard-.*"}';
+
 export const alerts: readonly Alert[] = [
   {
     name: "BlixardNoLeader",
     severity: "critical",
-    expression: `${ofCluster("blixard_raft_has_leader")} == 0`,
+    expression: `${ofCluster("blixard_raft_has_leader", ofMeta)} == 0`,
     for: "30s",
     summary: "The cluster has no leader, so it accepts no changes and no VM is started elsewhere.",
     next: "Run `blixard cluster health`, and start the members that are off. If most of them are lost, see `blixard cluster recover`.",
@@ -30,10 +33,27 @@ export const alerts: readonly Alert[] = [
   {
     name: "BlixardQuorumAtRisk",
     severity: "critical",
-    expression: `${ofCluster("blixard_raft_spare_voters")} < 1`,
+    expression: `${ofCluster("blixard_raft_spare_voters", ofMeta)} < 1`,
     for: "5m",
     summary: "If one more voter fails, the cluster accepts no changes.",
     next: "Run `blixard cluster health`, and repair or replace the members that are off.",
+  },
+  {
+    name: "BlixardShardNoLeader",
+    severity: "critical",
+    // All nodes report which shards exist, so it also fires if no member of the shard is left to report.
+    expression: `${ofCluster("blixard_cluster_shard_open")} unless ${ofCluster("blixard_raft_has_leader")} == 1`,
+    for: "30s",
+    summary: "{{ $labels.group }} has no leader, so its keys cannot be written.",
+    next: "Run `blixard cluster health`: it names the voters to start, and says what to do if most of them are lost.",
+  },
+  {
+    name: "BlixardShardQuorumAtRisk",
+    severity: "critical",
+    expression: `${ofCluster("blixard_raft_spare_voters", ofShards)} < 1`,
+    for: "10m",
+    summary: "If one more voter of {{ $labels.group }} fails, its keys cannot be written.",
+    next: "Run `blixard cluster health`, and repair the members that are off, or let another node join.",
   },
   {
     name: "BlixardMemberSilent",

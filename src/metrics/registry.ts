@@ -71,6 +71,13 @@ export class Registry {
     return this.#series(name, labels, () => new Histogram(table[name].buckets));
   }
 
+  /** Deletes the counted series of a group that this node has left. */
+  forgetGroup(group: string): void {
+    const label = textOf({ group });
+    for (const family of this.#counted.values())
+      for (const labels of family.keys()) if (labels.split(",").includes(label)) family.delete(labels);
+  }
+
   /** `source` reports present values. It is called whenever the metrics are requested. */
   addSource(source: (report: Report) => void): void {
     this.#sources.push(source);

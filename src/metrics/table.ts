@@ -24,11 +24,11 @@ const starts = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 const failovers = [10, 20, 30, 35, 40, 50, 60, 90, 120, 300, 900] as const;
 const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 
-/** A cluster has one group. */
+/** Without shards, a node has one group. Each of its shards adds the series with this label once more. */
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 102;
+const methods = 104;
 const streams = 25;
 
 export const sections = {
@@ -131,6 +131,24 @@ export const sections = {
       from: "node",
       labels: { change: 3 },
       help: "Changes of members that the node has seen: added, promoted, removed.",
+    },
+    blixard_cluster_shards: {
+      type: "gauge",
+      from: "cluster",
+      labels: { state: 4 },
+      help: "Shards by state: wanted (not planned yet), founding, open, recovering. Only in a cluster with shards.",
+    },
+    blixard_cluster_shard_open: {
+      type: "gauge",
+      from: "cluster",
+      labels: { group: 16 },
+      help: "For each shard: 1 if it is open, 0 while it is being founded or recovered.",
+    },
+    blixard_cluster_pending_batches: {
+      type: "gauge",
+      from: "cluster",
+      labels: {},
+      help: "Batches over several shards that have not ended. Only in a cluster with shards.",
     },
     blixard_cluster_level: {
       type: "gauge",

@@ -1,5 +1,6 @@
 /** Everything with which a daemon is monitored: what it counts, its pages, and the port for them. */
 
+import { groupName } from "../machine/model/shard-layout.ts";
 import { type Histogram, type Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
 import { committedConfiguration } from "../raft/state.ts";
@@ -14,7 +15,7 @@ import { stackOf } from "./host/stack.ts";
 import { observeCalls } from "./metrics/call-count.ts";
 import { FailoverCount } from "./metrics/failover-count.ts";
 import { reportProcess } from "./metrics/process-report.ts";
-import { RaftCount } from "./metrics/raft-count.ts";
+import { RaftCount, type RoleChange } from "./metrics/raft-count.ts";
 import { VmCount } from "./metrics/vm-count.ts";
 import type { Requests } from "./requests/requests.ts";
 import { monitoringPages } from "./services/monitoring-pages.ts";
@@ -40,6 +41,7 @@ export class Monitoring {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #delays: Histogram;
+  readonly #raftCounts = new WeakMap<Replica, RaftCount>();
   #dueMs: number | null = null;
   #isEnding: (() => boolean) | null = null;
   #server: PageServer | null = null;
@@ -52,6 +54,7 @@ export class Monitoring {
     this.vmCount = new VmCount(registry);
     this.failoverCount = new FailoverCount(registry);
     this.raftCount = new RaftCount(registry, group, committedConfiguration(replica.raft).configuration);
+    this.#raftCounts.set(replica, this.raftCount);
     this.observer = observeCalls(registry);
     this.#delays = registry.histogram("blixard_event_loop_late_seconds", {});
     this.pages = monitoringPages({
@@ -76,6 +79,16 @@ export class Monitoring {
     this.#registry.addSource((report) => reportState(all, report));
     this.#registry.addSource(reportProcess);
     this.#isEnding = isEnding;
+  }
+
+  /** Must be called for every change of the role, the term or the leader in a group. */
+  noteRole(replica: Replica, change: RoleChange): void {
+    const { raft } = replica;
+    const count =
+      this.#raftCounts.get(replica) ??
+      new RaftCount(this.#registry, groupName(raft.group), committedConfiguration(raft).configuration);
+    this.#raftCounts.set(replica, count);
+    count.noteRole(change);
   }
 
   /** Must be called every `intervalMs`. */

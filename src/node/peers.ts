@@ -107,7 +107,8 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
       }
       checkReporter(asked.question, peer);
       const requests = parts.shards.groups.get(group)?.requests;
-      if (requests === undefined) throw new UserError("UNREACHABLE", "the node does not have this group", { group });
+      if (requests === undefined)
+        throw new UserError("UNREACHABLE", "the node does not have this group", { group: groupName(group) });
       const attempt = await requests.attemptHere(asked.question, timeoutMs);
       // The client of the forwarding node gets its reply when that node has applied the entry, too. So the core sends
       // it the commit index at once.
@@ -291,7 +292,7 @@ export async function fetchSnapshot(
     await staged;
     if (applied === null) throw new UserError("UNREACHABLE", "the snapshot came without its index", { group });
     await fence(loader.level);
-    log.info("snapshot fetched", { group, from, index: applied.index, rows: count });
+    log.info("snapshot fetched", { group: groupName(group), from, index: applied.index, rows: count });
     const { index, term, configuration, configurationIndex } = applied;
     loop.install(group, {
       snapshot: { index, term, configuration, configurationIndex },
@@ -300,7 +301,7 @@ export async function fetchSnapshot(
     });
   } catch (error) {
     log.warn("the snapshot could not be fetched; the leader will offer it again", {
-      group,
+      group: groupName(group),
       from,
       error: String(error),
     });

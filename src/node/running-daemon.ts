@@ -143,12 +143,12 @@ export class RunningDaemon implements Daemon {
   /** Carries out an output of the replica that is neither a message nor a reply. */
   carryOut(group: GroupId, output: Output): void {
     const { log, storage, trace, loop, shards, levels, executor, network } = this.#parts;
-    const requests = shards.groups.get(group)?.requests;
+    const { requests, replica } = shards.groups.get(group) ?? {};
     // Peers, this node and its VMs follow only `meta`.
     const isMeta = group === shards.groups.meta.id;
     switch (output.kind) {
       case "role":
-        if (isMeta) this.#parts.monitoring.raftCount.noteRole(output);
+        if (replica !== undefined) this.#parts.monitoring.noteRole(replica, output);
         log.info("role", { group: groupName(group), role: output.role, term: output.term, leader: output.leader });
         return requests?.notifyWaiters();
       case "applied":

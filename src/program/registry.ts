@@ -25,6 +25,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "cluster:restore": () => import("../commands/cluster/restore.ts"),
   "cluster:rotate-ca": () => import("../commands/cluster/rotate-ca.ts"),
   "cluster:secure": () => import("../commands/cluster/secure.ts"),
+  "cluster:shards": () => import("../commands/cluster/shards.ts"),
   "cluster:status": () => import("../commands/cluster/status.ts"),
   "cluster:token": () => import("../commands/cluster/token.ts"),
   "cluster:transfer": () => import("../commands/cluster/transfer.ts"),

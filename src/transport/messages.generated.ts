@@ -2505,16 +2505,19 @@ export function readSettingChange(reader: Reader, end: number): SettingChange {
 export interface NodeStatusRequest {
   readonly nodeId: string;
   readonly withUse: boolean;
+  readonly keys: readonly string[];
 }
 
 export function writeNodeStatusRequest(writer: Writer, message: Init<NodeStatusRequest>): void {
   if (message.nodeId) writer.string(10, message.nodeId);
   if (message.withUse) writer.bool(16, message.withUse);
+  for (const item of message.keys ?? []) writer.string(26, item);
 }
 
 export function readNodeStatusRequest(reader: Reader, end: number): NodeStatusRequest {
   let nodeId: string = "";
   let withUse: boolean = false;
+  let keys: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2524,12 +2527,15 @@ export function readNodeStatusRequest(reader: Reader, end: number): NodeStatusRe
       case 16:
         withUse = reader.bool();
         break;
+      case 26:
+        (keys ??= []).push(reader.string("keys"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, withUse };
+  return { nodeId, withUse, keys: keys ?? none };
 }
 
 export interface NodeStatusResponse {
@@ -2560,6 +2566,7 @@ export interface NodeStatusResponse {
   readonly secondCopies: readonly SecondCopyStatus[];
   readonly caller: CallerStatus | null;
   readonly tree: TreeSize | null;
+  readonly opened: number | null;
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -2590,6 +2597,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
+  if (message.opened !== undefined && message.opened !== null) writer.uint(256, message.opened);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -2620,6 +2628,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let secondCopies: SecondCopyStatus[] | undefined;
   let caller: CallerStatus | null = null;
   let tree: TreeSize | null = null;
+  let opened: number | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2704,12 +2713,15 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 250:
         tree = reader.nested(readTreeSize);
         break;
+      case 256:
+        opened = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, caller, tree };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, caller, tree, opened };
 }
 
 export interface CallerStatus {
@@ -3023,6 +3035,8 @@ export interface GroupStatus {
   readonly lagMs: number | null;
   readonly electionTimeoutMs: number;
   readonly preferredRegion: string;
+  readonly id: string;
+  readonly tree: TreeSize | null;
 }
 
 export function writeGroupStatus(writer: Writer, message: Init<GroupStatus>): void {
@@ -3042,6 +3056,8 @@ export function writeGroupStatus(writer: Writer, message: Init<GroupStatus>): vo
   if (message.lagMs !== undefined && message.lagMs !== null) writer.uint(112, message.lagMs);
   if (message.electionTimeoutMs) writer.uint(120, message.electionTimeoutMs);
   if (message.preferredRegion) writer.string(130, message.preferredRegion);
+  if (message.id) writer.string(138, message.id);
+  if (message.tree !== undefined && message.tree !== null) writer.nested(146, writeTreeSize, message.tree);
 }
 
 export function readGroupStatus(reader: Reader, end: number): GroupStatus {
@@ -3061,6 +3077,8 @@ export function readGroupStatus(reader: Reader, end: number): GroupStatus {
   let lagMs: number | null = null;
   let electionTimeoutMs: number = 0;
   let preferredRegion: string = "";
+  let id: string = "";
+  let tree: TreeSize | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -3112,12 +3130,18 @@ export function readGroupStatus(reader: Reader, end: number): GroupStatus {
       case 130:
         preferredRegion = reader.string("preferred_region");
         break;
+      case 138:
+        id = reader.string("id");
+        break;
+      case 146:
+        tree = reader.nested(readTreeSize);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { group, role, term, leaderId, leaderAddress, lastLogIndex, commitIndex, appliedIndex, digest, members: members ?? none, configurationIndex, firstLogIndex, joint, lagMs, electionTimeoutMs, preferredRegion };
+  return { group, role, term, leaderId, leaderAddress, lastLogIndex, commitIndex, appliedIndex, digest, members: members ?? none, configurationIndex, firstLogIndex, joint, lagMs, electionTimeoutMs, preferredRegion, id, tree };
 }
 
 export interface MemberStatus {
@@ -3773,16 +3797,19 @@ export function readPromoteMemberResponse(reader: Reader, end: number): PromoteM
 export interface PreferLeaderRequest {
   readonly node: string;
   readonly region: string;
+  readonly group: string;
 }
 
 export function writePreferLeaderRequest(writer: Writer, message: Init<PreferLeaderRequest>): void {
   if (message.node) writer.string(10, message.node);
   if (message.region) writer.string(18, message.region);
+  if (message.group) writer.string(26, message.group);
 }
 
 export function readPreferLeaderRequest(reader: Reader, end: number): PreferLeaderRequest {
   let node: string = "";
   let region: string = "";
+  let group: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -3792,12 +3819,15 @@ export function readPreferLeaderRequest(reader: Reader, end: number): PreferLead
       case 18:
         region = reader.string("region");
         break;
+      case 26:
+        group = reader.string("group");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { node, region };
+  return { node, region, group };
 }
 
 export interface PreferLeaderResponse {
@@ -4276,26 +4306,32 @@ export function readSetVotersResponse(reader: Reader, end: number): SetVotersRes
 
 export interface TransferLeadershipRequest {
   readonly node: string;
+  readonly group: string;
 }
 
 export function writeTransferLeadershipRequest(writer: Writer, message: Init<TransferLeadershipRequest>): void {
   if (message.node) writer.string(10, message.node);
+  if (message.group) writer.string(18, message.group);
 }
 
 export function readTransferLeadershipRequest(reader: Reader, end: number): TransferLeadershipRequest {
   let node: string = "";
+  let group: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         node = reader.string("node");
         break;
+      case 18:
+        group = reader.string("group");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { node };
+  return { node, group };
 }
 
 export interface TransferLeadershipResponse {
@@ -4984,6 +5020,7 @@ export interface EventsRequest {
   readonly kinds: readonly string[];
   readonly epoch: number;
   readonly by: string;
+  readonly position: string;
 }
 
 export function writeEventsRequest(writer: Writer, message: Init<EventsRequest>): void {
@@ -4992,6 +5029,7 @@ export function writeEventsRequest(writer: Writer, message: Init<EventsRequest>)
   for (const item of message.kinds ?? []) writer.string(26, item);
   if (message.epoch) writer.uint(32, message.epoch);
   if (message.by) writer.string(42, message.by);
+  if (message.position) writer.string(50, message.position);
 }
 
 export function readEventsRequest(reader: Reader, end: number): EventsRequest {
@@ -5000,6 +5038,7 @@ export function readEventsRequest(reader: Reader, end: number): EventsRequest {
   let kinds: string[] | undefined;
   let epoch: number = 0;
   let by: string = "";
+  let position: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5018,30 +5057,42 @@ export function readEventsRequest(reader: Reader, end: number): EventsRequest {
       case 42:
         by = reader.string("by");
         break;
+      case 50:
+        position = reader.string("position");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { since, follow, kinds: kinds ?? none, epoch, by };
+  return { since, follow, kinds: kinds ?? none, epoch, by, position };
 }
 
 export interface EventsResponse {
   readonly index: number;
   readonly events: readonly ClusterEvent[];
   readonly epoch: number;
+  readonly position: string;
+  readonly group: string;
+  readonly missingUpTo: number;
 }
 
 export function writeEventsResponse(writer: Writer, message: Init<EventsResponse>): void {
   if (message.index) writer.uint(8, message.index);
   for (const item of message.events ?? []) writer.nested(18, writeClusterEvent, item);
   if (message.epoch) writer.uint(24, message.epoch);
+  if (message.position) writer.string(34, message.position);
+  if (message.group) writer.string(42, message.group);
+  if (message.missingUpTo) writer.uint(48, message.missingUpTo);
 }
 
 export function readEventsResponse(reader: Reader, end: number): EventsResponse {
   let index: number = 0;
   let events: ClusterEvent[] | undefined;
   let epoch: number = 0;
+  let position: string = "";
+  let group: string = "";
+  let missingUpTo: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5054,12 +5105,21 @@ export function readEventsResponse(reader: Reader, end: number): EventsResponse 
       case 24:
         epoch = reader.uint();
         break;
+      case 34:
+        position = reader.string("position");
+        break;
+      case 42:
+        group = reader.string("group");
+        break;
+      case 48:
+        missingUpTo = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, events: events ?? none, epoch };
+  return { index, events: events ?? none, epoch, position, group, missingUpTo };
 }
 
 export interface ClusterEvent {

@@ -102,6 +102,9 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   await row("Cluster.RecordCheckpoint", () => cluster.recordCheckpoint(checkpoint));
   await row("Cluster.ReadCheckpoint", () => refused(all(cluster.readCheckpoint(checkpoint)), "NOT_FOUND"));
   await row("Cluster.SetTreeLimit", () => cluster.setTreeLimit({ ...newId(), limitMib: 4_096 }));
+  // A shard cannot be undone, and the other rows are meant for a node that has its keys in `meta`.
+  await row("Cluster.SetShards", () => refused(cluster.setShards({ ...newId(), count: 17 }), "INVALID_ARGUMENT"));
+  await row("Cluster.RecoverShard", () => refused(cluster.recoverShard({ ...newId(), group: "shard-1" }), "NOT_FOUND"));
   await row("Cluster.SetCheck", () => cluster.setCheck({ ...newId(), on: true }));
   const violation = { ...newId(), nodeId: node.id, seq: 1, law: "Example", detail: name };
   await row("Cluster.ReportViolation", () => cluster.reportViolation(violation));

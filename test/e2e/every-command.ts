@@ -52,6 +52,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["cluster verify", { on: isNew }],
     ["cluster voters", { wanted: isNew ? 5 : null, voters: ["n1", "n2", "n3"], learners: [] }],
     ...(isNew ? voterCommands : []),
+    ["cluster shards", { count: 0, shards: [] }],
     ["top", { machines: expect.any(Array), vms: [] }],
     ["cluster prefer n1", { nodeId: n1!.id }],
     ["cluster prefer --none", { nodeId: null }],

@@ -59,6 +59,13 @@ export const indexFlag = Flags.custom<number>({
   parse: async (text) => parseWholeNumber(text, "an index", 0, Number.MAX_SAFE_INTEGER),
 });
 
+/** Where a stream over several shards continues. The daemon checks its form. */
+export const positionFlag = Flags.string({
+  description: "With shards, in place of --since: continue from the `position` that --json has printed.",
+  helpValue: "POSITION",
+  exclusive: ["since"],
+});
+
 export const consistentFlag = Flags.boolean({
   description: "Read the latest committed state instead of the state that this daemon has applied.",
 });

@@ -32,6 +32,8 @@ export interface WriteOptions {
   readonly client?: string;
   /** How long the request may take without `--timeout`. */
   readonly defaultMs?: number;
+  /** The keys that the request writes. Their shards have other indexes than `meta`. */
+  readonly keys?: readonly string[];
 }
 
 export interface LimitOptions {
@@ -77,11 +79,11 @@ export class DaemonSession {
    */
   async write<T>(
     ask: (daemon: Connection, request: RequestId, options: CallOptions) => Promise<T>,
-    { client = randomUUID(), defaultMs = defaultRequestMs }: WriteOptions = {},
+    { client = randomUUID(), defaultMs = defaultRequestMs, keys = [] }: WriteOptions = {},
   ): Promise<T> {
     const request: RequestId = { client, sequence: 1, acknowledged: 1, opened: null };
     const endMs = this.#clock.now() + this.#requestMs(defaultMs);
-    const opened = await this.#appliedIndex((endMs - this.#clock.now()) / 2);
+    const opened = await this.#appliedIndex(keys, (endMs - this.#clock.now()) / 2);
     let attempts = 0;
     return this.#send(
       "write",
@@ -91,13 +93,16 @@ export class DaemonSession {
   }
 
   /**
-   * Returns the applied index of the daemon, or 0 if it does not answer. With 0, a request whose session was deleted is
-   * refused, not applied again.
+   * Returns an applied index of the group that will decide the request, or 0 if the daemon does not answer. With 0, a
+   * request whose session was deleted is refused, not applied again.
    */
-  async #appliedIndex(timeoutMs: number): Promise<number> {
+  async #appliedIndex(keys: readonly string[], timeoutMs: number): Promise<number> {
     try {
-      const { groups } = await this.#connection.cluster.nodeStatus({}, { timeoutMs: Math.ceil(timeoutMs) });
-      return groups[0]?.appliedIndex ?? 0;
+      const { groups, opened } = await this.#connection.cluster.nodeStatus(
+        { keys },
+        { timeoutMs: Math.ceil(timeoutMs) },
+      );
+      return opened ?? groups[0]?.appliedIndex ?? 0;
     } catch {
       return 0;
     }

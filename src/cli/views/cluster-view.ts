@@ -1,23 +1,29 @@
 /** The cluster and its groups as answers. They come from the committed configuration only (row M9). */
 
-import type { ClusterStatusResponse, GroupStatus, MemberStatus } from "../../transport/messages.generated.ts";
+import type { ClusterStatusResponse, GroupStatus, MemberStatus, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
-import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
+import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
 import { type Cell, renderFields } from "./table.ts";
+import { isShard } from "./shard-health.ts";
+import type { ShardSurvey } from "../work/shard-survey.ts";
+import { groupRows, groupsOfMember, groupTable, shardNotes } from "./shard-view.ts";
 import type { Paint } from "../terminal/paint.ts";
 
-export function clusterStatus({ clusterId, epoch, level, group, freshness }: ClusterStatusResponse): Answer {
+export function clusterStatus(survey: ShardSurvey): Answer {
+  const { clusterId, epoch, level, group, freshness, sharding } = survey.cluster;
+  const groups = sharding && groupRows(survey);
   return {
     json: {
       clusterId: clusterId || null,
       epoch,
       level: level || 1,
       group: group && groupJson(group),
+      ...(groups && { groups }),
       freshness: freshnessJson(freshness),
     },
-    notes: [...freshnessNotes(freshness), ...jointNotes(group?.joint ?? false)],
+    notes: [...freshnessNotes(freshness), ...jointNotes(group?.joint ?? false), ...shardNotes(survey)],
     text: (paint) => {
       const head: readonly (readonly [string, Cell])[] = [
         ["cluster", clusterId || "none"],
@@ -25,31 +31,35 @@ export function clusterStatus({ clusterId, epoch, level, group, freshness }: Clu
         ["level", level || 1],
         ...(group === null ? [] : groupFields(group)),
       ];
-      return group === null
-        ? renderFields(head, paint)
-        : `${renderFields(head, paint)}\n\n${memberTable(group, paint)}`;
+      const tables = [group && memberTable(group, paint, sharding), groups && groupTable(groups, survey, paint)];
+      return [renderFields(head, paint), ...tables].filter((part) => typeof part === "string").join("\n\n");
     },
   };
 }
 
 export function clusterMembers(
-  { clusterId, group, freshness }: ClusterStatusResponse,
+  { clusterId, group, freshness, sharding }: ClusterStatusResponse,
   choice: Choice = {},
   lags?: MemberLags,
 ): Answer {
   const { configurationIndex = 0, joint = false } = group ?? {};
-  const listing = memberListing(group?.leaderId ?? "", lags);
+  const listing = memberListing(group?.leaderId ?? "", lags, sharding);
   const members = chosenRows(listing, group?.members ?? [], choice);
   return {
     json: {
       clusterId: clusterId || null,
       configurationIndex,
       joint,
-      members: members.map((one) => ({ ...memberJson(one), ...(lags && { lagMs: lags.get(one.id) ?? null }) })),
+      members: members.map((one) => ({
+        ...memberJson(one),
+        ...(lags && { lagMs: lags.get(one.id) ?? null }),
+        ...(sharding && { groups: groupsOfMember(sharding, one.id) }),
+      })),
       freshness: freshnessJson(freshness),
     },
     notes: [...freshnessNotes(freshness), ...jointNotes(joint)],
-    text: (paint) => renderListing(listing, members, choice, paint),
+    text: (paint) =>
+      renderListing(listing, members, sharding ? choice : withoutColumn(listing, choice, "groups"), paint),
   };
 }
 
@@ -69,9 +79,10 @@ export function raftStatus(groups: readonly GroupStatus[]): Answer {
 
 /** Returns a group for programs. A missing leader is null, never 0 or ""; an unknown role is `unknown`. */
 export function groupJson(group: GroupStatus): Record<string, unknown> {
-  const { role, leaderId, leaderAddress, digest, members, preferredRegion, ...rest } = group;
+  const { role, leaderId, leaderAddress, digest, members, preferredRegion, id, tree, ...rest } = group;
   return {
     ...rest,
+    ...(isShard(group) && { id, tree }),
     role: role || "unknown",
     leaderId: leaderId || null,
     leaderAddress: leaderAddress || null,
@@ -109,7 +120,7 @@ function groupFields(group: GroupStatus): readonly (readonly [string, Cell])[] {
 export type MemberLags = ReadonlyMap<string, number | null>;
 
 /** The columns of `cluster members`. */
-export function memberListing(leaderId: string, lags?: MemberLags): Listing<MemberStatus> {
+export function memberListing(leaderId: string, lags?: MemberLags, sharding?: Sharding | null): Listing<MemberStatus> {
   const lagOf = ({ id }: MemberStatus): number | null => lags?.get(id) ?? null;
   return {
     what: "member",
@@ -129,18 +140,19 @@ export function memberListing(leaderId: string, lags?: MemberLags): Listing<Memb
         sortBy: lagOf,
         right: true,
       },
+      groups: { cell: ({ id }) => (sharding ? groupsOfMember(sharding, id).join(",") : "meta") },
       id: { cell: ({ id }) => id },
     },
     usual: (members) => [
       ...["name", "role", "address", ...(members.some(({ region }) => region) ? ["region"] : [])],
-      ...["match", "heard", ...(lags === undefined ? [] : ["lag"]), "id"],
+      ...["match", "heard", ...(lags === undefined ? [] : ["lag"]), ...(sharding ? ["groups"] : []), "id"],
     ],
     filters: ["name", "role", "address", "region", "id"],
   };
 }
 
-function memberTable({ members, leaderId }: GroupStatus, paint: Paint): string {
-  return renderListing(memberListing(leaderId), members, {}, paint) ?? "";
+function memberTable({ members, leaderId }: GroupStatus, paint: Paint, sharding?: Sharding | null): string {
+  return renderListing(memberListing(leaderId, undefined, sharding), members, {}, paint) ?? "";
 }
 
 function roleCell({ id, role, preferred }: MemberStatus, leaderId: string): Cell {

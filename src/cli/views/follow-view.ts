@@ -8,8 +8,9 @@ import { shortened } from "../terminal/printable.ts";
 /** Prints changes. With `json`, there is one line with an object for each entry and for each marker. */
 export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boolean): Promise<void> {
   return writeMessages(messages, json, {
-    json: ({ index, changes, epoch, nodeId }) => ({
+    json: ({ index, position, changes, epoch, nodeId }) => ({
       index,
+      ...(position && { position }),
       epoch,
       nodeId,
       progress: changes.length === 0,
@@ -19,25 +20,49 @@ export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boo
   });
 }
 
-/** Prints events. With `json`, there is one line with an object for each entry and for each marker. */
-export function writeEvents(messages: AsyncIterable<EventsResponse>, json: boolean): Promise<void> {
-  return writeMessages(messages, json, {
-    json: ({ index, events, epoch }) => ({
+/**
+ * Prints events. With `json`, there is one line with an object for each entry and for each marker. `isContinued`: the
+ * reader expects all events after a place, so the command fails in the end if some are not kept.
+ */
+export async function writeEvents(
+  messages: AsyncIterable<EventsResponse>,
+  json: boolean,
+  isContinued = false,
+): Promise<void> {
+  let gap: UserError | undefined;
+  const noted = async function* (): AsyncIterable<EventsResponse> {
+    for await (const message of messages) {
+      const { group, missingUpTo } = message;
+      if (missingUpTo > 0) {
+        const text = `${group} does not keep all events up to its index ${missingUpTo} any more, so some may be missing`;
+        gap = new UserError("COMPACTED", text, { group, next: "All later events were shown." });
+        notify(text);
+      }
+      yield message;
+    }
+    if (gap !== undefined && isContinued) throw gap;
+  };
+  await writeMessages(noted(), json, {
+    json: ({ index, position, group, missingUpTo, events, epoch }) => ({
       index,
+      ...(position && { position, group: group || null, missingUpTo: missingUpTo || null }),
       epoch,
-      progress: events.length === 0,
-      events: events.map(eventJson),
+      progress: events.length === 0 && !missingUpTo,
+      events: events.map((event) => ({ ...(position && { index: event.index }), ...eventJson(event) })),
     }),
-    lines: ({ events }) => events.map(eventLine),
+    lines: ({ events, group }) => events.map((event) => `${group ? `${group}:` : ""}${eventLine(event)}`),
+    whole: () => (gap === undefined ? "everything" : "everything that is kept"),
   });
 }
 
 interface View<Message> {
   readonly json: (message: Message) => unknown;
   readonly lines: (message: Message) => readonly string[];
+  /** Names what was shown. */
+  readonly whole?: () => string;
 }
 
-async function writeMessages<Message extends { readonly index: number; readonly epoch: number }>(
+async function writeMessages<Message extends Pick<EventsResponse, "index" | "position" | "epoch">>(
   messages: AsyncIterable<Message>,
   json: boolean,
   view: View<Message>,
@@ -49,10 +74,14 @@ async function writeMessages<Message extends { readonly index: number; readonly 
       if (json) await writeLine(JSON.stringify(view.json(message)));
       else for (const line of view.lines(message)) await writeLine(line);
     }
-    if (last !== null) notify(`everything up to index ${last.index} is shown`);
+    if (last !== null) {
+      const place = last.position ? `position ${last.position}` : `index ${last.index}`;
+      notify(`${view.whole?.() ?? "everything"} up to ${place} is shown`);
+    }
   } catch (error) {
     if (!(error instanceof UserError) || last === null || error.code === "COMPACTED") throw error;
-    const next = `Continue at any member with --since ${last.index} --epoch ${last.epoch}.`;
+    const place = last.position ? `--position ${last.position}` : `--since ${last.index}`;
+    const next = `Continue at any member with ${place} --epoch ${last.epoch}.`;
     throw new UserError(error.code, error.message, { ...error.place, next });
   }
 }
@@ -68,7 +97,7 @@ function changeLine(index: number, { key, version, value }: KvChange): string {
     : `${index}  put  ${shortened(key, 200)}  v${version}  ${shown}`;
 }
 
-function eventJson({ place, timeMs, kind, what, subject, nodeId, text, by, request }: ClusterEvent): unknown {
+function eventJson({ place, timeMs, kind, what, subject, nodeId, text, by, request }: ClusterEvent): object {
   const author = { by: by || null, request: request || null };
   return { place, time: new Date(timeMs).toISOString(), kind, what, subject, nodeId: nodeId || null, text, ...author };
 }

@@ -25,9 +25,9 @@ export function kvItem(key: string, { item, freshness }: KvGetResponse): Answer 
   };
 }
 
-export function kvList({ items, freshness, truncated, advice }: KvListing): Answer {
+export function kvList({ items, freshness, position, truncated, advice }: KvListing): Answer {
   return {
-    json: { items, truncated, freshness: freshnessJson(freshness) },
+    json: { items, truncated, freshness: freshnessJson(freshness), ...(position && { position }) },
     notes: [...freshnessNotes(freshness), ...(advice === null ? [] : [advice])],
     text: (paint) =>
       items.length === 0

@@ -48,6 +48,12 @@ export function parseColumns<Row>({ columns }: Listing<Row>, text: string): read
   return text === "all" ? names : text.split(",").map((word) => known(word.trim(), names, "column"));
 }
 
+/** Leaves a column out of `--columns all`, because it says nothing in this cluster. */
+export function withoutColumn<Row>(listing: Listing<Row>, choice: Choice, column: string): Choice {
+  const isAll = choice.columns?.length === Object.keys(listing.columns).length;
+  return isAll ? { ...choice, columns: choice.columns?.filter((name) => name !== column) } : choice;
+}
+
 /** Parses a filter such as `observed=running,paused`, which accepts any of the values. */
 export function parseFilter<Row>({ filters }: Listing<Row>, text: string): Filter {
   const at = text.indexOf("=");

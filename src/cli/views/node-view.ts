@@ -1,18 +1,19 @@
 /** A daemon as an answer. */
 
 import { buildText } from "../../build-info.ts";
-import type { NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
+import type { GroupStatus, NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { checkText } from "./check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
 import { formatDuration } from "../flags/duration.ts";
-import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
+import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
 import { formatBytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
+import { isShard } from "./shard-health.ts";
 import type { ReachedNode } from "../work/node-survey.ts";
 
 export function nodeStatus(status: NodeStatusResponse): Answer {
-  const { groups, clusterId, commit, program, nextLevel, ...rest } = status;
+  const { groups, clusterId, commit, program, nextLevel, opened: _, ...rest } = status;
   const { least, most, level } = program ?? { least: 1, most: 1, level: 1 };
   return {
     json: {
@@ -45,7 +46,9 @@ export function nodeIdentity({ nodeId, name, clusterId, address }: NodeStatusRes
   };
 }
 
-/** The columns of `node list`. */
+const hasShards = (nodes: readonly ReachedNode[]): boolean => nodes.some(({ status }) => status?.groups.some(isShard));
+
+/** The columns of `node list`. A star marks the groups that a node leads. */
 export const nodeListing: Listing<ReachedNode> = {
   what: "node",
   columns: {
@@ -69,9 +72,16 @@ export const nodeListing: Listing<ReachedNode> = {
       sortBy: ({ status }) => status?.databaseBytes ?? null,
       right: true,
     },
+    groups: {
+      cell: ({ status }) =>
+        status?.groups.map(({ group, role }) => (role === "leader" ? `${group}*` : group)).join(",") ?? null,
+    },
     id: { cell: ({ id }) => id },
   },
-  usual: () => ["name", "address", "reachable", "member", "role", "applied", "pid", "up", "id"],
+  usual: (nodes) => [
+    ...["name", "address", "reachable", "member", "role", "applied", "pid", "up"],
+    ...(hasShards(nodes) ? ["groups", "id"] : ["id"]),
+  ],
   filters: ["name", "address", "reachable", "member", "role", "version", "id"],
 };
 
@@ -79,13 +89,17 @@ export const nodeListing: Listing<ReachedNode> = {
 export function nodeList(all: readonly ReachedNode[], choice: Choice = {}): Answer {
   const nodes = chosenRows(nodeListing, all, choice);
   const silent = nodes.filter(({ status }) => status === null);
+  const isSharded = hasShards(all);
+  const groupsOf = ({ status }: ReachedNode) =>
+    status?.groups.map(({ group, role, appliedIndex }) => ({ group, role: role || "unknown", appliedIndex })) ?? null;
   return {
-    json: { nodes: nodes.map(nodeJson) },
+    json: { nodes: nodes.map((node) => ({ ...nodeJson(node), ...(isSharded && { groups: groupsOf(node) }) })) },
     notes: silent.map(
       ({ name, address, failure }) =>
         `${name || "a node"} at ${address} does not answer: ${failure ?? "the reason is unknown"}`,
     ),
-    text: (paint) => renderListing(nodeListing, nodes, choice, paint),
+    text: (paint) =>
+      renderListing(nodeListing, nodes, isSharded ? choice : withoutColumn(nodeListing, choice, "groups"), paint),
   };
 }
 
@@ -112,6 +126,13 @@ function traceCheckText(check: TraceCheck): Cell {
   return check.state === "following" ? { text, tone: check.detail === "" ? "good" : "warning" } : text;
 }
 
+function keysText(group: GroupStatus): string {
+  const { tree } = group;
+  return isShard(group) && tree
+    ? `, ${tree.keys === 1 ? "1 key" : `${tree.keys} keys`} in ${formatBytes(tree.bytes)}`
+    : "";
+}
+
 function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell])[] {
   return [
     ["node", status.nodeId],
@@ -134,7 +155,7 @@ function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell]
       (group) =>
         [
           `group ${group.group}`,
-          `${group.role || "unknown"} in term ${group.term}, leader ${leaderText(group)}, applied ${group.appliedIndex} of ${group.commitIndex}`,
+          `${group.role || "unknown"} in term ${group.term}, leader ${leaderText(group)}, applied ${group.appliedIndex} of ${group.commitIndex}${keysText(group)}`,
         ] as const,
     ),
     ...status.drivers.map(

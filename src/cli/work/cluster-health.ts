@@ -5,11 +5,18 @@ import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.g
 import type { Answer } from "../terminal/answer.ts";
 import { checksOf, type MemberCheck, memberCheckText } from "../views/check-view.ts";
 import { leaderText } from "../views/cluster-view.ts";
-import { type ClusterSurvey, type PeerState, peerState } from "./cluster-wait.ts";
+import { type ClusterSurvey, peerState } from "./cluster-wait.ts";
+import {
+  type Health,
+  isShard,
+  type PeerState,
+  type ShardHealth,
+  shardAdvice,
+  shardHealth,
+  shardSentence,
+} from "../views/shard-health.ts";
+import type { ReachedNode } from "./node-survey.ts";
 import { type Cell, renderTable } from "../views/table.ts";
-
-/** From best to worst. `degraded`: the cluster works, but a member does not, or a trace violates the specification. */
-export type Health = "healthy" | "degraded" | "no leader" | "no quorum";
 
 const exits: Readonly<Record<Health, number>> = {
   healthy: exitStatus.ok,
@@ -26,26 +33,33 @@ interface GroupHealth {
   readonly answering: number;
 }
 
-/** Each member reports its own state. The groups are those of the daemon that received the request. */
+/** Each member reports its own state. The cluster is as well as its worst group. */
 export function clusterHealth(
   survey: ClusterSurvey,
   warnings: readonly string[] = [],
 ): { readonly answer: Answer; readonly exit: number } {
-  const { nodes, wantedVoters } = survey;
+  const { nodes, wantedVoters, sharding } = survey;
   const asked =
     nodes.find(({ status }) => (status?.groups.length ?? 0) > 0 && status?.clusterId !== "")?.status ?? null;
   if (asked === null)
     throw new UserError("NOT_INITIALIZED", "the daemon is in no cluster", {
       next: "Run `blixard cluster init` or `blixard cluster join`.",
     });
-  const groups = asked.groups.map((group) => groupHealth(group, survey));
-  const peers = asked.groups.flatMap((group) => nodes.map((node) => peerState(node, group, wantedVoters)));
+  const groups = asked.groups.filter((group) => !isShard(group)).map((group) => groupHealth(group, survey));
+  const shards = (sharding?.shards ?? []).map((shard) => shardHealth(shard, nodes));
+  const peers = [
+    ...groups.flatMap(({ group }) => nodes.map((node) => peerState(node, group, wantedVoters))),
+    ...shards.flatMap((shard) => shard.peers),
+  ];
   const checks = checksOf(nodes);
   const ofTraces: Health = checks.some(({ state }) => state === "violation") ? "degraded" : "healthy";
-  const health = groups
+  const health = [...groups, ...shards]
     .map((one) => one.health)
     .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), ofTraces);
-  return { answer: healthAnswer({ health, groups, peers, checks, warnings }, asked), exit: exits[health] };
+  return {
+    answer: healthAnswer({ health, groups, shards, nodes, peers, checks, warnings }, asked),
+    exit: exits[health],
+  };
 }
 
 function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey): GroupHealth {
@@ -66,6 +80,8 @@ function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey)
 interface ClusterState {
   readonly health: Health;
   readonly groups: readonly GroupHealth[];
+  readonly shards: readonly ShardHealth[];
+  readonly nodes: readonly ReachedNode[];
   readonly peers: readonly PeerState[];
   readonly checks: readonly MemberCheck[];
   /** They do not change the exit status. */
@@ -73,7 +89,7 @@ interface ClusterState {
 }
 
 function healthAnswer(
-  { health, groups, peers, checks, warnings }: ClusterState,
+  { health, groups, shards, nodes, peers, checks, warnings }: ClusterState,
   { program, nextLevel }: NodeStatusResponse,
 ): Answer {
   const level = program?.level ?? 1;
@@ -81,13 +97,16 @@ function healthAnswer(
     json: {
       health,
       level,
-      groups: groups.map((one) => ({
-        group: one.group.group,
-        health: one.health,
-        leaderId: one.group.leaderId || null,
-        voters: one.voters,
-        answering: one.answering,
-      })),
+      groups: [
+        ...groups.map((one) => ({
+          group: one.group.group,
+          health: one.health,
+          leaderId: one.group.leaderId || null,
+          voters: one.voters,
+          answering: one.answering,
+        })),
+        ...shards.map((one) => shardJson(one, nodes)),
+      ],
       peers,
       checks,
       warnings,
@@ -98,6 +117,7 @@ function healthAnswer(
         (one) =>
           `group ${one.group.group} is ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
       ),
+      ...shards.flatMap((one) => [shardSentence(one, nodes), shardAdvice(one, nodes) ?? []].flat()),
       ...checks.map(memberCheckText),
       `the cluster is at level ${level}${nextLevel === "" ? "" : `; \`blixard cluster upgrade\` says what level ${level + 1} waits for`}`,
     ],
@@ -115,6 +135,12 @@ function healthAnswer(
         paint,
       ),
   };
+}
+
+function shardJson(known: ShardHealth, nodes: readonly ReachedNode[]): object {
+  const { shard, health, leaderId, voterIds, answering } = known;
+  const place = { group: shard.group, health, leaderId: leaderId || null };
+  return { ...place, voters: voterIds.length, answering, state: shard.state, next: shardAdvice(known, nodes) };
 }
 
 function stateCell({ state }: PeerState): Cell {

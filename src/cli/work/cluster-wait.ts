@@ -1,11 +1,20 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { GroupStatus } from "../../transport/messages.generated.ts";
+import type { GroupStatus, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { type ReachedNode, surveyNodes } from "./node-survey.ts";
+import {
+  isShard,
+  nameIn,
+  type PeerState,
+  type ShardHealth,
+  shardHealth,
+  shardSentence,
+  unplannedShards,
+} from "../views/shard-health.ts";
 import type { CheckResult } from "../session/poll.ts";
 
 export interface WaitGoals {
@@ -15,30 +24,22 @@ export interface WaitGoals {
   readonly caughtUp: boolean;
 }
 
-/** The state of one peer. */
-export interface PeerState {
-  readonly name: string;
-  readonly address: string;
-  readonly group: string;
-  readonly state: "forming" | "formed" | "failed";
-  readonly appliedIndex: number | null;
-  readonly lastError: string | null;
-}
-
 export interface ClusterSurvey {
   readonly nodes: readonly ReachedNode[];
   /** How many members should vote. 0: all. */
   readonly wantedVoters: number;
+  readonly sharding?: Sharding | null;
 }
 
 export async function surveyCluster(asked: Connection, options: CallOptions): Promise<ClusterSurvey> {
   const nodes = await surveyNodes(asked, options);
-  // The number matters only for learners, and a daemon without a cluster would refuse the call.
-  const hasLearners = nodes.some(({ memberRole }) => memberRole === "learner");
-  return { nodes, wantedVoters: hasLearners ? (await asked.cluster.clusterStatus({}, options)).wantedVoters : 0 };
+  // A daemon without a cluster would refuse the call.
+  if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
+  const { wantedVoters, sharding } = await asked.cluster.clusterStatus({}, options);
+  return { nodes, wantedVoters, sharding };
 }
 
-/** Resolves when every goal is reached in every group of the daemon. Rejects with the last known state. */
+/** Resolves when every goal is reached in every group. Rejects with the last known state. */
 export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
   // The members must apply what was committed at the first check, because under load new entries always follow.
   let targets: ReadonlyMap<string, number> | undefined;
@@ -58,24 +59,27 @@ export function commitIndices(nodes: readonly ReachedNode[]): ReadonlyMap<string
   return indices;
 }
 
-/**
- * Returns whether the goals are reached. The groups are those of the daemon that received the request, because its
- * status is certainly known.
- */
+/** Returns whether the goals are reached. The number of voters concerns only `meta`. */
 export function checkGoals(
-  { nodes, wantedVoters }: ClusterSurvey,
+  { nodes, wantedVoters, sharding }: ClusterSurvey,
   goals: WaitGoals,
   targets: ReadonlyMap<string, number>,
 ): CheckResult<Answer> {
-  const groups = nodes.find(({ status }) => status !== null)?.status?.groups ?? [];
+  const groups = nodes.find(({ status }) => status !== null)?.status?.groups.filter((own) => !isShard(own)) ?? [];
   if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
   const peers = groups.flatMap((group) =>
     nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
   );
   const missing = groups.flatMap((group) => missingOf(group, wantedVoters, peers, goals));
+  const shards = (sharding?.shards ?? []).map((shard) =>
+    shardHealth(shard, nodes, goals.caughtUp ? targets.get(shard.group) : 0),
+  );
+  missing.push(...shards.flatMap((shard) => missingOfShard(shard, nodes, goals)));
+  if (goals.formed !== null)
+    missing.push(...unplannedShards(sharding).map((name) => `group ${name} is not founded yet`));
   if (goals.caughtUp) missing.push(...copiesBehind(nodes));
   if (missing.length > 0) return { done: false, state: missing.join("; ") };
-  return { done: true, value: formedAnswer(groups, peers) };
+  return { done: true, value: formedAnswer(groups, peers, shards, nodes) };
 }
 
 /**
@@ -137,29 +141,52 @@ function missingOf(
   ];
 }
 
+function missingOfShard(known: ShardHealth, nodes: readonly ReachedNode[], goals: WaitGoals): readonly string[] {
+  const lacksLeader = goals.leader && known.leaderId === "";
+  if (known.shard.state !== "open" || lacksLeader) return [shardSentence(known, nodes)];
+  if (goals.formed === null && !goals.caughtUp) return [];
+  return known.peers
+    .filter(({ state }) => state !== "formed")
+    .map(({ name, group, state, lastError }) => `${name} ${state} in group ${group}: ${lastError}`);
+}
+
 function voterIds({ members }: GroupStatus): string {
   const ids = members.filter(({ role }) => role === "voter").map(({ id }) => id);
   return ids.sort().join(" ");
 }
 
-function formedAnswer(groups: readonly GroupStatus[], peers: readonly PeerState[]): Answer {
+function formedAnswer(
+  groups: readonly GroupStatus[],
+  peers: readonly PeerState[],
+  shards: readonly ShardHealth[],
+  nodes: readonly ReachedNode[],
+): Answer {
+  const formedOf = (group: string, all: readonly PeerState[]): number =>
+    all.filter((peer) => peer.group === group && peer.state === "formed").length;
+  const ofShards = shards.map(({ shard: { group }, leaderId, status }) => {
+    return { group, leaderId, term: status?.term ?? 0, configurationIndex: status?.configurationIndex ?? 0 };
+  });
   return {
     json: {
-      groups: groups.map(({ group, leaderId, term, configurationIndex }) => ({
+      groups: [...groups, ...ofShards].map(({ group, leaderId, term, configurationIndex }) => ({
         group,
         leaderId: leaderId || null,
         term,
         configurationIndex,
       })),
-      peers,
+      peers: [...peers, ...shards.flatMap((shard) => shard.peers)],
     },
     text: () =>
-      groups
-        .map((group) => {
-          const formed = peers.filter((peer) => peer.group === group.group && peer.state === "formed").length;
-          return `group ${group.group}: ${formed} of ${group.members.length} members formed, leader ${leaderText(group)}`;
-        })
-        .join("\n"),
+      [
+        ...groups.map(
+          (group) =>
+            `group ${group.group}: ${formedOf(group.group, peers)} of ${group.members.length} members formed, leader ${leaderText(group)}`,
+        ),
+        ...shards.map(
+          ({ shard: { group }, peers: own, leaderId }) =>
+            `group ${group}: ${formedOf(group, own)} of ${own.length} members formed, leader ${nameIn(nodes, leaderId) || "none"}`,
+        ),
+      ].join("\n"),
   };
 }
 

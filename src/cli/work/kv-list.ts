@@ -17,6 +17,8 @@ export interface KvListing {
    * The freshness of the first page. A watch that begins at its index misses no change, also of keys on later pages.
    */
   readonly freshness: Freshness | null;
+  /** With shards, this takes the place of that index. It is that of the first page, too. Null: there are none. */
+  readonly position: string | null;
   /** Whether there are more keys. */
   readonly truncated: boolean;
   /** Advice how to get the other keys. Null if there are none. */
@@ -29,6 +31,7 @@ export async function listKeys(
 ): Promise<KvListing> {
   const items: KvItem[] = [];
   let freshness: Freshness | null = null;
+  let position: string | null = null;
   for (;;) {
     const after = items.at(-1)?.key ?? "";
     const page = await daemon.read((asked, options) =>
@@ -38,15 +41,16 @@ export async function listKeys(
     const first = page.items[0];
     if (after !== "" && first !== undefined && first.key <= after) {
       const advice = `more keys follow, but the daemon at ${daemon.address} runs an older version, which lists only the first ${items.length}: give a longer prefix, or upgrade the daemon`;
-      return { items, freshness, truncated: true, advice };
+      return { items, freshness, position, truncated: true, advice };
     }
-    freshness ??= page.freshness;
+    if (after === "") [freshness, position] = [page.freshness, page.position || null];
     items.push(...page.items);
-    if (!page.truncated || first === undefined) return { items, freshness, truncated: false, advice: null };
+    if (!page.truncated || first === undefined) return { items, freshness, position, truncated: false, advice: null };
     if (items.length >= limit)
       return {
         items,
         freshness,
+        position,
         truncated: true,
         advice: "more keys follow: give a longer prefix, or a higher --limit",
       };

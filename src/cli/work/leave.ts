@@ -2,8 +2,9 @@
 
 import { UserError } from "../../errors.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
 import { removed } from "../views/membership-view.ts";
+import { prepareExit } from "./shard-exit.ts";
 
 export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
   const { nodeId, name, clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
@@ -13,8 +14,9 @@ export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
       next: "There is nothing to leave.",
     });
   }
+  const withinMs = await prepareExit(daemon, [nodeId]);
   return removed(
     name,
-    await daemon.once((asked, options) => asked.cluster.removeMember({ node: nodeId }, options), defaultWaitMs),
+    await daemon.once((asked, options) => asked.cluster.removeMember({ node: nodeId }, options), withinMs),
   );
 }

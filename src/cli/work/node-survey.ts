@@ -21,21 +21,22 @@ const askedForMs = 1000;
 
 /**
  * Returns the status of all members that the daemon knows. Without a cluster, returns only that of the daemon itself.
- * `withUse`: also what their machines and VMs use.
+ * `withUse`: also what their machines and VMs use. `isWanted` selects members by id.
  */
 export async function surveyNodes(
   asked: Connection,
   options: CallOptions,
   withUse = false,
+  isWanted = (_id: string): boolean => true,
 ): Promise<readonly ReachedNode[]> {
   const own = await asked.cluster.nodeStatus({ withUse }, options);
   const { nodeId: id, name, address } = own;
   const members = membersOf(own.groups[0]);
   if (members.length === 0) return [{ id, name, address, memberRole: "none", status: own, failure: null }];
   return Promise.all(
-    members.map((member) =>
-      member.id === id ? { ...member, status: own, failure: null } : reach(asked, member, withUse),
-    ),
+    members
+      .filter((member) => isWanted(member.id))
+      .map((member) => (member.id === id ? { ...member, status: own, failure: null } : reach(asked, member, withUse))),
   );
 }
 

@@ -12,6 +12,7 @@ import { commitIndices } from "./cluster-wait.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/failure.ts";
 import { type ReachedNode, surveyNodes } from "./node-survey.ts";
+import { isShard } from "../views/shard-health.ts";
 
 /** Why the node must not stop at present. `passing`: the reason may soon disappear, for example a short lag. */
 export interface StopRefusal {
@@ -68,13 +69,18 @@ async function awaitPermission(daemon: DaemonSession, nodeId: string): Promise<v
 
 async function transferLeadership(daemon: DaemonSession): Promise<void> {
   const { groups } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
-  const leads = groups.some(({ role, members }) => role === "leader" && members.length > 1);
-  if (!leads) return;
-  const { leaderId } = await daemon.once((asked, options) => asked.cluster.transferLeadership({ node: "" }, options));
-  if (leaderId === "")
-    throw new UserError("NO_LEADER", "leadership was given up, but no new leader is known yet; the node still runs", {
-      next: "See `blixard cluster health`, then try again.",
-    });
+  const led = groups.filter(({ role, members }) => role === "leader" && members.length > 1);
+  const transfers = led.map(async (own) => {
+    const place = isShard(own) ? { group: own.group } : {};
+    const request = { node: "", ...place };
+    const { leaderId } = await daemon.once((asked, options) => asked.cluster.transferLeadership(request, options));
+    if (leaderId === "")
+      throw new UserError("NO_LEADER", "leadership was given up, but no new leader is known yet; the node still runs", {
+        ...place,
+        next: "See `blixard cluster health`, then try again.",
+      });
+  });
+  await Promise.all(transfers);
 }
 
 /**
@@ -87,8 +93,11 @@ export function stopRefusal(
   targets: ReadonlyMap<string, number>,
 ): StopRefusal | null {
   const asked = nodes.find(({ id }) => id === nodeId)?.status;
-  for (const { group } of asked?.groups ?? []) {
-    const known = nodes.flatMap(({ status }) => status?.groups.filter((own) => own.group === group) ?? []);
+  const reports = nodes.flatMap(({ status }) => status?.groups ?? []);
+  // A node that has just started may vote in a shard that it has not loaded yet.
+  const needing = reports.filter((own) => isShard(own) && own.members.some(({ id }) => id === nodeId));
+  for (const { group, id } of new Map([...(asked?.groups ?? []), ...needing].map((own) => [own.id, own])).values()) {
+    const known = reports.filter((own) => own.group === group && own.id === id);
     const latest = known.reduce((one, other) => (other.configurationIndex > one.configurationIndex ? other : one));
     const refusal = refusalOfGroup(latest, known, nodes, nodeId, targets.get(group) ?? 0);
     if (refusal !== null) return refusal;
@@ -116,7 +125,7 @@ function refusalOfCopies(nodes: readonly ReachedNode[], nodeId: string): StopRef
 }
 
 function refusalOfGroup(
-  { group, joint, members }: GroupStatus,
+  { group, id: groupId, joint, members }: GroupStatus,
   known: readonly GroupStatus[],
   nodes: readonly ReachedNode[],
   nodeId: string,
@@ -124,6 +133,7 @@ function refusalOfGroup(
 ): StopRefusal | null {
   const voters = members.filter(({ role }) => role === "voter");
   const name = members.find(({ id }) => id === nodeId)?.name ?? nodeId;
+  const { whole, where, noVoter } = wordsFor(group);
   if (joint)
     return {
       passing: true,
@@ -134,8 +144,8 @@ function refusalOfGroup(
   if (voters.length === 1) {
     return {
       passing: false,
-      message: `${name} is the only voter: without it the cluster answers nothing`,
-      next: "Let another node join first, or stop it without --safely.",
+      message: `${name} is the only voter${where}: without it ${whole} answers nothing`,
+      next: noVoter,
     };
   }
   const term = Math.max(...known.map((own) => own.term));
@@ -143,7 +153,7 @@ function refusalOfGroup(
     .filter(({ id }) => id !== nodeId)
     .map(({ id, name: voter, address }) => {
       const reached = nodes.find((node) => node.id === id);
-      const own = reached?.status?.groups.find((one) => one.group === group);
+      const own = reached?.status?.groups.find((one) => one.group === group && one.id === groupId);
       const stops = reached?.status?.stopping === true;
       const follows = own !== undefined && own.term === term && own.leaderId !== "" && !stops;
       const trouble =
@@ -163,25 +173,30 @@ function refusalOfGroup(
       missing.map(({ voter, trouble }) => `${voter} ${trouble}`).join(", ") || `all ${voters.length} voters are needed`;
     return {
       passing: missing.some(({ mayFollow }) => mayFollow),
-      message: `without ${name} the cluster would have no quorum: ${states.length - missing.length} of ${voters.length} voters would be left, and it needs ${needed}; ${why}`,
-      next: adviceFor(missing),
+      message: `without ${name} ${whole} would have no quorum: ${states.length - missing.length} of ${voters.length} voters would be left, and it needs ${needed}; ${why}`,
+      next: adviceFor(missing) ?? noVoter,
     };
   }
   const behind = states.find(({ follows, appliedIndex }) => follows && appliedIndex < target);
   if (behind === undefined) return null;
   return {
     passing: true,
-    message: `${behind.voter} at ${behind.address} has not caught up: it has applied ${behind.appliedIndex} of ${target} entries`,
+    message: `${behind.voter} at ${behind.address} has not caught up${where}: it has applied ${behind.appliedIndex} of ${target} entries`,
     next: "Run `blixard cluster wait --caught-up`, then try again.",
   };
 }
 
-function adviceFor(missing: readonly { readonly voter: string; readonly stops: boolean }[]): string {
+function wordsFor(group: string): { readonly whole: string; readonly where: string; readonly noVoter: string } {
+  if (!isShard({ group }))
+    return { whole: "the cluster", where: "", noVoter: "Let another node join first, or stop it without --safely." };
+  const noVoter = "Give the shards three voters with `blixard cluster shards --voters 3`, or stop it without --safely.";
+  return { whole: group, where: ` in ${group}`, noVoter };
+}
+
+function adviceFor(missing: readonly { readonly voter: string; readonly stops: boolean }[]): string | null {
   const gone = missing.find(({ stops }) => !stops);
   if (gone !== undefined)
     return `Start ${gone.voter} and wait until it has caught up, or remove it with \`blixard cluster remove ${gone.voter}\`.`;
   const [stopping] = missing;
-  return stopping === undefined
-    ? "Let another node join first, or stop it without --safely."
-    : `Try again when ${stopping.voter} has stopped and is back.`;
+  return stopping === undefined ? null : `Try again when ${stopping.voter} has stopped and is back.`;
 }

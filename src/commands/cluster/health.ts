@@ -4,13 +4,13 @@ import { expiryWarnings, signingWarnings } from "../../cli/work/certificate-expi
 import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyCluster } from "../../cli/work/cluster-wait.ts";
-import { treeWarnings } from "../../cli/views/tree-size-view.ts";
+import { keyWarnings } from "../../cli/views/tree-size-view.ts";
 import { regionWarnings } from "../../cli/work/region-warnings.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
   static override description =
-    "Shows for each member and group whether it is formed, forming or failed, and the last error. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum. Warns of scheduled backups that have failed or are missing, and from 30 days before a certificate expires.";
+    "Shows for each member and group whether it is formed, forming or failed, and the last error. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum, in any group. Warns of scheduled backups that have failed or are missing, and from 30 days before a certificate expires.";
   static override examples = ["<%= config.bin %> cluster health", "<%= config.bin %> cluster health --json"];
 
   override async run(): Promise<number> {
@@ -19,7 +19,7 @@ export default class ClusterHealth extends DaemonCommand {
     const { nodes } = survey;
     const warnings = [...signingWarnings(nodes), ...expiryWarnings(nodes, this.ownCertificate, Date.now())];
     const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
-    warnings.push(...treeWarnings(leader?.tree), ...regionWarnings(leader?.groups[0]));
+    warnings.push(...keyWarnings(survey), ...regionWarnings(leader?.groups[0]));
     warnings.push(...backupWarnings(await this.daemon(flags).read(backupProblems)));
     const { answer, exit } = clusterHealth(survey, warnings);
     await this.print(flags, answer);

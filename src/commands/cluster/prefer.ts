@@ -2,20 +2,27 @@ import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { preferred, preferredNode, requireRegions } from "../../cli/views/membership-view.ts";
+import { groupFlag, preferInShard } from "../../cli/work/shard-leaders.ts";
 
 export default class ClusterPrefer extends DaemonCommand {
   static override summary = "Set the voter that should lead when it is able to.";
   static override description =
-    "The leader hands over leadership when this voter has been connected and caught up for some time. At most one voter is preferred. With --region, the leader gives this mark to a voter there that answers (`worker register --label region=eu`).";
+    "The leader hands over leadership when this voter has been connected and caught up for some time. At most one voter is preferred. With --region, the leader gives this mark to a voter there that answers (`worker register --label region=eu`). A region holds for all groups. In a shard, --none leaves the choice to the cluster.";
   static override examples = [
     "<%= config.bin %> cluster prefer n2",
     "<%= config.bin %> cluster prefer --region eu",
     "<%= config.bin %> cluster prefer --none",
+    "<%= config.bin %> cluster prefer n4 --group shard-1",
   ];
   static override args = { node: nodeArgument({ description: "The voter, by name or id." }) };
   static override flags = {
     none: Flags.boolean({ description: "Remove the preference." }),
-    region: Flags.string({ description: "Prefer any voter of this region.", helpValue: "NAME", exclusive: ["none"] }),
+    region: Flags.string({
+      description: "Prefer any voter of this region.",
+      helpValue: "NAME",
+      exclusive: ["none", "group"],
+    }),
+    group: groupFlag,
   };
 
   override async run(): Promise<void> {
@@ -23,6 +30,7 @@ export default class ClusterPrefer extends DaemonCommand {
     const { region = "" } = flags;
     const node = region === "" ? preferredNode(args.node, flags.none) : (args.node ?? "");
     const daemon = this.daemon(flags);
+    if (flags.group !== "meta") return this.print(flags, await preferInShard(daemon, flags.group, node));
     // A former daemon would take the request for --none.
     if (region !== "") requireRegions(await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options)));
     const answer = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, region }, options));

@@ -1,14 +1,14 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { prepareExit } from "../../cli/work/shard-exit.ts";
 import { removed } from "../../cli/views/membership-view.ts";
 
 export default class ClusterRemove extends DaemonCommand {
   static override summary = "Remove a node from the cluster. It can be offline.";
   static override examples = ["<%= config.bin %> cluster remove n3"];
   static override description =
-    "Asks for confirmation at a terminal, not in scripts. The id of the node is never used again.";
+    "Asks for confirmation at a terminal, not in scripts. The id of the node is never used again. Other members first take its place in its shards, for at most 10m without --timeout.";
   static override flags = { yes: yesFlag };
   static override args = { node: nodeArgument({ required: true, description: "The node, by name or id." }) };
 
@@ -22,7 +22,7 @@ export default class ClusterRemove extends DaemonCommand {
     );
     const answer = await this.daemon(flags).once(
       (daemon, options) => daemon.cluster.removeMember({ node }, options),
-      defaultWaitMs,
+      await prepareExit(this.daemon(flags), [node]),
     );
     await this.print(flags, removed(node, answer));
   }

@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { prepareExit } from "../../cli/work/shard-exit.ts";
 import { replaced } from "../../cli/views/membership-view.ts";
 import { parseNames } from "../../cli/flags/name.ts";
 
@@ -33,7 +33,7 @@ export default class ClusterReplace extends DaemonCommand {
     const request = { leaving: args.old, entering: flags.with };
     const answer = await this.daemon(flags).once(
       (daemon, options) => daemon.cluster.replaceMembers(request, options),
-      defaultWaitMs,
+      await prepareExit(this.daemon(flags), args.old),
     );
     await this.print(flags, replaced(request, answer));
   }

@@ -1,6 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { clusterStatus } from "../../cli/views/cluster-view.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { surveyShards } from "../../cli/work/shard-survey.ts";
 
 export default class ClusterStatus extends DaemonCommand {
   static override summary = "Show the cluster: leader, log and members.";
@@ -13,9 +14,7 @@ export default class ClusterStatus extends DaemonCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(ClusterStatus);
     const { consistent } = flags;
-    const answer = await this.daemon(flags).read((daemon, options) =>
-      daemon.cluster.clusterStatus({ read: { consistent } }, options),
-    );
-    await this.print(flags, clusterStatus(answer));
+    const survey = await this.daemon(flags).read((daemon, options) => surveyShards(daemon, options, consistent));
+    await this.print(flags, clusterStatus(survey));
   }
 }

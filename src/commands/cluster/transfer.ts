@@ -1,10 +1,18 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { transferred } from "../../cli/views/membership-view.ts";
+import { groupFlag, transferShard } from "../../cli/work/shard-leaders.ts";
 
 export default class ClusterTransfer extends DaemonCommand {
   static override summary = "Hand leadership to another voter.";
-  static override examples = ["<%= config.bin %> cluster transfer n2", "<%= config.bin %> cluster transfer"];
+  static override description =
+    "If another voter is preferred, it soon leads again. With several shards, the cluster prefers one in each, to spread the leaders; `cluster prefer` changes that for good.";
+  static override examples = [
+    "<%= config.bin %> cluster transfer n2",
+    "<%= config.bin %> cluster transfer",
+    "<%= config.bin %> cluster transfer n4 --group shard-1",
+  ];
+  static override flags = { group: groupFlag };
   static override args = {
     node: nodeArgument({ description: "The voter, by name or id. [default: the leader chooses]" }),
   };
@@ -12,6 +20,7 @@ export default class ClusterTransfer extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterTransfer);
     const { node = "" } = args;
+    if (flags.group !== "meta") return this.print(flags, await transferShard(this.daemon(flags), flags.group, node));
     const answer = await this.daemon(flags).once((daemon, options) =>
       daemon.cluster.transferLeadership({ node }, options),
     );

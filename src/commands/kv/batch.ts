@@ -17,8 +17,9 @@ export default class KvBatch extends DaemonCommand {
   override async run(): Promise<number> {
     const { args, flags } = await this.parse(KvBatch);
     const operations = await readOperations(args.file);
-    const answer = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.kv.batch({ request, operations }, options),
+    const answer = await this.daemon(flags).write(
+      (daemon, request, options) => daemon.kv.batch({ request, operations }, options),
+      { keys: operations.map(({ operation }) => operation?.value.key ?? "") },
     );
     const { answer: result, exit, complaint } = batchOutcome(operations, answer);
     await this.print(flags, result);

@@ -26,8 +26,9 @@ export default class KvCas extends DaemonCommand {
     const { args, flags } = await this.parse(KvCas);
     const { key, value } = args;
     const condition = { ifVersion: flags["if-version"], ifValue: flags["if-value"] };
-    const written = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.kv.compareAndSwap({ request, key, value, ...condition }, options),
+    const written = await this.daemon(flags).write(
+      (daemon, request, options) => daemon.kv.compareAndSwap({ request, key, value, ...condition }, options),
+      { keys: [key] },
     );
     await this.print(flags, kvWritten(key, "swapped", written));
   }

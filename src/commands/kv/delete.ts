@@ -24,8 +24,9 @@ export default class KvDelete extends DaemonCommand {
     const { args, flags } = await this.parse(KvDelete);
     const { key } = args;
     const ifVersion = flags["if-version"];
-    const written = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.kv.delete({ request, key, ifVersion }, options),
+    const written = await this.daemon(flags).write(
+      (daemon, request, options) => daemon.kv.delete({ request, key, ifVersion }, options),
+      { keys: [key] },
     );
     await this.print(flags, kvWritten(key, "deleted", written));
   }

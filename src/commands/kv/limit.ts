@@ -1,12 +1,13 @@
 import { Args } from "@oclif/core";
 import { parseMebibytes } from "../../cli/flags/size.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { treeSize } from "../../cli/views/tree-size-view.ts";
+import { treeSizes } from "../../cli/views/tree-size-view.ts";
+import { surveyShards } from "../../cli/work/shard-survey.ts";
 
 export default class KvLimit extends DaemonCommand {
   static override summary = "Show how much memory the keys take, or set its limit.";
   static override description =
-    "Each key counts with its name, its value and 512 bytes. A write that would exceed the limit is refused. A limit below the present size deletes nothing.";
+    "Each key counts with its name, its value and 512 bytes. A write that would exceed the limit is refused. A limit below the present size deletes nothing. With shards, the limit holds for each.";
   static override examples = ["<%= config.bin %> kv limit", "<%= config.bin %> kv limit 512MiB"];
   static override args = {
     size: Args.custom<number>({
@@ -18,9 +19,8 @@ export default class KvLimit extends DaemonCommand {
     const { args, flags } = await this.parse(KvLimit);
     const { size: limitMib } = args;
     const daemon = this.daemon(flags);
-    const { tree } = await (limitMib === undefined
-      ? daemon.read((node, options) => node.cluster.clusterStatus({}, options))
-      : daemon.write((node, request, options) => node.cluster.setTreeLimit({ request, limitMib }, options)));
-    await this.print(flags, treeSize(tree));
+    if (limitMib !== undefined)
+      await daemon.write((node, request, options) => node.cluster.setTreeLimit({ request, limitMib }, options));
+    await this.print(flags, treeSizes(await daemon.read(surveyShards)));
   }
 }

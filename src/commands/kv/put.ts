@@ -11,8 +11,9 @@ export default class KvPut extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(KvPut);
     const { key, value } = args;
-    const written = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.kv.put({ request, key, value }, options),
+    const written = await this.daemon(flags).write(
+      (daemon, request, options) => daemon.kv.put({ request, key, value }, options),
+      { keys: [key] },
     );
     await this.print(flags, kvWritten(key, "written", written));
   }

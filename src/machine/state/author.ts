@@ -21,8 +21,11 @@ export interface Author {
 export const localAdministrator = "@local";
 
 /** Returns null for requests of the cluster itself, and before the level that records authors. */
-export function authorOf(state: MachineState, { client, sequence, command }: Envelope): Author | null {
-  const level = command.kind === "cluster-init" ? (command.level ?? 1) : levelOf(state);
+export function authorOf(
+  state: MachineState,
+  { client, sequence, command }: Pick<Envelope, "client" | "sequence"> & { readonly command?: Command },
+): Author | null {
+  const level = command?.kind === "cluster-init" ? (command.level ?? 1) : levelOf(state);
   if (level < auditLevel) return null;
   const requester = requesterOf(client);
   if (requester.kind === "node") return null;

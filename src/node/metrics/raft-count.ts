@@ -4,7 +4,7 @@ import type { Counter, Registry } from "../../metrics/registry.ts";
 import { type Configuration, allVoters, members } from "../../raft/configuration.ts";
 import type { GroupId, NodeId, Role } from "../../raft/message.ts";
 
-interface RoleChange {
+export interface RoleChange {
   readonly role: Role;
   readonly term: number;
   readonly leader: NodeId | null;

@@ -33,12 +33,13 @@ import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
 import type { ScheduleHandlers } from "./schedule-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
-import { readEvents } from "./watch-service.ts";
-import { groupStatus, treeSizeOf } from "./views.ts";
+import { readEvents } from "./event-service.ts";
+import { groupStatus } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
 import type { NetworkHandlers } from "./network-service.ts";
 import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "./shard-service.ts";
+import { isShardName, openedFor, preferInShard, transferInShard, wholeTreeOf } from "./shard-orders.ts";
 
 export interface ClusterServiceParts extends BackupParts {
   readonly membership: () => Membership;
@@ -128,7 +129,7 @@ function statusOf(parts: ClusterServiceParts, freshness: Init<Freshness>): Init<
     ...votersOf(parts),
     checkpoints: listCheckpoints(replica.machine),
     checkOn: isCheckOn(replica.machine),
-    tree: treeSizeOf(replica.machine),
+    tree: wholeTreeOf(replica.machine),
     sharding: shardingOf(replica.machine),
   };
 }
@@ -193,9 +194,11 @@ function orders(
       );
       return { level };
     },
-    async transferLeadership({ node }, context) {
+    async transferLeadership({ node, group }, context) {
       requireCluster(parts);
-      const to = node === "" ? null : parts.membership().resolve(node).id;
+      const member = node === "" ? null : parts.membership().resolve(node);
+      if (isShardName(group)) return transferInShard(parts, group, member, context);
+      const to = member?.id ?? null;
       await recordAccess(parts, context, "cluster-transfer", node || "cluster");
       await requests.transfer(to, timeoutOf(context));
       const former = self.id;
@@ -215,10 +218,11 @@ function daemonItself(
 ): Pick<ServiceHandlers["cluster"], "nodeStatus" | "nodeSettings" | "reloadNode" | "announceStop" | "stopNode"> {
   const notice = new StopNotice(monotonicClock);
   return {
-    async nodeStatus({ nodeId, withUse }, context) {
+    async nodeStatus({ nodeId, withUse, keys }, context) {
       if (nodeId !== "" && nodeId !== parts.self.id) return statusOfMember(parts, { nodeId, withUse }, context);
       const use = withUse ? await parts.machineUse() : null;
-      return { ...parts.nodeStatus(), stopping: notice.isInForce, use, caller: callerStatus(context) };
+      const opened = await openedFor(parts, keys, timeoutOf(context));
+      return { ...parts.nodeStatus(), stopping: notice.isInForce, use, caller: callerStatus(context), opened };
     },
     nodeSettings: () => Promise.resolve(parts.reload.settings),
     async reloadNode(_request, context) {
@@ -252,7 +256,7 @@ function callerStatus({ caller }: CallContext): CallerStatus | null {
 
 async function statusOfMember(
   { dialNode }: ClusterServiceParts,
-  { nodeId: node, withUse }: NodeStatusRequest,
+  { nodeId: node, withUse }: Omit<NodeStatusRequest, "keys">,
   context: CallContext,
 ): Promise<Init<NodeStatusResponse>> {
   const member = dialNode(node, timeoutOf(context), context.caller);
@@ -302,10 +306,12 @@ function memberChanges(
       requireLevel(parts, treeLimitLevel, "its keys can have a limit");
       const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
       await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
-      return { tree: treeSizeOf(parts.replica.machine) };
+      return { tree: wholeTreeOf(parts.replica.machine) };
     },
     async preferLeader(asked, context) {
       requireCluster(parts);
+      if (isShardName(asked.group))
+        return preferInShard(parts, asked, asked.node === "" ? null : parts.membership().resolve(asked.node), context);
       await recordAccess(parts, context, "cluster-prefer", asked.node || (asked.region === "" ? "none" : "a region"));
       return preferLeader(parts, parts.membership().changes, asked, context);
     },

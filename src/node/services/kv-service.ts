@@ -12,6 +12,8 @@ import type {
   Refusal,
   Reply,
 } from "../../machine/model/commands.ts";
+import { shardName, shardOf } from "../../machine/model/shard-layout.ts";
+import { layoutOf } from "../../machine/state/shards.ts";
 import { kvGet } from "../../machine/state/query.ts";
 import type { KvRecord } from "../../machine/model/records.ts";
 import type {
@@ -63,7 +65,7 @@ export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
     async get({ key, read }, context) {
       requireCluster(parts);
       const { item, ...rest } = await keys.get({ key, read }, timeoutOf(context));
-      return { ...rest, item: itemOf(item, key) };
+      return { ...rest, item: itemOf(item, key, parts) };
     },
 
     async list({ limit, ...asked }, context) {
@@ -131,9 +133,17 @@ function errorIn({ replica }: ServiceParts, group: string, { code, message }: Re
   return new UserError(code, message, { node: replica.raft.self, group });
 }
 
-function itemOf(record: KvRecord | null, key: string): KvRecord {
+/** Returns the group of a key for an error, if the cluster has shards. */
+function placeOf({ replica: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
+  return shards.keys.isSharded ? { group: shardName(shardOf(key, layoutOf(machine))) } : {};
+}
+
+function itemOf(record: KvRecord | null, key: string, parts: ServiceParts): KvRecord {
   if (record !== null) return record;
-  throw new UserError("NOT_FOUND", `there is no key ${key}`, { next: "List keys with `blixard kv ls /`." });
+  throw new UserError("NOT_FOUND", `there is no key ${key}`, {
+    ...placeOf(parts, key),
+    next: "List keys with `blixard kv ls /`.",
+  });
 }
 
 /**
@@ -217,10 +227,16 @@ class ProgramSession implements SessionHandler {
    * it must be sent again.
    */
   readonly #ofWrite: Answered = (attempt, sequence, payload) => {
-    // The key may have moved to another shard, or be locked.
-    if (attempt.kind === "replied" && (attempt.reply.ok || attempt.reply.code !== "CHANGE_PENDING"))
-      return this.#answer(sequence, attempt.reply);
+    const reply = attempt.kind === "replied" ? attempt.reply : null;
+    if (reply?.ok === true) return this.#answer(sequence, reply);
     const envelope = decodeEnvelope(payload);
+    // The key may have moved to another shard, or be locked.
+    if (reply !== null && reply.code !== "CHANGE_PENDING")
+      return this.#answer(
+        sequence,
+        reply,
+        "command" in envelope && "key" in envelope.command ? envelope.command.key : "",
+      );
     // The command has not been validated before. Another node would refuse it for the same reason.
     if ("refused" in envelope) return this.#refuse(sequence, new UserError(envelope.refused, envelope.message));
     this.#later(envelope as KeyEnvelope);
@@ -229,15 +245,18 @@ class ProgramSession implements SessionHandler {
   #later(envelope: KeyEnvelope): void {
     const { sequence } = envelope;
     this.#parts.shards.keys.submit(envelope, sessionTimeoutMs).then(
-      ({ reply }) => this.#answer(sequence, reply),
+      ({ reply }) => this.#answer(sequence, reply, "key" in envelope.command ? envelope.command.key : ""),
       (error: unknown) => this.#refuse(sequence, error),
     );
   }
 
-  #answer(sequence: number, reply: Reply): void {
+  #answer(sequence: number, reply: Reply, key = ""): void {
     if (this.#ended) return;
     if (!reply.ok) {
-      this.#stream.refuse(sequence, new UserError(reply.code, reply.message));
+      this.#stream.refuse(
+        sequence,
+        new UserError(reply.code, reply.message, key === "" ? {} : placeOf(this.#parts, key)),
+      );
       return;
     }
     const { version } = reply.value as { version: number };

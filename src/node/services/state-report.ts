@@ -2,6 +2,7 @@
 
 import { statfsSync } from "node:fs";
 import { levelOf } from "../../machine/model/level.ts";
+import { groupName } from "../../machine/model/shard-layout.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { type WorkerView, listCopies, listVms, listWorkers, copyInSync } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -18,6 +19,8 @@ import { kindOf } from "../../workload-name.ts";
 import { build, traceBytes } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { CheckDuty } from "../membership/check-duty.ts";
+import type { Groups } from "../shards/groups.ts";
+import { shardingOf } from "./shard-service.ts";
 import type { WaitingVms } from "./waiting-vms.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { stateInWords, treeSizeOf } from "./views.ts";
@@ -26,6 +29,7 @@ import { lagOf } from "../requests/freshness.ts";
 export interface ReportParts {
   readonly config: DaemonConfig;
   readonly replica: Replica;
+  readonly shards: { readonly groups: Pick<Groups, "shards"> };
   readonly storage: Storage;
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly checkDuty: Pick<CheckDuty, "status">;
@@ -47,13 +51,17 @@ export function reportState(parts: ReportParts, report: Report): void {
   // A node that belongs to no cluster has no leader, and that is no failure.
   if (committedConfiguration(replica.raft).configuration.voters.length === 0) return;
   reportGroup(replica, report);
+  // For a moment, a node may have a lost shard beside the recovered one.
+  const shards = new Map(parts.shards.groups.shards.map(({ id, replica: own }) => [groupName(id), own]));
+  for (const shard of shards.values()) reportGroup(shard, report);
+  reportShards(replica.machine, report);
   reportCluster(replica.machine, parts.waiting, report);
   if (replica.raft.role === "Leader") reportWorkers(parts, report);
 }
 
 function reportGroup(replica: Replica, report: Report): void {
   const { raft, appliedIndex } = replica;
-  const { group } = raft;
+  const group = groupName(raft.group);
   const { configuration } = committedConfiguration(raft);
   report("blixard_raft_has_leader", { group }, raft.leader === null ? 0 : 1);
   report("blixard_raft_is_leader", { group }, raft.role === "Leader" ? 1 : 0);
@@ -98,6 +106,17 @@ export function spareVoters(
   const spareOf = (voters: Configuration["voters"]): number =>
     voters.filter(({ id }) => isHeard(id)).length - (Math.floor(voters.length / 2) + 1);
   return Math.min(spareOf(configuration.voters), spareOf(configuration.outgoing ?? configuration.voters));
+}
+
+function reportShards(meta: MachineState, report: Report): void {
+  const sharding = shardingOf(meta);
+  if (sharding === null) return;
+  const { count = 0, shards = [] } = sharding;
+  report("blixard_cluster_shards", { state: "wanted" }, count - shards.length);
+  for (const state of ["founding", "open", "recovering"])
+    report("blixard_cluster_shards", { state }, shards.filter((shard) => shard.state === state).length);
+  for (const { group = "", state } of shards) report("blixard_cluster_shard_open", { group }, Number(state === "open"));
+  report("blixard_cluster_pending_batches", {}, meta.batches.size);
 }
 
 function reportCluster(machine: MachineState, waiting: WaitingVms, report: Report): void {

@@ -69,6 +69,8 @@ export function groupStatus(replica: Replica): Init<GroupStatus> {
   const all = members(configuration);
   return {
     group: groupName(raft.group),
+    id: raft.group === groupName(raft.group) ? "" : raft.group,
+    tree: treeSizeOf(machine),
     role: roleOf(raft),
     term: raft.currentTerm,
     leaderId: raft.leader ?? "",

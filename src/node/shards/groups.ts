@@ -135,6 +135,9 @@ export class Groups {
     this.#parts.loop.remove(id);
     attempts.close();
     requests.notifyWaiters();
+    // A recovered shard has the name of the lost one.
+    if (this.shards.every((other) => groupName(other.id) !== groupName(id)))
+      this.#parts.registry.forgetGroup(groupName(id));
     this.#parts.log.info("shard stopped; its files stay", { group: groupName(id), id });
   }
 

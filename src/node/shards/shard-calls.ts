@@ -125,7 +125,7 @@ export class ShardCalls {
 
   #askHere(group: Group, record: ShardRecord, known: Known, question: TreeQuestion, ms: number): Promise<unknown> {
     const answer = answerTree(group, question, known.written, ms);
-    if (question.kind !== "changes") return answer;
+    if (question.kind !== "changes" && question.kind !== "requests") return answer;
     return answer.catch((error: unknown) => this.#askOthers(error, record, question, ms, this.#parts.self));
   }
 

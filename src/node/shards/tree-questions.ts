@@ -4,7 +4,7 @@ import { UserError } from "../../errors.ts";
 import { heldBack } from "../../machine/decisions/batch.ts";
 import { readHeldBack } from "../../machine/decisions/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
-import type { KvRecord } from "../../machine/model/records.ts";
+import type { KvRecord, NodeId } from "../../machine/model/records.ts";
 import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/shard-layout.ts";
 import type { ShareRecord } from "../../machine/model/shard-record.ts";
 import type { HistoryPage } from "../../machine/state/history.ts";
@@ -19,6 +19,7 @@ import type { Init } from "../../transport/wire.ts";
 import { monotonicClock } from "../host/concrete.ts";
 import { freshness, needsLeader } from "../requests/freshness.ts";
 import type { Group } from "./groups.ts";
+import { requestPage, type RequestPage } from "./request-page.ts";
 
 type Reading = { readonly read: Partial<Read> | null };
 
@@ -42,6 +43,10 @@ interface Questions {
     { readonly prefix: string; readonly after: number | null; readonly waitMs: number; readonly isFirst: boolean },
     HistoryPage & { readonly gave: ShareRecord["gave"] },
   ];
+  /** The next page of requests about keys. `mayOmit`: otherwise it throws `COMPACTED` if the log lacks some. */
+  requests: [{ readonly after: number; readonly mayOmit: boolean }, RequestPage & { readonly more: boolean }];
+  /** Returns the next leader, if it is known in time. */
+  transfer: [{ readonly to: NodeId | null }, NodeId | null];
   /** Nothing but the index that comes with every answer. */
   index: [object, null];
 }
@@ -73,6 +78,10 @@ export function answerTree(group: Group, question: TreeQuestion, atLeast: number
       return list(group, question, atLeast, deadline);
     case "changes":
       return changes(group, question, atLeast, deadline);
+    case "requests":
+      return requestsAfter(group, question, atLeast, deadline);
+    case "transfer":
+      return transfer(group, question.to, deadline);
     case "index":
       return Promise.resolve(null);
   }
@@ -192,6 +201,24 @@ async function changes(group: Group, asked: Asked<"changes">, atLeast: number, d
     }
     after = reached;
   }
+}
+
+async function requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">, atLeast: number, deadline: number) {
+  const { replica, requests } = group;
+  await until(group, deadline, lacks(group, atLeast));
+  if (after > replica.appliedIndex) await requests.linearize(deadline - monotonicClock());
+  if (after > replica.appliedIndex) throw notYet(replica, after);
+  const page = requestPage(replica, after, replica.appliedIndex);
+  if (page.missingUpTo > 0 && !mayOmit) throw compacted(replica, "requests", after, page.missingUpTo, "");
+  return { ...page, more: page.reached < replica.appliedIndex };
+}
+
+/** The former leader reports only that it has stepped down. */
+async function transfer({ replica, requests }: Group, to: NodeId | null, deadline: number): Promise<NodeId | null> {
+  await requests.transfer(to, deadline - monotonicClock());
+  const isKnown = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
+  while (!isKnown() && monotonicClock() < deadline) await requests.nextChange(deadline - monotonicClock());
+  return isKnown() ? replica.raft.leader : null;
 }
 
 /** Returns the index at which the group gave away all keys with this prefix; Infinity if it has not. */

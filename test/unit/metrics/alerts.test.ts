@@ -44,6 +44,24 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     labels: {},
   },
   BlixardQuorumAtRisk: { series: { 'blixard_raft_spare_voters{instance="a"}': "1x4 0x60" }, at: "10m", labels: {} },
+  // No member of shard-1 is left to report.
+  BlixardShardNoLeader: {
+    series: {
+      'blixard_raft_has_leader{instance="a",group="meta"}': "1x30",
+      'blixard_raft_has_leader{instance="a",group="shard-2"}': "1x30",
+      'blixard_cluster_shard_open{instance="a",group="shard-1"}': "1x30",
+      'blixard_cluster_shard_open{instance="a",group="shard-2"}': "1x30",
+    },
+    at: "3m",
+    labels: { group: "shard-1" },
+    summary: "shard-1 has no leader, so its keys cannot be written.",
+  },
+  BlixardShardQuorumAtRisk: {
+    series: { 'blixard_raft_spare_voters{instance="a",group="shard-1"}': "1x4 0x60" },
+    at: "12m",
+    labels: { group: "shard-1" },
+    summary: "If one more voter of shard-1 fails, its keys cannot be written.",
+  },
   BlixardMemberSilent: {
     series: { 'blixard_raft_replication_lag_seconds{instance="a",peer="n3"}': "0+15x60" },
     at: "10m",
@@ -213,6 +231,12 @@ function expectAt(interval: string, cases: readonly Case[]): void {
 test.skipIf(skipped !== "")(`each alert fires for its cause, and only this one${skipped}`, () => {
   expect(Object.keys(causes)).toEqual(alerts.map(({ name }) => name));
   expectFired(Object.entries(causes).map(([name, one]) => ({ ...one, fired: { [name]: one } })));
+});
+
+test.skipIf(skipped !== "")(`a shard without a majority is not taken for the cluster${skipped}`, () => {
+  const cause = causes["BlixardShardNoLeader"]!;
+  const series = { ...cause.series, 'blixard_raft_has_leader{instance="a",group="shard-1"}': "1x4 0x26" };
+  expectFired([{ ...cause, series, fired: { BlixardShardNoLeader: cause } }]);
 });
 
 test.skipIf(skipped !== "")(`no alert fires during an upgrade, an election, a drain, or a disconnect${skipped}`, () => {

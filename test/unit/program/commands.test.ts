@@ -24,6 +24,7 @@ const promised = {
     "restore",
     "rotate-ca",
     "secure",
+    "shards",
     "status",
     "token",
     "transfer",

@@ -76,12 +76,15 @@ test("all metrics are those of the table, with its labels", async () => {
   });
   for (const { base, labels } of seen)
     expect([base, labels]).toEqual([base, Object.keys(rows[base]?.labels ?? { none: 0 })]);
-  // A single node without other members, failures, backups and checks has no others.
+  // A single node without other members, shards, failures, backups and checks has no others.
   const absent = Object.keys(rows).filter((name) => !seen.some(({ base }) => base === name));
   expect(absent).toEqual([
     "blixard_raft_replication_lag_entries",
     "blixard_raft_replication_lag_seconds",
     "blixard_raft_spare_voters",
+    "blixard_cluster_shards",
+    "blixard_cluster_shard_open",
+    "blixard_cluster_pending_batches",
     "blixard_cluster_spare_memory_bytes",
     "blixard_cluster_oldest_backup_timestamp_seconds",
     "blixard_rpc_streams",

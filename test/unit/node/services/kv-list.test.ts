@@ -5,13 +5,13 @@ import { DaemonSession } from "../../../../src/cli/session/daemon-session.ts";
 import { listKeys } from "../../../../src/cli/work/kv-list.ts";
 import type { KvOperation } from "../../../../src/machine/model/commands.ts";
 import { kvService } from "../../../../src/node/services/kv-service.ts";
-import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
 import { maxMessageBytes } from "../../../../src/transport/channel.ts";
 import type { Connection } from "../../../../src/transport/client.ts";
 import { type KvListRequest, kvMethods } from "../../../../src/transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../../src/transport/service.ts";
 import type { Init } from "../../../../src/transport/wire.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
+import { withoutShards } from "./without-shards.ts";
 
 const keyOf = (at: number): string => `/list/${String(at).padStart(5, "0")}`;
 
@@ -20,7 +20,7 @@ function daemonWith(count: number, value: string): ServiceHandlers["kv"] {
   const log = MachineLog.started();
   for (let at = 0; at < count; at++) log.accept({ kind: "kv-put", key: keyOf(at), value } satisfies KvOperation);
   const replica = { appliedIndex: count, machine: log.state, raft: { self: "node-1" }, lagMs: () => 0 };
-  return kvService({ clusterId: () => "cluster", replica } as unknown as ServiceParts);
+  return kvService(withoutShards({ clusterId: () => "cluster", replica }));
 }
 
 type List = (request: KvListRequest) => ReturnType<ServiceHandlers["kv"]["list"]>;
@@ -41,12 +41,12 @@ function sessionWith(list: List, asked: KvListRequest[] = []): DaemonSession {
 const present =
   (kv: ServiceHandlers["kv"]): List =>
   (request) =>
-    kv.list(request, {} as CallContext);
+    kv.list(request, { deadlineMs: 60_000 } as CallContext);
 /** The daemon of release 0.1.0, which does not know `after`. */
 const former =
   (kv: ServiceHandlers["kv"]): List =>
   (request) =>
-    kv.list({ ...request, after: "" }, {} as CallContext);
+    kv.list({ ...request, after: "" }, { deadlineMs: 60_000 } as CallContext);
 const everything = { prefix: "/list/", consistent: false };
 
 test("5,000 keys are listed with --limit 5000, each once and in order", async () => {
@@ -69,7 +69,7 @@ test("20 values of 512 KiB are listed, with no answer above the limit of a messa
 test("a client without support for pages gets as much as fits into a message, and a mark that there is more", async () => {
   const { items, truncated } = await daemonWith(9, "v".repeat(512 * 1024)).list(
     { prefix: "", limit: 0, read: null, after: "" },
-    {} as CallContext,
+    { deadlineMs: 60_000 } as CallContext,
   );
   expect([items?.length, truncated]).toEqual([7, true]);
 });
@@ -91,4 +91,12 @@ test("the index of the listing is that of its first answer: a watch from there m
   expect((await listKeys(sessionWith(growing), { ...everything, limit: 5_000 })).freshness).toMatchObject({
     appliedIndex: 100,
   });
+});
+
+test("with shards, the position of the listing is that of its first answer, too", async () => {
+  const kv = daemonWith(1_500, "v");
+  let index = 100;
+  const growing: List = async (request) => ({ ...(await present(kv)(request)), position: `1:${index++},2:7` });
+  expect((await listKeys(sessionWith(growing), { ...everything, limit: 5_000 })).position).toBe("1:100,2:7");
+  expect(index).toBe(102);
 });

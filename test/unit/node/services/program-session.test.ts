@@ -5,12 +5,13 @@ import { UserError } from "../../../../src/errors.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import type { Answered, Attempt } from "../../../../src/shell/attempts.ts";
 import { kvService } from "../../../../src/node/services/kv-service.ts";
-import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
 import { type SessionRequest, writeSessionRequest } from "../../../../src/transport/messages.generated.ts";
 import { local } from "../../../../src/transport/caller.ts";
 import { PutFrame } from "../../../../src/transport/put-frame.ts";
 import type { SessionStream } from "../../../../src/transport/service.ts";
 import { encode } from "../../../../src/transport/wire.ts";
+import { MachineLog } from "../../machine/machine-log.ts";
+import { withoutShards } from "./without-shards.ts";
 
 /**
  * Returns the answer to a put if the proposal of the leader ends with `attempt`. `unread` selects one of the two code
@@ -19,9 +20,13 @@ import { encode } from "../../../../src/transport/wire.ts";
 async function answered(attempt: Attempt, key: string, unread: boolean) {
   const submitted: Envelope[] = [];
   const sent: unknown[] = [];
-  const parts = {
+  const parts = withoutShards({
     clusterId: () => "cluster",
-    replica: { appliedIndex: 5, raft: { role: "Leader", self: "a", group: "meta" } },
+    replica: {
+      appliedIndex: 5,
+      machine: MachineLog.started().state,
+      raft: { role: "Leader", self: "a", group: "meta" },
+    },
     attempts: {
       propose: (_kind: string, payload: Uint8Array, _timeoutMs: number, done: Answered, tag: number) =>
         done(attempt, tag, payload),
@@ -32,7 +37,7 @@ async function answered(attempt: Attempt, key: string, unread: boolean) {
         Promise.resolve({ ok: true, index: 8, value: { version: 2 } })
       ),
     },
-  } as unknown as ServiceParts;
+  });
   const stream: SessionStream = {
     caller: local,
     respond: ({ sequence, result }) =>
