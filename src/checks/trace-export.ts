@@ -20,13 +20,13 @@ export interface ExportOptions extends FetchedTraces {
   readonly audit?: string | undefined;
 }
 
-export function exportTrace(options: ExportOptions): Answer {
+export async function exportTrace(options: ExportOptions): Promise<Answer> {
   return options.tla === undefined ? exportEvidence(options) : exportForTlc(options, options.tla);
 }
 
-function exportForTlc(options: ExportOptions, directory: string): Answer {
+async function exportForTlc(options: ExportOptions, directory: string): Promise<Answer> {
   const { paths, specDirectory, allowTorn, group, lastClock = Infinity } = options;
-  const groups = exportTla({
+  const groups = await exportTla({
     paths,
     directory,
     specDirectory,

@@ -27,3 +27,6 @@ export function laterFoundings(group: string, groups: readonly string[]): number
     return name === shard && epochOf(other) === epochOf(group) && Number(later) > Number(index);
   }).length;
 }
+
+/** Returns whether three later foundings have replaced the group. A long check forgets it, and skips its lines. */
+export const isLongGivenUp = (group: string, groups: readonly string[]): boolean => laterFoundings(group, groups) >= 3;

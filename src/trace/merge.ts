@@ -8,6 +8,8 @@ export interface MergedTrace {
   readonly nodes: readonly NodeTrace[];
   /** Can be iterated only once. */
   readonly lines: Iterable<PlacedLine>;
+  /** True if the last lines are left out, because nodes are still writing. */
+  readonly isPartial: boolean;
   /** See `damageOf`. */
   damage(): TraceFault | undefined;
 }
@@ -26,7 +28,12 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
     const nodes = groupByNode(run, options.allowTorn, options.warn, options.readUpTo);
     const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
     const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity);
-    return { nodes, lines: readLines(nodes, { ...options, lastClock }, damage), damage };
+    return {
+      nodes,
+      lines: readLines(nodes, { ...options, lastClock }, damage),
+      isPartial: lastClock < Infinity,
+      damage,
+    };
   } catch (error) {
     throw causeOf(error, damage);
   }

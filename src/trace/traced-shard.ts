@@ -30,3 +30,8 @@ export type TracedShardStep = { readonly index: number } & (
   | { readonly event: "LockKeys" | "FinishBatch"; readonly batch: number; readonly slots: readonly number[] }
   | { readonly event: "CommitBatch" | "AbortBatch" | "EndBatch"; readonly batch: number }
 );
+
+export const shardEvents: ReadonlySet<string> = new Set<TracedShardStep["event"]>([
+  ...(["ClaimShard", "PartKeys", "OpenShard", "DropKeys", "RecoverShard", "WriteKeys"] as const),
+  ...(["BeginBatch", "LockKeys", "CommitBatch", "AbortBatch", "FinishBatch", "EndBatch"] as const),
+]);

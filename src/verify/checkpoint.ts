@@ -17,6 +17,7 @@ import { TraceFault } from "../trace/fault.ts";
 import { writeWhole } from "../trace/whole-file.ts";
 import type { ValueRecord, ValueReference } from "../tla/values/value-records.ts";
 import type { TracePosition } from "./line-chain.ts";
+import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 
 export interface CheckpointContent {
   readonly form: "blixard-checkpoint-1";
@@ -36,6 +37,8 @@ export interface CheckpointContent {
   /** For each group, the states that explain its lines. */
   readonly groups: Readonly<Record<string, readonly (readonly ValueReference[])[]>>;
   readonly records: readonly ValueRecord[];
+  /** Absent in a cluster without shards. */
+  readonly shards?: ShardsCheckpoint;
 }
 
 export interface CheckpointNode extends TracePosition {

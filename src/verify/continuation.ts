@@ -14,6 +14,7 @@ import { LineChain } from "./line-chain.ts";
 import { readModules } from "./load-specification.ts";
 import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
+import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
 export type Frontiers = ReadonlyMap<string, readonly State[]>;
@@ -118,7 +119,7 @@ export class Continuation {
   }
 
   /** Makes the next checkpoint. `frontiers` contains the states after all lines. */
-  finish(lost: readonly string[], frontiers: Frontiers, specification: string): void {
+  finish(lost: readonly string[], frontiers: Frontiers, specification: string, shards?: ShardsCheckpoint): void {
     const { from } = this;
     if (this.#lines === 0) return;
     const writer = new ValueWriter();
@@ -137,6 +138,7 @@ export class Continuation {
       variables: [...frontiers.values()][0]?.[0]?.variables ?? [],
       groups: Object.fromEntries(groups) as CheckpointContent["groups"],
       records: writer.records,
+      ...(shards && { shards }),
     };
   }
 }

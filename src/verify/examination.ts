@@ -21,6 +21,9 @@ export class Examination {
   from: CheckpointReference | undefined;
   invariants: readonly string[] = [];
   properties: readonly string[] = [];
+  /** The steps of shards that were allowed together, and the invariants of that check. */
+  shardSteps = 0;
+  shardInvariants: readonly string[] = [];
   readonly #startedMs = performance.now();
   readonly #nodes = new Map<string, { node: string; name: string; lines: number }>();
   readonly #groups = new Map<string, number>();
@@ -80,7 +83,7 @@ export class Examination {
   }
 
   summary(): Examined {
-    const { lines, steps, invariants, properties, evaluations, widest, warnings, seconds } = this;
+    const { lines, steps, shardSteps, properties, evaluations, widest, warnings, seconds } = this;
     const events = Object.fromEntries([...this.#events].sort((a, b) => b[1] - a[1]));
     const groups = Object.fromEntries(this.#groups);
     return {
@@ -90,12 +93,13 @@ export class Examination {
       nodes: [...this.#nodes.values()],
       groups,
       events,
-      invariants,
+      invariants: [...new Set([...this.invariants, ...this.shardInvariants])],
       properties,
       evaluations,
       widest,
       warnings,
       seconds,
+      ...(shardSteps === 0 ? {} : { shardSteps }),
       ...(this.from === undefined ? {} : { from: referenceTo(this.from) }),
     };
   }

@@ -3,7 +3,7 @@
 import type { State } from "../tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
-import { isSelected } from "../trace/group-names.ts";
+import { isLongGivenUp, isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
 import { contextLine, Examination } from "./examination.ts";
@@ -16,6 +16,7 @@ import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
 import { MissingEnd, otherCause, overviewOf } from "./other-causes.ts";
 import { CutTraces, unknownNodes, withUnknown } from "./removed-lines.ts";
+import { ShardCheck } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { ContextLine, Examined, Finding, RejectedVerdict, UndecidedVerdict, Verdict } from "./verdict.ts";
@@ -32,6 +33,8 @@ const linesAfter = 6;
 export interface RunLines {
   readonly nodes: readonly TracedNode[];
   readonly lines: Iterable<PlacedLine>;
+  /** True if the last lines are left out, because nodes are still writing. */
+  readonly isPartial?: boolean;
   /**
    * Returns the damage of compressed files, if there is any. Called before a line is rejected, because damage may be
    * the cause.
@@ -46,6 +49,8 @@ interface CheckParts {
   readonly names: SharedNames;
   readonly late: LateLines;
   readonly cut: CutTraces;
+  readonly shards: ShardCheck;
+  readonly hasLost: boolean;
 }
 
 type Rejection = RejectedVerdict | UndecidedVerdict;
@@ -77,13 +82,18 @@ export async function checkRun(
     const specification = await loadTraceSpecification(specDirectory, module, constants);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
-    const { rejection, finish } = await checkLines(checked(lines), specification, {
+    const shards = new ShardCheck(options, examination);
+    const waited = shards.oldest;
+    const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, {
       options,
       examination,
       names: new SharedNames(nodes, continuation?.members),
       late: new LateLines(continuation?.nodes),
       cut,
+      shards,
+      hasLost: named.size > 0,
     });
+    if (ofShards !== undefined) return ofShards;
     if (rejection !== undefined) {
       const readAgain = (): Iterable<PlacedLine> => checked(open(() => {}).lines);
       const fault =
@@ -97,6 +107,12 @@ export async function checkRun(
       examination.unread(rejection.stop.placed.line);
       examination.warnings.push(waitingText(fault, known));
     }
+    // Copies of different age, and files that grow, may lack the cause of a step. The next check has it.
+    const isComplete = continuation === undefined ? run.isPartial !== true : shards.oldest === waited;
+    const isDue = isComplete && rejection === undefined && examination.steps > 0;
+    const verdict = isDue ? await shards.settle(named.size > 0) : undefined;
+    if (verdict !== undefined) return verdict;
+    shards.warnOfRest();
     const removed = cut.fault(finish());
     if (removed !== undefined) return undecidedVerdict(removed, examination);
   } catch (error) {
@@ -142,10 +158,11 @@ async function checkLines(
   common: CheckParts,
 ): Promise<{
   readonly rejection?: { readonly verdict: Rejection; readonly stop: Stop };
+  readonly ofShards?: Rejection;
   /** Makes the checkpoint after the last accepted line. Returns the nodes whose state is unknown there. */
   readonly finish: () => ReadonlySet<string>;
 }> {
-  const { options, examination } = common;
+  const { options, examination, shards } = common;
   const laws = new Laws(specification, specification.invariants, specification.properties);
   const { continuation, bound = defaultBound } = options;
   const groupCheckers = new GroupCheckers(
@@ -153,8 +170,11 @@ async function checkLines(
     (from) => new GroupChecker(specification, laws, bound, from),
     continuation?.begin(specification),
   );
-  for (const node of common.cut.ids) groupCheckers.change((state) => withUnknown(state, node));
-  const finish = (): ReadonlySet<string> => finishAt(groupCheckers.compactFrontiers(), options);
+  for (const node of common.cut.ids) {
+    groupCheckers.change((state) => withUnknown(state, node));
+    shards.loseTrack(node);
+  }
+  const finish = (): ReadonlySet<string> => finishAt(groupCheckers.compactFrontiers(), common);
   examination.invariants = laws.invariants;
   examination.properties = laws.properties;
   const iterator = lines[Symbol.iterator]();
@@ -179,6 +199,11 @@ async function checkLines(
         return { rejection: { stop: whole, verdict: verdictOf(whole, specification, examination) }, finish };
       }
       continuation?.add(placed);
+      if (shards.needsLoad(placed.line)) await shards.load();
+      shards.add(placed);
+      // No cause comes so much later than its effect.
+      const verdict = shards.isFull ? await shards.settle(common.hasLost) : undefined;
+      if (verdict !== undefined) return { ofShards: verdict, finish };
     }
   } finally {
     iterator.return?.();
@@ -186,12 +211,12 @@ async function checkLines(
   return { finish };
 }
 
-function finishAt(frontiers: Frontiers, options: RunCheckOptions): ReadonlySet<string> {
+function finishAt(frontiers: Frontiers, { options, shards }: CheckParts): ReadonlySet<string> {
   const unknown = unknownNodes(frontiers);
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
-    options.continuation?.finish(options.lost ?? [], frontiers, hash());
+    options.continuation?.finish(options.lost ?? [], frontiers, hash(), shards.checkpoint());
   }
   return unknown;
 }
@@ -241,6 +266,8 @@ class GroupCheckers {
 
   /** The states of all groups, without history that no line can refer to. */
   compactFrontiers(): Frontiers {
+    const groups = [...this.#checkers.keys()];
+    for (const group of groups) if (isLongGivenUp(group, groups)) this.#checkers.delete(group);
     for (const checker of this.#checkers.values()) checker?.dropHistory();
     return new Map(
       [...this.#checkers].flatMap(([group, checker]) => (checker === undefined ? [] : [[group, checker.frontier]])),
@@ -251,9 +278,9 @@ class GroupCheckers {
     for (const checker of this.#checkers.values()) checker?.change(next);
   }
 
-  /** Returns undefined if the group belongs to another share. */
+  /** Returns undefined if the group belongs to another share, or is forgotten. */
   checkerOf(group: string): GroupChecker | undefined {
-    if (!this.#checkers.has(group)) {
+    if (!this.#checkers.has(group) && !isLongGivenUp(group, [...this.#checkers.keys()])) {
       const mine = this.#checkers.size % this.#share.of === this.#share.part;
       this.#checkers.set(group, mine ? this.#create() : undefined);
     }

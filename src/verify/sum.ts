@@ -19,10 +19,12 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
   const sum = (of: (examined: Examined) => number): number =>
     verdicts.reduce((total, verdict) => total + of(verdict), 0);
   const last = verdicts.at(-1);
+  const shardSteps = sum((verdict) => verdict.shardSteps ?? 0);
   const examined: Examined = {
     runs: verdicts.length,
     lines: sum(({ lines }) => lines),
     steps: sum(({ steps }) => steps),
+    ...(shardSteps === 0 ? {} : { shardSteps }),
     nodes: nodesOf(verdicts),
     groups: counts(verdicts.map(({ groups }) => groups)),
     events: Object.fromEntries(

@@ -117,8 +117,7 @@ export function configurationText(
 NEXT FileNext
 CHECK_DEADLOCK FALSE
 POSTCONDITION AllLinesAreSteps
-CONSTANT Server = ${setText(servers)}
-${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${laws}
+${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${laws}
 `;
 }
 

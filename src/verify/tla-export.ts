@@ -19,10 +19,12 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { UserError } from "../errors.ts";
-import type { TraceLine } from "../trace/event.ts";
-import { isSelected } from "../trace/group-names.ts";
+import { groupInEpoch } from "../trace/epoch-trace.ts";
+import { epochOf, isSelected, withoutEpoch } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";
 import { findRuns, type TraceRun } from "../trace/trace-files.ts";
+import { Examination } from "./examination.ts";
+import { ShardCheck, shardsModule } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
 import {
   chunkHead,
@@ -55,10 +57,11 @@ export interface ExportedGroup {
   readonly lines: number;
 }
 
-const module = "BlixardTrace";
-
-/** Exports one run. Each group gets its own subdirectory. After an error, nothing of the export is left. */
-export function exportTla(options: TlaExportOptions): readonly ExportedGroup[] {
+/**
+ * Exports one run. Each group gets its own subdirectory, and the steps of all shards together get `shards`. After an
+ * error, nothing of the export is left.
+ */
+export async function exportTla(options: TlaExportOptions): Promise<readonly ExportedGroup[]> {
   const { paths, directory } = options;
   const [run, another] = findRuns(paths);
   if (run === undefined || another !== undefined) {
@@ -79,7 +82,7 @@ export function exportTla(options: TlaExportOptions): readonly ExportedGroup[] {
   const unfinished = mkdtempSync(join(directory, ".unfinished-"));
   const finished: string[] = [];
   try {
-    const groups = exportGroups(run, unfinished, options).map((one) => ({
+    const groups = (await exportGroups(run, unfinished, options)).map((one) => ({
       ...one,
       directory: join(directory, one.group),
     }));
@@ -102,24 +105,40 @@ function removeEmpty(directory: string, first: string | undefined): void {
   for (let path = resolve(directory); path.startsWith(resolve(first)); path = dirname(path)) rmdirSync(path);
 }
 
-function exportGroups(run: TraceRun, directory: string, options: TlaExportOptions): readonly ExportedGroup[] {
+async function exportGroups(
+  run: TraceRun,
+  directory: string,
+  options: TlaExportOptions,
+): Promise<readonly ExportedGroup[]> {
   const { group, allowTorn, warn } = options;
   const { lastClock = Infinity } = options;
   const { nodes, lines } = openRun(run, { schema: true, allowTorn, allowRemoved: true, warn, lastClock });
   const servers = nodes.map(({ node }) => node);
   const cut = nodes.flatMap(({ node, removedLines }) => (removedLines > 0 ? [node] : []));
   const writers = new Map<string, GroupWriter>();
+  const add = (name: string, module: string, line: object): void => {
+    if (!writers.has(name)) writers.set(name, new GroupWriter(join(directory, name), name, module));
+    writers.get(name)?.add(line);
+  };
+  const addStep = (step: object, epoch: number): void => add(groupInEpoch("shards", epoch), shardsModule, step);
+  const examination = new Examination();
+  const shards = new ShardCheck(options, examination, addStep);
+  for (const node of cut) shards.loseTrack(node);
   const names = new SharedNames(nodes);
   for (const placed of lines) {
     const { line } = placed;
     // The exported lines contain no headers, so TLC cannot check the names.
     names.check(placed);
     if (line.event === "Header" || !isSelected(line.group, group)) continue;
-    let writer = writers.get(line.group);
-    if (writer === undefined)
-      writers.set(line.group, (writer = new GroupWriter(join(directory, line.group), line.group)));
-    writer.add(line);
+    add(line.group, "BlixardTrace", line);
+    if (shards.needsLoad(line)) await shards.load();
+    shards.add(placed);
   }
+  // A step that `verify` rejects comes last, so that TLC rejects it, too.
+  const refused = lastClock === Infinity ? (await shards.settle(false))?.event : undefined;
+  if (refused !== undefined) addStep({ ...refused, group: withoutEpoch(refused.group) }, epochOf(refused.group));
+  else shards.warnOfRest();
+  for (const text of examination.warnings) warn(text);
   if (writers.size === 0) {
     throw new UserError("TRACE_EMPTY", `no step${group === undefined ? "" : ` of group ${group}`} is in the trace`, {
       next: "Name the directory that holds the .jsonl files of a run.",
@@ -133,28 +152,33 @@ class GroupWriter {
   readonly #directory: string;
   readonly #group: string;
   readonly #module: string;
-  #waiting: TraceLine[] = [];
+  readonly #linesPath: string;
+  #waiting: object[] = [];
   #lines = 0;
   #chunks = 0;
 
-  constructor(directory: string, group: string) {
+  constructor(directory: string, group: string, module: string) {
     this.#directory = directory;
     this.#group = group;
-    this.#module = join(directory, `${module}Lines.tla`);
+    this.#module = module;
+    this.#linesPath = join(directory, `${module}Lines.tla`);
     mkdirSync(directory);
-    writeFileSync(this.#module, linesHead(module, group));
+    writeFileSync(this.#linesPath, linesHead(module, group));
     writeFileSync(join(directory, "trace.ndjson"), "");
   }
 
-  add(line: TraceLine): void {
+  add(line: object): void {
     this.#waiting.push(line);
     this.#lines++;
     if (this.#waiting.length === chunkSize) this.#write();
   }
 
-  finish(specDirectory: string, servers: readonly string[], cut: readonly string[]): ExportedGroup {
+  finish(specDirectory: string, nodes: readonly string[], cutNodes: readonly string[]): ExportedGroup {
+    const module = this.#module;
+    // The steps of shards name no nodes.
+    const [servers, cut] = module === shardsModule ? [[], []] : [nodes, cutNodes];
     if (this.#waiting.length > 0) this.#write();
-    appendFileSync(this.#module, linesFooter(this.#chunks));
+    appendFileSync(this.#linesPath, linesFooter(this.#chunks));
     writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut));
     for (const name of modulesOf(specDirectory, module))
       copyFileSync(join(specDirectory, `${name}.tla`), join(this.#directory, `${name}.tla`));
@@ -168,7 +192,7 @@ class GroupWriter {
     this.#chunks++;
     const first = this.#lines - this.#waiting.length + 1;
     const records = this.#waiting.map((line) => `    ${recordText(line)}`).join(",\n");
-    appendFileSync(this.#module, `${chunkHead(this.#chunks, first)}${records}${chunkTail}`);
+    appendFileSync(this.#linesPath, `${chunkHead(this.#chunks, first)}${records}${chunkTail}`);
     appendFileSync(
       join(this.#directory, "trace.ndjson"),
       this.#waiting.map((line) => `${JSON.stringify(line)}\n`).join(""),

@@ -48,6 +48,8 @@ export interface Examined {
   readonly lines: number;
   /** Number of lines that are steps and were checked against the specification. */
   readonly steps: number;
+  /** Number of steps of shards that were checked over all groups together; absent if there are none. */
+  readonly shardSteps?: number;
   readonly nodes: readonly NodeCount[];
   /** Number of steps of each group. */
   readonly groups: Readonly<Record<string, number>>;

@@ -24,6 +24,7 @@ export const recordedFiles: readonly string[] = [
   "test/conformance/tla/planted.test.ts",
   "test/conformance/tla/replicas.test.ts",
   "test/conformance/tla/shipped-instances.test.ts",
+  "test/conformance/tla/shards.test.ts",
   "test/conformance/tla/volumes.test.ts",
   "test/conformance/verify/checkpoint.test.ts",
   "test/conformance/verify/damage.test.ts",

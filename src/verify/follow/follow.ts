@@ -118,6 +118,8 @@ class Follower {
   #isAllRead = false;
   #missing: { readonly node: string; readonly sinceMs: number } | undefined;
   #held: HeldLine | undefined;
+  /** The step of shards that waits longest, since when, and when a later pass has read all traces to their ends. */
+  #shardWait: { readonly placed: PlacedLine; readonly sinceMs: number; readMs?: number } | undefined;
   /** Counts the lines that were read, and those that were taken from the queue. */
   #progress = 0;
   #checkpointMs = performance.now();
@@ -144,7 +146,7 @@ class Follower {
         await this.#findTraces();
         if (signal.aborted) break;
         this.#read(beganMs);
-        const rejection = await this.#checkLines();
+        const rejection = (await this.#checkLines()) ?? (await this.#settleShards());
         if (rejection !== undefined) return rejection;
         onState?.(this.state());
         if (once && this.#isDone()) break;
@@ -158,6 +160,7 @@ class Follower {
       if (error instanceof TraceFault) return faultVerdict(this.#traces.damage() ?? error, this.#examination);
       throw error;
     }
+    if (once) this.#checker.shards.warnOfRest();
     const unknown = this.#makeCheckpoint();
     const removed = this.#checker.cut.fault(unknown);
     if (removed !== undefined) return undecidedVerdict(removed, this.#examination);
@@ -192,7 +195,26 @@ class Follower {
     return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(() => {});
   }
 
+  get #hasSilent(): boolean {
+    return [...this.#members.values()].some(({ node, state }) => state === "silent" && !this.#checker.isLost(node));
+  }
+
+  /** Returns the verdict on a step of shards that still waits when all lines before it are checked. */
+  async #settleShards(): Promise<Verdict | undefined> {
+    const { shards, lost } = this.#checker;
+    const { oldest: placed } = shards;
+    if (placed === undefined) return undefined;
+    if (this.#shardWait?.placed !== placed) this.#shardWait = { placed, sinceMs: performance.now() };
+    const wait = this.#shardWait;
+    if (!this.#hasSilent && this.#readAllMs > wait.sinceMs + this.#patienceMs) wait.readMs ??= this.#readAllMs;
+    if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs)
+      return shards.settle(lost.length + (this.#options.continuation?.lost.length ?? 0) > 0);
+    if (shards.isFull) shards.giveUp();
+    return undefined;
+  }
+
   #isDone(): boolean {
+    if (this.#checker.shards.oldest !== undefined && !this.#hasSilent && this.#held === undefined) return false;
     return this.#queue.isPastFirstEnds || (this.#held?.needs.some((node) => this.#members.has(node)) ?? false);
   }
 
@@ -204,7 +226,8 @@ class Follower {
     const frontiers = this.#checker.compactFrontiers();
     const unknown = this.#checker.unknownIn(frontiers);
     if (unknown.size > 0) return unknown;
-    continuation?.finish(this.#checker.lost, frontiers, specificationHash(specDirectory, module));
+    const hash = specificationHash(specDirectory, module);
+    continuation?.finish(this.#checker.lost, frontiers, hash, this.#checker.shards.checkpoint());
     if (continuation?.next !== undefined) onCheckpoint?.();
     return unknown;
   }
@@ -251,11 +274,13 @@ class Follower {
 
   async #checkLines(): Promise<Verdict | undefined> {
     const { signal, onState, workShare = 1 } = this.#options;
+    const { shards } = this.#checker;
     let pausedMs = performance.now();
     let reportedMs = pausedMs;
     let used = process.cpuUsage();
     for (let placed = this.#queue.first(); placed !== undefined; placed = this.#queue.first()) {
       if (this.#waitsForTraces(placed)) return undefined;
+      if (shards.needsLoad(placed.line)) await shards.load();
       const refusal = this.#take(placed);
       if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal);
       if (this.#progress % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;

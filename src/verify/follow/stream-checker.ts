@@ -3,7 +3,7 @@
 import { fromJson, type Value } from "../../tla/values/values.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { State } from "../../tla/search/state.ts";
-import { isSelected } from "../../trace/group-names.ts";
+import { isLongGivenUp, isSelected, isShard } from "../../trace/group-names.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
 import type { Examination } from "../examination.ts";
@@ -15,6 +15,7 @@ import { loadTraceSpecification } from "../load-specification.ts";
 import { knownSoFar, lostNodes, lostTexts } from "../lost-nodes.ts";
 import { CutTraces, isAhead, unknownNodes, withUnknown } from "../removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
+import { ShardCheck } from "../shard-check.ts";
 import { SharedNames } from "../shared-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import { withMoreServers } from "../more-servers.ts";
@@ -27,6 +28,8 @@ const defaultBound = 64;
 export type Refusal = Omit<Stop, "after">;
 
 export class StreamChecker {
+  /** Gets the lines that `check` has allowed. */
+  readonly shards: ShardCheck;
   readonly #options: RunCheckOptions;
   readonly #examination: Examination;
   readonly #groups = new Map<string, GroupChecker>();
@@ -47,6 +50,7 @@ export class StreamChecker {
   constructor(options: RunCheckOptions, examination: Examination) {
     this.#options = options;
     this.#examination = examination;
+    this.shards = new ShardCheck(options, examination);
     this.#late = new LateLines(options.continuation?.nodes);
   }
 
@@ -84,6 +88,7 @@ export class StreamChecker {
   loseTrack(node: string, why: string): void {
     this.#examination.warnings.push(`gap in the trace of ${this.nameOf(node)}: ${why}`);
     for (const checker of this.#groups.values()) checker.change((state) => withUnknown(state, node));
+    this.shards.loseTrack(node);
   }
 
   /** Returns whether a node has found more on its disk at a restart than its lines explain. */
@@ -113,6 +118,7 @@ export class StreamChecker {
     if (servers.size === this.#servers.size && lost.size === this.#lost.size) return;
     this.#examination.warnings.push(...lostTexts(new Set([...lost].filter((node) => !this.#lost.has(node))), known));
     this.#lost = lost;
+    for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
     this.#names = new SharedNames(nodes, continuation?.members);
     const former = this.#servers;
     const { specDirectory, module = "BlixardTrace" } = this.#options;
@@ -138,6 +144,7 @@ export class StreamChecker {
 
   /** The states of all groups, without history that no line can refer to. */
   compactFrontiers(): Frontiers {
+    for (const group of [...this.#groups.keys()].filter((one) => this.#isForgotten(one))) this.#groups.delete(group);
     for (const checker of this.#groups.values()) checker.dropHistory();
     return new Map([...this.#groups].map(([group, { frontier }]) => [group, frontier]));
   }
@@ -148,7 +155,9 @@ export class StreamChecker {
     const { line } = placed;
     const { group } = this.#options;
     this.#names.check(placed);
-    if (line.event === "Header" || !isSelected(line.group, group)) {
+    const isSkipped =
+      !isSelected(line.group, group) || (!this.#groups.has(line.group) && this.#isForgotten(line.group));
+    if (line.event === "Header" || isSkipped) {
       examination.read(line);
       examination.remember(placed, undefined);
       return undefined;
@@ -164,7 +173,12 @@ export class StreamChecker {
     examination.read(line);
     examination.remember(placed, before);
     examination.accepted(placed);
+    this.shards.add(placed);
     return undefined;
+  }
+
+  #isForgotten(group: string): boolean {
+    return isShard(group) && isLongGivenUp(group, [...this.#groups.keys()]);
   }
 
   #checkerOf(group: string): GroupChecker {

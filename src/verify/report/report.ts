@@ -86,6 +86,8 @@ function acceptedText(verdict: AcceptedVerdict, names: Names): string[] {
   const { from, checkpoint } = verdict;
   if (from !== undefined) text.push(`  begin   ${checkpointText(from)}`);
   if (checkpoint !== undefined) text.push(`  end     ${checkpointText(checkpoint)}`);
+  if (verdict.shardSteps !== undefined)
+    text.push(`  shards  ${plural(verdict.shardSteps, "step")} of all groups together`);
   const laws = [...verdict.invariants, ...verdict.properties];
   text.push(
     laws.length === 0

@@ -28,7 +28,7 @@ export interface Instance {
 }
 
 export interface Planted {
-  readonly file: "Raft" | "MCRaft" | "Cluster" | "MCLease" | "Reads" | "Volumes" | "Replicas";
+  readonly file: "Raft" | "MCRaft" | "Cluster" | "MCLease" | "Reads" | "Volumes" | "Replicas" | "Shards";
   readonly from: string;
   readonly to: string;
 }
@@ -101,6 +101,14 @@ export function exploreVolumes(planted?: Planted): ModelResult {
 export function exploreReplicas(planted?: Planted, leasesHold = true): ModelResult {
   const text = readFileSync(join(specDirectory, "MCReplicas.cfg"), "utf8");
   return explore("MCReplicas", leasesHold ? text : text.replace("= TRUE", "= FALSE"), 100_000, planted);
+}
+
+/** Explores the model of shards, with other bounds where `bounds` has them. */
+export function exploreShards(planted?: Planted, bounds: Readonly<Record<string, number>> = {}): ModelResult {
+  let text = readFileSync(join(specDirectory, "MCShards.cfg"), "utf8");
+  for (const [name, value] of Object.entries(bounds))
+    text = text.replace(new RegExp(`${name} = \\d+`), `${name} = ${value}`);
+  return explore("MCShards", text, 100_000, planted);
 }
 
 /** Explores the model of reads, from a state in which an outdated read is possible after a few steps. */

@@ -17,7 +17,10 @@ const scratch = mkdtempSync(join(tmpdir(), "blixard-export-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 let directories = 0;
-function exported(paths: readonly string[], options: Partial<TlaExportOptions> = {}): readonly ExportedGroup[] {
+function exported(
+  paths: readonly string[],
+  options: Partial<TlaExportOptions> = {},
+): Promise<readonly ExportedGroup[]> {
   return exportTla({
     paths,
     directory: join(scratch, String(++directories)),
@@ -29,16 +32,16 @@ function exported(paths: readonly string[], options: Partial<TlaExportOptions> =
 }
 
 /** Explores an exported directory like TLC, with only the modules and the configuration in it. */
-async function explore(directory: string): Promise<ModelResult> {
+async function explore(directory: string, root = "BlixardTraceFile"): Promise<ModelResult> {
   const modules = new Map(
     readdirSync(directory)
       .filter((name) => name.endsWith(".tla"))
       .map((name) => [basename(name, ".tla"), readFileSync(join(directory, name), "utf8")]),
   );
-  const configuration = parseConfiguration(readFileSync(join(directory, "BlixardTraceFile.cfg"), "utf8"));
+  const configuration = parseConfiguration(readFileSync(join(directory, `${root}.cfg`), "utf8"));
   const { constants, overrides, moduleOverrides } = configuration;
   const specification = loadSpecification({
-    root: "BlixardTraceFile",
+    root,
     modules,
     constants,
     overrides,
@@ -53,7 +56,7 @@ async function explore(directory: string): Promise<ModelResult> {
 }
 
 test("no field of an exported line has a name that its module knows, about which TLC would warn", async () => {
-  const [group] = exported([join(traces, "accepted/tasks")]);
+  const [group] = await exported([join(traces, "accepted/tasks")]);
   const text = readFileSync(join(group!.directory, "BlixardTraceLines.tla"), "utf8");
   const root = "BlixardTraceLines";
   const lines = loadSpecification({ root, modules: new Map([[root, text]]), parse: await loadGrammar() });
@@ -65,7 +68,7 @@ test("no field of an exported line has a name that its module knows, about which
 test("an accepted trace gives one path with one state more than lines", async () => {
   const sample = join(traces, "accepted/leader-killed");
   const { steps } = sizeOf(sample);
-  const [group] = exported([sample]);
+  const [group] = await exported([sample]);
   expect(group).toMatchObject({ group: "meta", lines: steps });
   expect(readdirSync(group!.directory).sort()).toEqual([
     "BlixardTrace.tla",
@@ -89,16 +92,16 @@ test("an accepted trace gives one path with one state more than lines", async ()
 });
 
 test("a damaged trace stops before its end", async () => {
-  const [refused] = exported([join(traces, "rejected/leader-without-votes")]);
+  const [refused] = await exported([join(traces, "rejected/leader-without-votes")]);
   const { depth } = await explore(refused!.directory);
   expect(depth).toBeGreaterThan(100);
   expect(depth).toBeLessThan(refused!.lines + 1);
 });
 
-test("each group has a directory, and headers are left out", () => {
+test("each group has a directory, and headers are left out", async () => {
   const trace = new RingTrace().create("n1").create("n2", "shard-1").pass("n1", "n2");
   const path = trace.done();
-  const groups = exported([path]);
+  const groups = await exported([path]);
   expect(groups.map(({ group, lines }) => [group, lines])).toEqual([
     ["meta", 2],
     ["shard-1", 1],
@@ -106,17 +109,17 @@ test("each group has a directory, and headers are left out", () => {
   const text = readFileSync(join(groups[0]!.directory, "BlixardTraceLines.tla"), "utf8");
   expect(text).toContain('event |-> "TransferLeadership", to |-> "n2"');
   expect(text).not.toContain("Header");
-  expect(exported([path], { group: "shard-1" })).toHaveLength(1);
-  expect(() => exported([path], { group: "shard-2" })).toThrow("no step of group shard-2");
+  expect(await exported([path], { group: "shard-1" })).toHaveLength(1);
+  await expect(exported([path], { group: "shard-2" })).rejects.toThrow("no step of group shard-2");
   trace.remove();
 });
 
-test("existing files are not overwritten, and runs are not mixed", () => {
+test("existing files are not overwritten, and runs are not mixed", async () => {
   const full = join(scratch, "full");
   mkdirSync(full);
   writeFileSync(join(full, "x"), "");
-  expect(() => exported([join(traces, "accepted/leader-killed")], { directory: full })).toThrow("is not empty");
-  expect(() => exported([join(traces, "rejected")])).toThrow("several runs");
+  await expect(exported([join(traces, "accepted/leader-killed")], { directory: full })).rejects.toThrow("is not empty");
+  await expect(exported([join(traces, "rejected")])).rejects.toThrow("several runs");
 });
 
 test("values are written in TLA+ syntax", () => {
@@ -127,15 +130,15 @@ test("values are written in TLA+ syntax", () => {
   expect(() => recordText(2 ** 31)).toThrow("more than an integer of TLC");
 });
 
-test("an export that fails leaves nothing behind", () => {
+test("an export that fails leaves nothing behind", async () => {
   const unknownStep = [join(traces, "rejected/unknown-step")];
-  expect(() => exported([join(traces, "rejected/header-with-a-new-name")])).toThrow("has the name");
+  await expect(exported([join(traces, "rejected/header-with-a-new-name")])).rejects.toThrow("has the name");
   expect(existsSync(join(scratch, String(directories)))).toBe(false);
-  expect(() => exported([join(traces, "rejected/header-with-the-name-of-another-node")])).toThrow("name");
+  await expect(exported([join(traces, "rejected/header-with-the-name-of-another-node")])).rejects.toThrow("name");
   const parent = join(scratch, "new");
-  expect(() => exported(unknownStep, { directory: join(parent, "deep") })).toThrow("unknown event");
+  await expect(exported(unknownStep, { directory: join(parent, "deep") })).rejects.toThrow("unknown event");
   expect(existsSync(parent)).toBe(false);
   mkdirSync(parent);
-  expect(() => exported(unknownStep, { directory: parent })).toThrow("unknown event");
+  await expect(exported(unknownStep, { directory: parent })).rejects.toThrow("unknown event");
   expect(readdirSync(parent)).toEqual([]);
 });

@@ -1,0 +1,81 @@
+/**
+ * Selects one line for each step of a group. Every member writes the line of an entry when it applies the entry, and
+ * again after a restart. A line counts if it is the first one, and all earlier entries of its group have had theirs.
+ */
+
+import type { TraceLine } from "../trace/event.ts";
+import { isLongGivenUp } from "../trace/group-names.ts";
+
+export interface GroupProgress {
+  /** The steps up to this entry have had their lines. */
+  told: number;
+  /** The highest index that a line has named. */
+  reached: number;
+  /** By node: the entry after which its next line continues. */
+  readonly nodes: Record<string, number>;
+}
+
+export interface FirstLinesState {
+  readonly groups: Readonly<Record<string, GroupProgress>>;
+  readonly cut: readonly string[];
+}
+
+export class FirstLines {
+  readonly #groups: Map<string, GroupProgress>;
+  /** Nodes of which lines are missing, so that it is not known where they continue. */
+  readonly #cut: Set<string>;
+
+  constructor({ groups, cut }: FirstLinesState = { groups: {}, cut: [] }) {
+    this.#groups = new Map(Object.entries(structuredClone(groups)));
+    this.#cut = new Set(cut);
+  }
+
+  /** True if a node has got past entries for which no line has counted. */
+  get hasGap(): boolean {
+    return [...this.#groups.values()].some(({ told, reached }) => reached > told);
+  }
+
+  /** Returns what a checkpoint keeps. */
+  state(): FirstLinesState {
+    const names = [...this.#groups.keys()];
+    for (const name of names) if (isLongGivenUp(name, names)) this.#groups.delete(name);
+    return { groups: structuredClone(Object.fromEntries(this.#groups)), cut: [...this.#cut] };
+  }
+
+  loseTrack(node: string): void {
+    this.#cut.add(node);
+    for (const { nodes } of this.#groups.values()) delete nodes[node];
+  }
+
+  /** Notes that the entries of this line's group before `index` had no steps. */
+  beginAt({ group, node }: TraceLine, index: number): void {
+    this.#groups.set(group, { told: index - 1, reached: index - 1, nodes: { [node]: index - 1 } });
+  }
+
+  /** Returns whether the line is the first one that tells of the entry at `index`, or the founding there. */
+  isFirst({ group, node, event }: TraceLine, index: number): boolean {
+    const progress = this.#progressOf(group);
+    const from = event === "Recover" ? 0 : (progress.nodes[node] ?? (this.#cut.has(node) ? Infinity : 0));
+    progress.reached = Math.max(progress.reached, index);
+    if (from > progress.told || index <= progress.told) return false;
+    progress.told = index;
+    return true;
+  }
+
+  /** Follows a line that is no step of shards. */
+  note(line: TraceLine): void {
+    const { event } = line;
+    if (event === "Apply") this.isFirst(line, line.index);
+    else if (event !== "RestoreRows" && event !== "ApplySnapshot" && event !== "Resume") return;
+    const index = event === "Resume" ? line.commitIndex : line.index;
+    const progress = this.#progressOf(line.group);
+    progress.nodes[line.node] = index;
+    progress.reached = Math.max(progress.reached, index);
+  }
+
+  #progressOf(group: string): GroupProgress {
+    let progress = this.#groups.get(group);
+    if (progress === undefined) this.#groups.set(group, (progress = { told: 0, reached: 0, nodes: {} }));
+    return progress;
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * Checks the steps of shards, those of all groups together, against `spec/ShardsTrace.tla`.
+ *
+ * Groups learn of each other by replies, which carry no logical clock. So only the order within a group is certain. A
+ * step that is not allowed waits, with the later steps of its group, and is tried again after each step of another one.
+ * It is a violation only if it still waits when all lines that were written before it have been read: see `settle`.
+ */
+
+import { State } from "../tla/search/state.ts";
+import { readValues, ValueWriter } from "../tla/values/value-records.ts";
+import { fromJson } from "../tla/values/values.ts";
+import type { TraceLine } from "../trace/event.ts";
+import { epochOf, withoutEpoch } from "../trace/group-names.ts";
+import type { PlacedLine } from "../trace/reader.ts";
+import { shardEvents } from "../trace/traced-shard.ts";
+import type { RunCheckOptions } from "./check-options.ts";
+import { contextLine, type Examination } from "./examination.ts";
+import { verdictOf } from "./finding.ts";
+import { GroupChecker } from "./group-checker.ts";
+import { Laws } from "./laws.ts";
+import { loadTraceSpecification } from "./load-specification.ts";
+import type { TraceSpecification } from "./trace-specification.ts";
+import type { RejectedVerdict, UndecidedVerdict } from "./verdict.ts";
+import { FirstLines } from "./first-lines.ts";
+import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
+
+export const shardsModule = "ShardsTrace";
+
+/** Maximum number of steps that wait. */
+const mostWaiting = 20_000;
+const contextSteps = 10;
+/** Steps of `meta` that follow from a reply of a shard. */
+const answeredEvents = new Set(["OpenShard", "CommitBatch", "EndBatch"]);
+
+/** Returns the index of the entry if the line is a step of shards. */
+function stepIndex(line: TraceLine): number | undefined {
+  if (line.event === "Recover") return line.share === undefined ? undefined : line.commitIndex;
+  return shardEvents.has(line.event) && "index" in line ? line.index : undefined;
+}
+
+/** The entries of `meta` name groups without the epoch. */
+const stepOf = (line: TraceLine): TraceLine => ({ ...line, group: withoutEpoch(line.group) });
+
+export class ShardCheck {
+  readonly #options: RunCheckOptions;
+  readonly #examination: Examination;
+  readonly #onStep: ((step: object, epoch: number) => void) | undefined;
+  readonly #isWanted: boolean;
+  #specification: TraceSpecification | undefined;
+  #checker: GroupChecker | undefined;
+  #first: FirstLines;
+  /** The epoch whose shards are checked; 0 before the first step. */
+  #epoch: number;
+  #ended: string | undefined;
+  /** The steps that wait, in the order of their arrival. */
+  #waiting: PlacedLine[];
+  /** The first of them of each group. */
+  readonly #heads = new Map<string, PlacedLine>();
+  #recent: PlacedLine[] = [];
+
+  /** `onStep` gets the steps that are allowed, in order. */
+  constructor(options: RunCheckOptions, examination: Examination, onStep?: (step: object, epoch: number) => void) {
+    const { module = "BlixardTrace", group, share, continuation } = options;
+    const from = continuation?.from?.shards;
+    this.#options = options;
+    this.#examination = examination;
+    this.#onStep = onStep;
+    this.#isWanted = module === "BlixardTrace" && group === undefined && (share?.part ?? 0) === 0;
+    this.#first = new FirstLines(from?.progress);
+    this.#epoch = from?.epoch ?? 0;
+    this.#waiting = [...(from?.waiting ?? [])];
+    for (const placed of this.#waiting.toReversed()) this.#heads.set(placed.line.group, placed);
+    if (from?.ended !== undefined && this.#isWanted) this.#end(from.ended);
+  }
+
+  /** The step that has waited longest. */
+  get oldest(): PlacedLine | undefined {
+    return this.#waiting[0];
+  }
+
+  /** True if so many steps wait that the caller must `settle` or `giveUp`. */
+  get isFull(): boolean {
+    return this.#waiting.length >= mostWaiting;
+  }
+
+  /** Returns whether `load` must come before this line is added. Clusters without shards never need it. */
+  needsLoad(line: TraceLine): boolean {
+    return this.#specification === undefined && this.#isWanted && (this.#epoch > 0 || stepIndex(line) !== undefined);
+  }
+
+  async load(): Promise<void> {
+    const { specDirectory, continuation } = this.#options;
+    const specification = (this.#specification = await loadTraceSpecification(specDirectory, shardsModule, new Map()));
+    const { values, records = [] } = continuation?.from?.shards ?? {};
+    const [initial] = specification.initialStates();
+    if (values === undefined || initial === undefined) return;
+    const valueOf = readValues(records);
+    const kept = initial.variables.map((name) =>
+      values[name] === undefined ? initial.get(name) : valueOf(values[name]),
+    );
+    this.#checker = this.#checkerFrom([new State(initial.table, kept)]);
+  }
+
+  /** Notes that lines of a node are missing before its next one. */
+  loseTrack(node: string): void {
+    this.#first.loseTrack(node);
+  }
+
+  /** Takes the next line that the check of its own group has accepted. */
+  add(placed: PlacedLine): void {
+    if (this.#specification === undefined) return;
+    const { line } = placed;
+    const index = stepIndex(line);
+    if (index !== undefined && epochOf(line.group) > this.#epoch) this.#begin(placed, index);
+    if (this.#ended !== undefined || epochOf(line.group) !== this.#epoch) return;
+    if (index === undefined) return this.#first.note(line);
+    if (!this.#first.isFirst(line, index)) return;
+    const isBehind = this.#heads.has(line.group);
+    if (!isBehind && this.#take(placed)) return this.#takeWaiting();
+    this.#waiting.push({ line, file: placed.file, number: placed.number });
+    if (!isBehind) this.#heads.set(line.group, this.#waiting.at(-1) as PlacedLine);
+  }
+
+  /**
+   * Returns the verdict on the step that has waited longest. Call it when all lines that were written before that step
+   * have been added. If lines that could explain the step are lost, the check of shards ends with a warning instead.
+   */
+  async settle(hasLostNodes: boolean): Promise<RejectedVerdict | UndecidedVerdict | undefined> {
+    const { oldest: placed } = this;
+    if (placed === undefined) return undefined;
+    if (this.#specification === undefined) await this.load();
+    const heads = [...this.#heads.values()];
+    if (this.#first.hasGap || (hasLostNodes && heads.some(({ line }) => answeredEvents.has(line.event))))
+      return void this.giveUp();
+    const value = fromJson(stepOf(placed.line));
+    const objection = this.#checker?.check(value);
+    if (objection === undefined || this.#specification === undefined) throw new Error("a step waits for a reason");
+    const verdict = verdictOf({ objection, placed, value, after: [] }, this.#specification, this.#examination);
+    return { ...verdict, context: this.#recent.map(contextLine), states: [] };
+  }
+
+  /** Ends the check of shards, because the step that has waited longest needs lines that are missing. */
+  giveUp(): void {
+    if (this.oldest !== undefined) this.#endAt(this.oldest);
+  }
+
+  /** Adds a warning about steps that have no verdict at the end of a check. */
+  warnOfRest(): void {
+    const { oldest } = this;
+    const { warnings } = this.#examination;
+    if (oldest !== undefined)
+      warnings.push(`the steps of shards from ${oldest.file}:${oldest.number} on wait for later lines of other groups`);
+    else if (this.#ended === undefined && this.#first.hasGap)
+      warnings.push("some steps of shards are not checked, because lines before them are missing");
+  }
+
+  /** Returns undefined for a cluster without shards. */
+  checkpoint(): ShardsCheckpoint | undefined {
+    if (this.#specification === undefined) return this.#options.continuation?.from?.shards;
+    const writer = new ValueWriter();
+    const [state] = this.#checker?.frontier ?? [];
+    const values = state?.variables.map((name) => [name, writer.add(state.get(name))] as const);
+    return {
+      ...{ epoch: this.#epoch, progress: this.#first.state(), waiting: [...this.#waiting] },
+      ...(values && { values: Object.fromEntries(values) }),
+      ...(this.#ended !== undefined && { ended: this.#ended }),
+      records: writer.records,
+    };
+  }
+
+  /** Each epoch begins without shards. */
+  #begin(placed: PlacedLine, index: number): void {
+    const { line } = placed;
+    const { cut } = this.#first.state();
+    this.#first = new FirstLines({ groups: {}, cut });
+    this.#first.beginAt(line, index);
+    [this.#epoch, this.#ended, this.#waiting, this.#recent] = [epochOf(line.group), undefined, [], []];
+    this.#heads.clear();
+    this.#checker = this.#checkerFrom();
+    const isBeginning = line.event === "ClaimShard" && line.shard === 1;
+    const mayLackLines = cut.length + (this.#options.lost?.length ?? 0) > 0 || this.#epoch > 1;
+    if (!isBeginning && mayLackLines) this.#endAt(placed);
+  }
+
+  #endAt({ file, number }: PlacedLine): void {
+    this.#end(
+      `from ${file}:${number} on, each group is checked, but not their steps together: earlier lines are missing`,
+    );
+  }
+
+  #end(why: string): void {
+    this.#examination.warnings.push(why);
+    [this.#ended, this.#checker, this.#waiting] = [why, undefined, []];
+    this.#heads.clear();
+  }
+
+  #checkerFrom(states?: readonly State[]): GroupChecker {
+    const specification = this.#specification as TraceSpecification;
+    const laws = new Laws(specification, specification.invariants, specification.properties);
+    this.#examination.shardInvariants = laws.invariants;
+    return new GroupChecker(specification, laws, 1, states);
+  }
+
+  #take(placed: PlacedLine): boolean {
+    const step = stepOf(placed.line);
+    if (!this.#allows(step)) return false;
+    if (step.event === "EndBatch") this.#allows({ group: step.group, event: "ForgetBatch", batch: step.batch });
+    this.#examination.shardSteps += 1;
+    if (this.#recent.push(placed) > contextSteps) this.#recent.shift();
+    return true;
+  }
+
+  #allows(step: object): boolean {
+    if (this.#checker?.check(fromJson(step)) !== undefined) return false;
+    this.#onStep?.(step, this.#epoch);
+    return true;
+  }
+
+  #takeWaiting(): void {
+    while (this.#heads.size > 0) {
+      const taken = [...this.#heads.values()].find((head) => this.#take(head));
+      if (taken === undefined) return;
+      const { group } = taken.line;
+      this.#waiting.splice(this.#waiting.indexOf(taken), 1);
+      const next = this.#waiting.find(({ line }) => line.group === group);
+      if (next === undefined) this.#heads.delete(group);
+      else this.#heads.set(group, next);
+    }
+  }
+}
