@@ -25,6 +25,7 @@ import { decideOff, decideSurvivor } from "./decisions/bond.ts";
 import { decideAcquire, decideExpire } from "./decisions/lease.ts";
 import { levelOf, newestLevel } from "./model/level.ts";
 import { findReply, refusalOf, storeReply } from "./state/session.ts";
+import { shareOf } from "./state/shards.ts";
 import type { MachineState, Store } from "./state/state.ts";
 import { decideBatch, decideOperation } from "./decisions/tree.ts";
 import { decideUser } from "./decisions/user.ts";
@@ -97,10 +98,12 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   assert(index > store.lastIndex, "entries are applied in the order of the log, each once");
   const envelope = openEnvelope(entry.payload, state);
   if ("refused" in envelope) return unwritten({ ok: false, index, code: envelope.refused, message: envelope.message });
-  const known = findReply(store, envelope, index);
-  if (known !== undefined) return unwritten(known);
   const { command } = envelope;
   const held = store.share.size === 0 ? null : heldBack(store, command);
+  // Under the id of a batch, `meta` may have the reply to its `batch-begin`, which does not tell the outcome.
+  const mayHaveBegun = held !== null && command.kind === "kv-batch" && shareOf(store)?.shard === 0;
+  const known = mayHaveBegun ? undefined : findReply(store, envelope, index);
+  if (known !== undefined) return unwritten(known);
   if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
   const decision = decide(store, command, moment, newest);

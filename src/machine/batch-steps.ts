@@ -39,7 +39,11 @@ export function finishOf(meta: MachineState, { id, outcome }: BatchRecord, { ope
 export function missedFinishes(meta: MachineState, state: MachineState): readonly Finish[] {
   const share = shareOf(state);
   if (share === undefined) return [];
-  const holders = state.locks.keys().map((key) => state.locks.get(key) ?? 0);
+  // The shard may be open already, and have locks of batches that this copy of `meta` does not know yet.
+  const holders = state.locks
+    .keys()
+    .map((key) => state.locks.get(key) ?? 0)
+    .filter((id) => id <= meta.lastIndex);
   const ids = new Set([...pendingBatches(meta), ...meta.outcomes.keys().map(Number), ...holders]);
   const missed = [...ids].filter((id) => !isOver(share, id)).sort((one, other) => one - other);
   return missed.flatMap((id): readonly Finish[] => {

@@ -33,12 +33,15 @@ export function shareOfRecovered(meta: MachineState, shard: number, remains: Mac
  */
 export function foundingRows(source: MachineState, share: ShareRecord): Iterable<readonly RowText[]> {
   const store = source as Store;
-  const isOwn = (key: string): boolean => shardOf(key, share) === share.shard;
+  // A shard that is recovered from `meta` gets only settings: the sessions there have replies to `batch-begin`.
+  const isEmpty = share.parted === 0 && shareOf(source)?.shard === 0;
+  const isOwn = (key: string): boolean => !isEmpty && shardOf(key, share) === share.shard;
+  const sessions = isEmpty ? [] : [...sessionRows(store)];
   const first = [...store.cluster.stored()];
   const last = [
     ...[...store.locks.stored()].filter(({ key }) => isOwn(key)),
     ...[...store.marks.stored()].filter(({ key }) => inheritedMarks.includes(key)),
-    ...[...sessionRows(store)].sort((one, other) => (one.key < other.key ? -1 : 1)),
+    ...sessions.sort((one, other) => (one.key < other.key ? -1 : 1)),
     { table: "share", key: shareKey, value: JSON.stringify(share) },
   ];
   return (function* () {

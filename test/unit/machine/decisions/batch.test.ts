@@ -1,6 +1,7 @@
 /** Batches over several shards, entry by entry (row G3). */
 
 import { expect, test } from "vitest";
+import { apply } from "../../../../src/machine/apply.ts";
 import {
   batchesBefore,
   finishOf,
@@ -9,9 +10,11 @@ import {
   replyOfOutcome,
 } from "../../../../src/machine/batch-steps.ts";
 import type { BatchBegun } from "../../../../src/machine/model/batch-record.ts";
-import type { BatchVote, Command, KvOperation } from "../../../../src/machine/model/commands.ts";
+import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
+import type { BatchVote, Command, KvOperation, Reply } from "../../../../src/machine/model/commands.ts";
 import { shareOfRecovered } from "../../../../src/machine/shard-rows.ts";
 import { partsOf, shareOf } from "../../../../src/machine/state/shards.ts";
+import { rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { foundedFrom, keyIn, put, ShardedLogs } from "../sharded-logs.ts";
 
 const [a, b, c] = [keyIn(1, 1, 1), keyIn(1, 2), keyIn(1, 1, 3)];
@@ -171,4 +174,34 @@ test("batches that wait for one shard leave room for others, and meta keeps a bo
     return batch.id;
   });
   expect(all.meta.state.outcomes.keys().map(Number)).toEqual(ids.slice(-1_024));
+});
+
+/** Begins a batch as a daemon does: with the request id of the client. */
+function beginAs(all: ShardedLogs, operations: readonly KvOperation[]) {
+  const asked = { client: "program", sequence: 1 };
+  const send = (command: Command): Reply => {
+    const payload = encodeEnvelope({ ...asked, acknowledged: 1, command });
+    return apply(all.meta.state, { index: ++all.meta.index, term: 1, timeMs: 0, payload }).reply;
+  };
+  return { asked, send, id: send({ kind: "batch-begin", asked, operations }).index };
+}
+
+test("a daemon that knows no shards yet does not take the begin of a batch for its reply", () => {
+  const operations = [put(a), put(b)];
+  const { send } = beginAs(new ShardedLogs().split(2), operations);
+  expect(send({ kind: "kv-batch", operations })).toMatchObject({ ok: false, code: "CHANGE_PENDING" });
+});
+
+test("a shard that is recovered without keys does not take the begin of a batch for its reply", () => {
+  const all = new ShardedLogs().split(2);
+  const { asked, id } = beginAs(all, [put(a), put(b)]);
+  const empty = foundedFrom(all.meta, shareOfRecovered(all.meta.state, 1, null));
+  expect(empty.accept({ kind: "batch-lock", id, asked, operations: [put(a)] })).toHaveProperty("items");
+});
+
+test("a node whose copy of meta is behind does not release the lock of a later batch", () => {
+  const all = new ShardedLogs().split(2);
+  const behind = stateFromRows([...rowsOf(all.meta.state)]);
+  begin(all, [put(a), put(b)]).lock(1);
+  expect(missedFinishes(behind, all.logs[1]!.state)).toEqual([]);
 });
