@@ -30,7 +30,7 @@ OverIn(told) == {b \in DOMAIN batch : b <= told.batchesUpTo /\ b \notin ToSet(to
 FoundFromParent(g, e) ==
     /\ e.share.count = e.shard /\ e.share.locks = <<>>
     /\ \E parting \in partings :
-          /\ parting.shard = e.shard /\ parting.index = e.share.parted
+          /\ parting.shard = e.shard /\ parting.index = e.share.parted /\ parting.index < e.commitIndex
           /\ e.share.sessions >= parting.sessions
           /\ OverIn(e.share) \subseteq over[parting.group]
           /\ FoundShard(g, parting.group, over[parting.group] \ OverIn(e.share))

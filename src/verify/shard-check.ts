@@ -29,8 +29,8 @@ export const shardsModule = "ShardsTrace";
 /** Maximum number of steps that wait. */
 const mostWaiting = 20_000;
 const contextSteps = 10;
-/** Steps of `meta` that follow from a reply of a shard. */
-const answeredEvents = new Set(["OpenShard", "CommitBatch", "EndBatch"]);
+/** Steps whose cause may have been known to one node only. */
+const answeredEvents = new Set(["OpenShard", "CommitBatch", "EndBatch", "DropKeys"]);
 
 /** Returns the index of the entry if the line is a step of shards. */
 function stepIndex(line: TraceLine): number | undefined {
@@ -116,7 +116,7 @@ export class ShardCheck {
     if (index === undefined) return this.#first.note(line);
     if (!this.#first.isFirst(line, index)) return;
     const isBehind = this.#heads.has(line.group);
-    if (!isBehind && this.#take(placed)) return this.#takeWaiting();
+    if (!isBehind && !this.#isHalted && this.#take(placed)) return this.#takeWaiting();
     this.#waiting.push({ line, file: placed.file, number: placed.number });
     if (!isBehind) this.#heads.set(line.group, this.#waiting.at(-1) as PlacedLine);
   }
@@ -166,6 +166,11 @@ export class ShardCheck {
       ...(this.#ended !== undefined && { ended: this.#ended }),
       records: writer.records,
     };
+  }
+
+  /** Whoever proposes a drop has applied the opening before. So no later line can explain it. */
+  get #isHalted(): boolean {
+    return this.oldest?.line.event === "DropKeys";
   }
 
   /** Each epoch begins without shards. */
@@ -218,7 +223,9 @@ export class ShardCheck {
 
   #takeWaiting(): void {
     while (this.#heads.size > 0) {
-      const taken = [...this.#heads.values()].find((head) => this.#take(head));
+      const taken = (this.#isHalted ? this.#waiting.slice(0, 1) : [...this.#heads.values()]).find((head) =>
+        this.#take(head),
+      );
       if (taken === undefined) return;
       const { group } = taken.line;
       this.#waiting.splice(this.#waiting.indexOf(taken), 1);

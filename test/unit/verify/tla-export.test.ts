@@ -98,6 +98,19 @@ test("a damaged trace stops before its end", async () => {
   expect(depth).toBeLessThan(refused!.lines + 1);
 });
 
+test("the steps of all shards together are exported, too, and so is one that is not allowed", async () => {
+  const groups = await exported([join(traces, "accepted/shards")]);
+  const together = groups.find(({ group }) => group === "shards")!;
+  const recovered = groups.findLast(({ group }) => group.startsWith("shard-2-"))!;
+  const whole = ({ lines }: ExportedGroup) => ({ depth: lines + 1, violation: undefined });
+  expect(await explore(together.directory, "ShardsTraceFile")).toMatchObject(whole(together));
+  expect(await explore(recovered.directory)).toMatchObject(whole(recovered));
+  const refused = (await exported([join(traces, "rejected/locked-keys-leave")])).find(
+    ({ group }) => group === "shards",
+  )!;
+  expect((await explore(refused.directory, "ShardsTraceFile")).depth).toBe(refused.lines);
+});
+
 test("each group has a directory, and headers are left out", async () => {
   const trace = new RingTrace().create("n1").create("n2", "shard-1").pass("n1", "n2");
   const path = trace.done();

@@ -1,0 +1,244 @@
+/**
+ * Makes traces/accepted/shards with three real daemons, and damaged versions of it. Run it when the format of trace
+ * lines changes: `node bin/build.js && npx tsx test/conformance/shard-samples.ts`; with `damage` as argument, it keeps
+ * the run. It prints all verdicts; check them before you commit.
+ */
+
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { shardOf } from "../../src/machine/model/shard-layout.ts";
+import { Cluster, steadyLeader } from "../e2e/cluster.ts";
+import { eventually } from "../e2e/eventually.ts";
+import { newId } from "../e2e/every-call.ts";
+import { setShards, settledShards, shardsOf, votersOf } from "../e2e/sharded-cluster.ts";
+import { damage } from "./make-samples.ts";
+import { append, type Files, type Line, renumber, root } from "./sample-files.ts";
+
+const sample = join(root, "accepted", "shards");
+
+const keyIn = (slot: number): string =>
+  Array.from({ length: 200 }, (_, at) => `/d${at}/k`).find((key) => shardOf(key, { count: 16, depth: 1 }) === slot)!;
+
+async function play(cluster: Cluster): Promise<void> {
+  const [a, b] = [keyIn(1), keyIn(2)];
+  const put = (key: string) => cluster.any.ask(({ kv }) => kv.put({ ...newId(), key, value: "1" }));
+  const batch = (kind: "put" | "putIfAbsent") => {
+    const operations = [
+      { operation: { kind: "put" as const, value: { key: a, value: "2" } } },
+      { operation: { kind, value: { key: b, value: "2" } } },
+    ];
+    return cluster.any.ask(({ kv }) => kv.batch({ ...newId(), operations }));
+  };
+  const hasVoters = async (count: number): Promise<void> => {
+    await setShards(cluster, 2, count);
+    const isDone = async () => (await settledShards(cluster, 2)).every(({ voterIds }) => voterIds.length === count);
+    await eventually(isDone, 60_000, `each shard has ${count} voters`);
+  };
+  await put(a);
+  await setShards(cluster, 1, 2);
+  await put(b);
+  await setShards(cluster, 2, 2);
+  await put(a);
+  await batch("put");
+  await batch("putIfAbsent");
+  await hasVoters(1);
+  await batch("put");
+  await hasVoters(2);
+  const lost = (await votersOf(cluster, "shard-2")).at(-1)!;
+  await lost.kill9();
+  await cluster.leader();
+  for (const { group } of (await shardsOf(cluster)).filter(({ voterIds }) => voterIds.includes(lost.id)))
+    await cluster.any.ask((client) => client.cluster.recoverShard({ ...newId(), group }));
+  await lost.start();
+  await settledShards(cluster, 2);
+  await batch("put");
+  await put(b);
+}
+
+async function record(): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-sample-"));
+  const cluster = new Cluster(directory);
+  try {
+    await play(await cluster.form(3, steadyLeader));
+  } finally {
+    await Promise.all(cluster.live.map((node) => node.stop()));
+  }
+  rmSync(sample, { recursive: true, force: true });
+  for (const { name, traces } of cluster.nodes) {
+    mkdirSync(join(sample, name), { recursive: true });
+    for (const file of readdirSync(traces)) {
+      const bytes = readFileSync(join(traces, file));
+      writeFileSync(join(sample, name, file.replace(/\.gz$/, "")), file.endsWith(".gz") ? gunzipSync(bytes) : bytes);
+    }
+  }
+  const about = "two shards are founded, get batches, lose and regain a member, and are recovered after a kill";
+  writeFileSync(join(sample, "verdict.json"), `${JSON.stringify({ verdict: "accepted", about }, null, 2)}\n`);
+  rmSync(directory, { recursive: true });
+}
+
+const all = (files: Files): Line[] => [...files.values()].flat().sort((one, other) => one.clock - other.clock);
+
+/** Returns the lines of all members about the first such step. */
+function step(
+  files: Files,
+  event: string,
+  group: string,
+  isWanted = (_line: Line) => true,
+): readonly [Line, ...Line[]] {
+  const alike = all(files).filter((line) => line.event === event && String(line["group"]).startsWith(group));
+  const first = alike.find(isWanted)!;
+  return [
+    first,
+    ...alike.filter((one) => one !== first && one["group"] === first["group"] && one["index"] === first["index"]),
+  ];
+}
+
+/** Gives these lines another event and other fields. */
+function replace(lines: readonly Line[], fields: object): void {
+  const kept = ["group", "node", "incarnation", "seq", "clock", "index"];
+  for (const line of lines) {
+    for (const field of Object.keys(line)) if (!kept.includes(field)) delete line[field];
+    Object.assign(line, fields);
+  }
+}
+
+function remove(files: Files, gone: readonly Line[]): void {
+  for (const [path, lines] of files)
+    files.set(
+      path,
+      lines.filter((line) => !gone.includes(line)),
+    );
+  renumber(files);
+}
+
+/** Inserts a line before another one of the same node. All clocks are doubled to make room. */
+function insertBefore(files: Files, next: Line, fields: object): void {
+  for (const line of all(files)) line.clock *= 2;
+  const lines = [...files.values()].find((one) => one.includes(next))!;
+  const { group, node, incarnation, clock } = next;
+  lines.splice(lines.indexOf(next), 0, { group, node, incarnation, ...fields, seq: 0, clock: clock - 1 } as Line);
+  renumber(files);
+}
+
+/** Makes the entry of `meta` before this claim, which plans the shard, another step. */
+function inPlaceOfPlan(files: Files, claim: Line, fields: object): number {
+  const index = Number(claim["index"]) - 1;
+  const [applied] = step(files, "Apply", "meta", (line) => Number(line["index"]) >= index);
+  insertBefore(files, applied, { index, ...fields });
+  return index;
+}
+
+/** Ends the run when all members have told this step. */
+function endAfter(files: Files, lines: readonly Line[]): void {
+  const line = lines.filter(({ incarnation }) => incarnation === 1).at(-1)!;
+  const [path, inFile] = [...files].find(([, one]) => one.includes(line))!;
+  append(files, { path, lines: inFile, at: 0, line }, []);
+  for (const [other, left] of files) if (left.length === 0) files.delete(other);
+}
+
+const ofSecond = (line: Line): boolean => line["shard"] === 2 || String(line["child"]).startsWith("shard-2");
+const endAfterSplit = (files: Files): void => endAfter(files, step(files, "DropKeys", "shard-1"));
+
+const founding = (wrong: object) => (files: Files) => {
+  Object.assign(step(files, "Recover", "shard-1")[0]["share"] as object, wrong);
+  endAfter(files, step(files, "OpenShard", "meta"));
+};
+
+function openSecondFounder(files: Files): void {
+  const [claim] = step(files, "ClaimShard", "meta");
+  const child = `shard-1-${Number(claim["index"]) - 1}`;
+  inPlaceOfPlan(files, claim, { event: "ClaimShard", shard: 1, child });
+  const [founded] = step(files, "Recover", "shard-1");
+  insertBefore(files, founded, { ...founded, group: child });
+  const opened = step(files, "OpenShard", "meta");
+  for (const line of opened) line["child"] = child;
+  endAfter(files, opened);
+}
+
+function dropEarly(files: Files): void {
+  const [parted] = step(files, "PartKeys", "shard-1");
+  const index = Number(parted["index"]) - 1;
+  const [applied] = step(files, "Apply", "shard-1", (line) => Number(line["index"]) >= index);
+  const { event, shard, sessions } = parted;
+  const [founded] = step(files, "Recover", "shard-2");
+  Object.assign(founded["share"] as object, { parted: index });
+  const written = step(files, "WriteKeys", "shard-1");
+  remove(files, written);
+  replace(step(files, "PartKeys", "shard-1"), { event: "DropKeys", shard });
+  insertBefore(files, applied, { event, index, shard, sessions });
+  endAfter(files, step(files, "OpenShard", "meta", ofSecond));
+}
+
+function partWhileLocked(files: Files): void {
+  const [claim] = step(files, "ClaimShard", "meta", ofSecond);
+  const batch = inPlaceOfPlan(files, claim, { event: "BeginBatch", slots: [2] });
+  replace(step(files, "WriteKeys", "shard-1"), { event: "LockKeys", batch, slots: [2] });
+  endAfterSplit(files);
+}
+
+if (process.argv[2] !== "damage") await record();
+await damage(sample, [
+  {
+    name: "shard-without-sessions",
+    about: "a shard is founded without the sessions of its parent",
+    change: founding({ sessions: 0 }),
+  },
+  {
+    name: "shard-founded-too-early",
+    about: "a shard is founded from a parent that has not given the keys away",
+    change: founding({ parted: 0 }),
+  },
+  {
+    name: "shard-of-a-former-founder",
+    about: "the group of a founder is opened although another one has replaced it",
+    change: openSecondFounder,
+  },
+  {
+    name: "keys-dropped-too-early",
+    about: "a parent deletes keys before their shard is open",
+    change: dropEarly,
+  },
+  {
+    name: "locked-keys-leave",
+    about: "a parent gives keys away that a batch has locked",
+    change: partWhileLocked,
+  },
+  {
+    name: "keys-written-after-they-left",
+    about: "a parent writes a key that it has given away",
+    change: (files) => {
+      const [parted] = step(files, "PartKeys", "shard-1");
+      const written = step(files, "WriteKeys", "shard-1", ({ clock }) => clock > parted.clock + 20);
+      for (const line of written) line["slots"] = [2];
+      endAfter(files, written);
+    },
+  },
+  {
+    name: "keys-written-before-the-opening",
+    about: "a shard writes a key before the entry after which it takes requests",
+    change: (files) => {
+      const written = step(files, "WriteKeys", "shard-1");
+      for (const line of step(files, "OpenShard", "meta")) line["opened"] = written[0]["index"];
+      endAfter(files, written);
+    },
+  },
+  {
+    name: "batch-committed-without-a-lock",
+    about: "a batch is committed although one of its shards has not locked its keys",
+    change: (files) => {
+      remove(files, step(files, "LockKeys", "shard-2"));
+      endAfter(files, step(files, "CommitBatch", "meta"));
+    },
+  },
+  {
+    name: "batch-ended-too-early",
+    about: "the shard that has locked nothing does not get the outcome of an aborted batch",
+    change: (files) => {
+      const isAborted = (line: Line): boolean => line["batch"] === step(files, "AbortBatch", "meta")[0]["batch"];
+      remove(files, step(files, "FinishBatch", "shard-2", isAborted));
+      endAfter(files, step(files, "EndBatch", "meta", isAborted));
+    },
+  },
+]);
