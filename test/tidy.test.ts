@@ -188,6 +188,11 @@ describe("folders", () => {
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
 
+  test("one function of the daemon adds a member to a group (row M8)", () => {
+    const adding = sources.filter(({ path, text }) => path.startsWith("node/") && /kind: "add-learner"/.test(text));
+    expect(adding.map(({ path }) => path)).toEqual(["node/membership/add-member.ts"]);
+  });
+
   test("only the simulator and its checks can plant bugs", () => {
     const reaching = imports.filter(({ to }) => to.includes("/planted/")).map(({ from }) => from);
     expect(reaching).toContain("checks/simulated-runs.ts");

@@ -5,7 +5,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openSession } from "../../src/transport/session.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -13,17 +13,15 @@ import { traceLines } from "./evidence.ts";
 import { KeyWatcher } from "./key-watcher.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
+import { setShards, shardLeader } from "./sharded-cluster.ts";
 import type { TestNode } from "./test-node.ts";
 import { WriteStream } from "./write-stream.ts";
 
 const run = useRun();
 let cluster: Cluster;
-const watchers: KeyWatcher[] = [];
 
-beforeAll(async () => {
-  cluster = await run.cluster(3, steadyLeader);
-});
-afterAll(() => Promise.all(watchers.map((watcher) => watcher.stop())));
+/** Returns the status of the group that has the keys. */
+const keyGroup = async (node: TestNode) => (await node.ask((client) => client.cluster.nodeStatus({}))).groups.at(-1)!;
 
 /**
  * Writes 12 MiB: more than logs keep for an offline node (10), but less than nodes keep for watchers (14). Then waits
@@ -40,7 +38,7 @@ async function trimBehind(index: number): Promise<void> {
   await eventually(
     async () => {
       await session.put("/fill/more", "");
-      const logs = await Promise.all(cluster.live.map((node) => node.groupStatus()));
+      const logs = await Promise.all(cluster.live.map(keyGroup));
       return logs.every(({ firstLogIndex }) => firstLogIndex > index + 1);
     },
     90_000,
@@ -49,96 +47,113 @@ async function trimBehind(index: number): Promise<void> {
   session.close();
 }
 
-test("watchers at all nodes get every acknowledged write once and in order, also if nodes are killed", async () => {
-  for (const node of cluster.nodes) watchers.push(new KeyWatcher(cluster.nodes, node, "/", 0));
-  const stream = new WriteStream("stream", cluster.nodes);
-  await stream.more(100);
-  const leader = await cluster.leader();
-  await leader.kill9();
-  await stream.more(200);
-  await leader.start();
-  await stream.more(100);
-  const [follower] = await cluster.followers();
-  await follower!.kill9();
-  await trimBehind((await (await cluster.leader()).groupStatus()).lastLogIndex);
-  await follower!.start();
-  await stream.more(100);
-  await stream.stop();
+// The tests after these use the last cluster.
+describe.each(["shard-1", "meta"])("with the keys in %s", (group) => {
+  const watchers: KeyWatcher[] = [];
+  const leaderOfKeys = () => (group === "meta" ? cluster.leader() : shardLeader(cluster, group));
 
-  const { appliedIndex } = await cluster.converged();
-  await Promise.all(watchers.map((watcher) => watcher.until(appliedIndex)));
-  const [one, ...others] = watchers.map(({ seen }) => seen);
-  for (const other of others) expect(other).toEqual(one);
-
-  // The watchers have received exactly what the clients have written.
-  const at = new Map(one?.flatMap(({ index, changes }) => changes.map((change) => [`${index} ${change}`, index])));
-  for (const { key, index } of stream.acknowledged) expect(at.has(`${index} ${key} 1 ${key}`), key).toBe(true);
-  const versions = new Map<string, number>();
-  for (const change of one?.flatMap(({ changes }) => changes) ?? []) {
-    const [key = "", version] = change.split(" ");
-    expect(Number(version), `${key}: no version is left out or reported twice`).toBe((versions.get(key) ?? 0) + 1);
-    versions.set(key, Number(version));
-  }
-  expect(versions.get("/stream-count")).toBe(stream.acknowledged.length);
-  expect(
-    traceLines(follower!.traces).some(({ event }) => event === "InstallSnapshot"),
-    "the follower took a snapshot",
-  ).toBe(true);
-  expect(
-    watchers.some(({ moves }) => moves.length > 0),
-    "a watcher went to another node",
-  ).toBe(true);
-}, 900_000);
-
-test("a watcher gets a batch as one entry, and can continue at another node", async () => {
-  const [n1, n2, n3] = cluster.nodes;
-  const { freshness } = await n1!.json(["kv", "ls", "/batch/", "--consistent"]);
-  const file = join(run.directory, "batch.jsonl");
-  const operations = [
-    { op: "put", key: "/batch/a", value: "1" },
-    { op: "put-if-absent", key: "/batch/b", value: "2" },
-    { op: "cas", key: "/batch/a", value: "3", ifVersion: 1 },
-  ];
-  writeFileSync(file, operations.map((operation) => JSON.stringify(operation)).join("\n"));
-  const written = await n2!.json(["kv", "batch", file]);
-  expect(written).toMatchObject({
-    written: true,
-    results: [{ outcome: "written", version: 1 }, { outcome: "written" }, { version: 2 }],
+  beforeAll(async () => {
+    cluster = await run.cluster(3, steadyLeader);
+    if (group !== "meta") await setShards(cluster, 1);
   });
-  await n3!.json(["kv", "delete", "/batch/b"]);
-
-  const watchedLines = async (node: typeof n1, since: number): Promise<readonly string[]> => {
-    await node!.json(["kv", "get", "/batch/a", "--consistent"]);
-    const { stdout } = await node!.cli(["kv", "watch", "/batch/", "--since", String(since)]);
-    return stdout.trimEnd().split("\n");
-  };
-  const lines = await watchedLines(n1, freshness.appliedIndex);
-  expect(lines).toEqual([
-    `${written.index}  put  /batch/a  v2  3`,
-    `${written.index}  put  /batch/b  v1  2`,
-    expect.stringMatching(/^\d+ {2}delete {2}\/batch\/b {2}v1$/),
-  ]);
-  expect(await watchedLines(n2, freshness.appliedIndex)).toEqual(lines);
-  expect(await watchedLines(n3, written.index)).toEqual(lines.slice(2));
-});
-
-test("a refused batch writes nothing, and returns the result of each operation", async () => {
-  const file = join(run.directory, "refused.jsonl");
-  writeFileSync(
-    file,
-    '{"op":"put","key":"/batch/new","value":"1"}\n{"op":"put-if-absent","key":"/batch/a","value":"1"}\n',
-  );
-  const outcome = await cluster.any.cli(["kv", "batch", file, "--json"]);
-  expect(outcome.status).toBe(6);
-  expect(outcome.json).toMatchObject({
-    written: false,
-    results: [{ outcome: "withheld" }, { outcome: "refused", code: "ALREADY_EXISTS" }],
-    error: { code: "ALREADY_EXISTS" },
+  afterAll(async () => {
+    await Promise.all(watchers.map((watcher) => watcher.stop()));
+    if (group !== "meta") await Promise.all(cluster.live.map((node) => node.stop()));
   });
-  expect(outcome.stderr).toContain("nothing of the batch was written");
-  expect((await cluster.any.cli(["kv", "get", "/batch/new", "--consistent"])).status).toBe(3);
-  writeFileSync(file, '{"op":"put","key":"/a"}\n');
-  expectRefusal(await cluster.any.cli(["kv", "batch", file]), 2, "INVALID_ARGUMENT", /line 1: "value" must be text/);
+
+  test("watchers at all nodes get every acknowledged write once and in order, also if nodes are killed", async () => {
+    for (const node of cluster.nodes) watchers.push(new KeyWatcher(cluster.nodes, node, "/", 0));
+    const stream = new WriteStream("stream", cluster.nodes);
+    await stream.more(100);
+    const leader = await leaderOfKeys();
+    await leader.kill9();
+    await stream.more(200);
+    await leader.start();
+    await stream.more(100);
+    const next = await leaderOfKeys();
+    const follower = cluster.live.find((node) => node !== next);
+    await follower!.kill9();
+    await trimBehind((await keyGroup(next)).lastLogIndex);
+    await follower!.start();
+    await stream.more(100);
+    await stream.stop();
+
+    await cluster.converged();
+    const { appliedIndex } = await keyGroup(await leaderOfKeys());
+    await Promise.all(watchers.map((watcher) => watcher.until(appliedIndex)));
+    const [one, ...others] = watchers.map(({ seen }) => seen);
+    for (const other of others) expect(other).toEqual(one);
+
+    // The watchers have received exactly what the clients have written.
+    const at = new Map(one?.flatMap(({ index, changes }) => changes.map((change) => [`${index} ${change}`, index])));
+    for (const { key, index } of stream.acknowledged) expect(at.has(`${index} ${key} 1 ${key}`), key).toBe(true);
+    const versions = new Map<string, number>();
+    for (const change of one?.flatMap(({ changes }) => changes) ?? []) {
+      const [key = "", version] = change.split(" ");
+      expect(Number(version), `${key}: no version is left out or reported twice`).toBe((versions.get(key) ?? 0) + 1);
+      versions.set(key, Number(version));
+    }
+    expect(versions.get("/stream-count")).toBe(stream.acknowledged.length);
+    expect(
+      traceLines(follower!.traces).some(({ event }) => event === "InstallSnapshot"),
+      "the follower took a snapshot",
+    ).toBe(true);
+    expect(
+      watchers.some(({ moves }) => moves.length > 0),
+      "a watcher went to another node",
+    ).toBe(true);
+  }, 900_000);
+
+  test("a watcher gets a batch as one entry, and can continue at another node", async () => {
+    const [n1, n2, n3] = cluster.nodes;
+    const { freshness } = await n1!.json(["kv", "ls", "/batch/", "--consistent"]);
+    const file = join(run.directory, "batch.jsonl");
+    const operations = [
+      { op: "put", key: "/batch/a", value: "1" },
+      { op: "put-if-absent", key: "/batch/b", value: "2" },
+      { op: "cas", key: "/batch/a", value: "3", ifVersion: 1 },
+    ];
+    writeFileSync(file, operations.map((operation) => JSON.stringify(operation)).join("\n"));
+    const written = await n2!.json(["kv", "batch", file]);
+    expect(written).toMatchObject({
+      written: true,
+      results: [{ outcome: "written", version: 1 }, { outcome: "written" }, { version: 2 }],
+    });
+    await n3!.json(["kv", "delete", "/batch/b"]);
+
+    const watchedLines = async (node: typeof n1, since: number): Promise<readonly string[]> => {
+      await node!.json(["kv", "get", "/batch/a", "--consistent"]);
+      const { stdout } = await node!.cli(["kv", "watch", "/batch/", "--since", String(since)]);
+      return stdout.trimEnd().split("\n");
+    };
+    const lines = await watchedLines(n1, freshness.appliedIndex);
+    expect(lines).toEqual([
+      `${written.index}  put  /batch/a  v2  3`,
+      `${written.index}  put  /batch/b  v1  2`,
+      expect.stringMatching(/^\d+ {2}delete {2}\/batch\/b {2}v1$/),
+    ]);
+    expect(await watchedLines(n2, freshness.appliedIndex)).toEqual(lines);
+    expect(await watchedLines(n3, written.index)).toEqual(lines.slice(2));
+  });
+
+  test("a refused batch writes nothing, and returns the result of each operation", async () => {
+    const file = join(run.directory, "refused.jsonl");
+    writeFileSync(
+      file,
+      '{"op":"put","key":"/batch/new","value":"1"}\n{"op":"put-if-absent","key":"/batch/a","value":"1"}\n',
+    );
+    const outcome = await cluster.any.cli(["kv", "batch", file, "--json"]);
+    expect(outcome.status).toBe(6);
+    expect(outcome.json).toMatchObject({
+      written: false,
+      results: [{ outcome: "withheld" }, { outcome: "refused", code: "ALREADY_EXISTS" }],
+      error: { code: "ALREADY_EXISTS" },
+    });
+    expect(outcome.stderr).toContain("nothing of the batch was written");
+    expect((await cluster.any.cli(["kv", "get", "/batch/new", "--consistent"])).status).toBe(3);
+    writeFileSync(file, '{"op":"put","key":"/a"}\n');
+    expectRefusal(await cluster.any.cli(["kv", "batch", file]), 2, "INVALID_ARGUMENT", /line 1: "value" must be text/);
+  });
 });
 
 test("a watch from a deleted index is refused with the first available one, and so is one from a future index", async () => {

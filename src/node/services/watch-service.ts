@@ -9,7 +9,7 @@ import type { Feed } from "../requests/followers.ts";
 import { requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { monotonicClock } from "../host/concrete.ts";
-import { firstCursors, watchShards } from "../shards/shard-watch.ts";
+import { firstCursors, isAhead, watchShards } from "../shards/shard-watch.ts";
 import { compactedChanges, notYet, pageBytes, pageEntries } from "../shards/tree-questions.ts";
 
 /** Time for the shards of a watch to answer, before it has begun. */
@@ -27,6 +27,7 @@ export async function* watchKeys(
   const { signal } = context;
   const isInMeta = (): boolean => !keys.isSharded && position === "";
   await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
+  if (isAhead(replica.machine, position)) await parts.requests.linearize(timeoutOf(context));
   const place = { epoch: parts.epoch(), nodeId: replica.raft.self };
   let cursors = isInMeta() ? undefined : firstCursors(replica.machine, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {
@@ -81,7 +82,7 @@ export async function checkStart(
       },
     );
   }
-  const isAhead = (): boolean => isOfMeta() && since > parts.replica.appliedIndex;
-  if (isAhead()) await parts.requests.linearize(timeoutOf(context));
-  if (isAhead()) throw notYet(parts.replica, since);
+  const isUnknown = (): boolean => isOfMeta() && since > parts.replica.appliedIndex;
+  if (isUnknown()) await parts.requests.linearize(timeoutOf(context));
+  if (isUnknown()) throw notYet(parts.replica, since);
 }

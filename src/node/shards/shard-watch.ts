@@ -39,10 +39,15 @@ type Page = TreeAnswer<Extract<TreeQuestion, { kind: "changes" }>>;
 const markerMs = 1_000;
 const markerEntries = 4_096;
 
+/** Returns whether the position names a shard that this node does not know to be open. */
+export function isAhead(meta: MachineState, position: string): boolean {
+  return position !== "" && Math.max(...parsePosition(position).keys()) > layoutOf(meta).count;
+}
+
 /** Returns where a watch begins. Throws if `since` or `position` cannot say that. */
 export function firstCursors(meta: MachineState, prefix: string, since: number | null, position: string): Cursors {
   const layout = layoutOf(meta);
-  if (position !== "") return parsePosition(position);
+  if (position !== "") return cursorsAt(meta, prefix, position);
   if (since === null) return new Map(shardsUnder(prefix, layout).map((shard) => [shard, null]));
   if (wantedLayout(meta).count > 1 && !isInOneDirectory(prefix, layout.depth)) {
     const message = `the keys under ${JSON.stringify(prefix)} are in several shards, and each has its own indexes`;
@@ -55,6 +60,28 @@ export function firstCursors(meta: MachineState, prefix: string, since: number |
     ({ shard, indexes }) => indexes !== undefined && indexes.parted <= since && takesAll(shard, prefix, layout.depth),
   );
   return new Map([[passed.at(-1)?.shard ?? 0, since]]);
+}
+
+/** Takes for each shard of the prefix its index, or that of the group which had its keys at that position. */
+function cursorsAt(meta: MachineState, prefix: string, position: string): Cursors {
+  const indexes = parsePosition(position);
+  const holderOf = (shard: number): number => (shard === 0 || indexes.has(shard) ? shard : holderOf(parentOf(shard)));
+  const holders = shardsUnder(prefix, layoutOf(meta)).map(holderOf);
+  // The last shard may be named while it is being founded.
+  const isKnown = [...indexes.keys()].every((shard) => shard <= meta.shards.size);
+  const isWide = !isInOneDirectory(prefix, wantedLayout(meta).depth);
+  const founded = [...indexes.keys()].find((shard) => shard > layoutOf(meta).count);
+  if (isKnown && founded !== undefined && takesAll(founded, prefix, wantedLayout(meta).depth))
+    return new Map([[founded, indexes.get(founded) ?? 0]]);
+  if (isKnown && holders.every((shard) => indexes.has(shard)))
+    return new Map([...indexes].filter(([shard]) => holders.includes(shard) || (isWide && shard === founded)));
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `the position ${position} does not fit the shards under ${JSON.stringify(prefix)}`,
+    {
+      next: "Give a position from a watch or a listing of these keys in this cluster.",
+    },
+  );
 }
 
 export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGenerator<Watched> {
