@@ -82,13 +82,13 @@ function filesFrom(directory: string, files: readonly string[], from: TracePlace
   return files.slice(Math.max(at, 0));
 }
 
-/** Returns the end of the log at the beginning of a file; infinite if its first lines do not say it. */
+/** Returns the end of the log of `meta` at the beginning of a file; infinite if its first lines do not say it. */
 function firstLogIndex(path: string): number {
   const lines = new LineFile(path);
   try {
     for (let line = lines.next(); line !== undefined && lines.number <= firstLines; line = lines.next()) {
       const index = /"lastLogIndex":\s*(\d+)/.exec(line)?.[1];
-      if (index !== undefined) return Number(index);
+      if (index !== undefined && !/"group":\s*"shard-/.test(line)) return Number(index);
     }
     return Infinity;
   } finally {

@@ -4,6 +4,7 @@ import { UserError } from "../../errors.ts";
 import type { ClusterEvent, EventsResponse, KvChange, KvWatchResponse } from "../../transport/messages.generated.ts";
 import { notify, writeLine } from "../terminal/output.ts";
 import { shortened } from "../terminal/printable.ts";
+import { isShard } from "./shard-health.ts";
 
 /** Prints changes. With `json`, there is one line with an object for each entry and for each marker. */
 export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boolean): Promise<void> {
@@ -17,6 +18,11 @@ export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boo
       changes: changes.map(changeJson),
     }),
     lines: ({ index, changes }) => changes.map((change) => changeLine(index, change)),
+  }).catch((error: unknown) => {
+    if (!(error instanceof UserError) || error.code !== "COMPACTED" || !isShard({ group: error.place.group ?? "" }))
+      throw error;
+    const next = "Read the present keys with `blixard kv ls --json`, then watch with its --position.";
+    throw new UserError(error.code, error.message, { ...error.place, next });
   });
 }
 

@@ -62,8 +62,7 @@ export function shardHealth(shard: ShardStatus, nodes: readonly ReachedNode[], t
   const voterIds = status === null ? shard.voterIds : votersIn(status);
   const reports = voterIds.flatMap((id) => reportOf(id) ?? []);
   const following = reports.filter(({ leaderId, term }) => leaderId !== "" && term === status?.term);
-  // Followers name a dead leader until their next election.
-  const leaderId = following.length * 2 > voterIds.length && status?.role === "leader" ? status.leaderId : "";
+  const leaderId = following.length * 2 > voterIds.length ? (following[0]?.leaderId ?? "") : "";
   const peers = holders.map((node) => peerOf(shard, node, reportOf(node.id), voterIds, target));
   const isWell = peers.every(({ state }) => state === "formed");
   const working = leaderId === "" ? "no leader" : isWell ? "healthy" : "degraded";

@@ -17,7 +17,7 @@ export interface KvListing {
    * The freshness of the first page. A watch that begins at its index misses no change, also of keys on later pages.
    */
   readonly freshness: Freshness | null;
-  /** With shards, this takes the place of that index. It is that of the first page, too. Null: there are none. */
+  /** With shards, this takes the place of that index. Null: there are none. */
   readonly position: string | null;
   /** Whether there are more keys. */
   readonly truncated: boolean;
@@ -44,6 +44,14 @@ export async function listKeys(
       return { items, freshness, position, truncated: true, advice };
     }
     if (after === "") [freshness, position] = [page.freshness, page.position || null];
+    // Another member of a shard may answer each page, and it may be further behind.
+    if (position !== null && freshness !== null) {
+      position = earlierOf(position, page.position);
+      freshness = {
+        ...freshness,
+        appliedIndex: Math.min(freshness.appliedIndex, page.freshness?.appliedIndex ?? Infinity),
+      };
+    }
     items.push(...page.items);
     if (!page.truncated || first === undefined) return { items, freshness, position, truncated: false, advice: null };
     if (items.length >= limit)
@@ -55,4 +63,12 @@ export async function listKeys(
         advice: "more keys follow: give a longer prefix, or a higher --limit",
       };
   }
+}
+
+/** Returns the lower index for each shard of `first`. A watch finds the shards that have taken keys since. */
+function earlierOf(first: string, later: string): string {
+  const pairsOf = (position: string) => position.split(",").map((pair) => pair.split(":") as [string, string]);
+  const indexes = new Map(pairsOf(later));
+  const pairs = pairsOf(first).map(([shard, index]) => `${shard}:${Math.min(+index, +(indexes.get(shard) ?? index))}`);
+  return pairs.join(",");
 }

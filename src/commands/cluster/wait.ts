@@ -5,7 +5,8 @@ import { parseWholeNumber } from "../../cli/flags/name.ts";
 
 export default class ClusterWait extends DaemonCommand {
   static override summary = "Wait until the cluster has reached a state.";
-  static override description = "Asks every member. The command can be repeated.";
+  static override description =
+    "Asks every member, about all groups. The number of voters is that of `meta`. The command can be repeated.";
   static override examples = [
     "<%= config.bin %> cluster wait --formed 3 --leader",
     "<%= config.bin %> cluster wait --caught-up --timeout 30s",

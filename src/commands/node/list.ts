@@ -6,7 +6,7 @@ import { nodeList, nodeListing } from "../../cli/views/node-view.ts";
 export default class NodeList extends ListCommand {
   static override summary = "List the nodes of the cluster and whether each of them answers.";
   static override description =
-    "Asks all members in parallel, for at most one second, so a dead node does not delay the list.";
+    "Asks all members in parallel, for at most one second, so a dead node does not delay the list. With shards, a star marks the groups that a node leads.";
   static override examples = [
     "<%= config.bin %> node list",
     "<%= config.bin %> node list --columns name,version,database --filter reachable=yes",

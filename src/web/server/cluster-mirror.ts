@@ -1,7 +1,8 @@
 /** Keeps what the pages show. It follows the events, and polls the rest once for all tabs. */
 
 import { userErrorOf } from "../../cli/session/failure.ts";
-import type { ClusterEvent, NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
+import { holdersOf } from "../../cli/views/shard-health.ts";
+import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { Repeater } from "./repeater.ts";
@@ -16,7 +17,7 @@ const memberMs = 5_000;
 /** An election is usually over before this time. */
 const electionMs = 2_000;
 const keptEvents = 4_096;
-/** Besides the voters, so many members are asked in each round. */
+/** Besides the voters and the members of shards, so many members are asked in each round. */
 const othersInRound = 8;
 
 export class ClusterMirror implements ClusterState {
@@ -26,6 +27,7 @@ export class ClusterMirror implements ClusterState {
   workers: readonly WorkerView[] = [];
   events: ClusterEvent[] = [];
   isCheckOn = false;
+  shards: readonly ShardStatus[] = [];
   lacksLeader = false;
   lost: ClusterState["lost"] = null;
   readonly #link: DaemonLink;
@@ -142,12 +144,14 @@ export class ClusterMirror implements ClusterState {
     for (const node of this.statuses.keys()) if (!members.some(({ id }) => id === node)) this.statuses.delete(node);
     const turns = Math.ceil(members.length / othersInRound);
     const turn = this.#rounds++ % turns;
-    const due = members.filter(
-      (member, at) => votes(member) || at % turns === turn || this.statuses.get(member.id)?.traceCheck,
-    );
     const { session, signal } = this.#link;
-    const { checkOn } = await session.once((daemon, options) => daemon.cluster.clusterStatus({}, options));
-    this.isCheckOn = checkOn;
+    const { checkOn, sharding } = await session.once((daemon, options) => daemon.cluster.clusterStatus({}, options));
+    [this.isCheckOn, this.shards] = [checkOn, sharding?.shards ?? []];
+    const holders = new Set(this.shards.flatMap(holdersOf));
+    const due = members.filter(
+      (member, at) =>
+        votes(member) || holders.has(member.id) || at % turns === turn || this.statuses.get(member.id)?.traceCheck,
+    );
     const withUse = Date.now() - this.#useSeenMs < 2 * surveyMs;
     const ask = async (nodeId: string): Promise<void> => {
       const status = await session

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { TraceLine } from "../../trace/event.ts";
+import { isShard } from "../../trace/group-names.ts";
 import { type Landmark, Landmarks } from "../timeline/landmarks.ts";
 import { stepId } from "../timeline/step-context.ts";
 import { membersOf, votes } from "../views/cluster-state.ts";
@@ -16,6 +17,9 @@ const keptReadings = 8;
 const requestsAtOnce = 8;
 /** A section of messages, in ticks of the logical clock around its anchor. */
 const section = { before: 20, after: 60, entriesBefore: 16 };
+
+/** Returns the shard of a line; empty for `meta`. Each shard has its own leaders, terms and indexes. */
+const shardOf = (line: TraceLine): string => ("group" in line && isShard(line.group) ? line.group : "");
 
 /** Lines of several nodes. */
 interface Source<Item> {
@@ -105,6 +109,7 @@ export class TraceReadings {
     const open = async (): Promise<Source<Landmark>> => {
       const byNode = new Map<string, Landmarks>();
       const take = (line: TraceLine): true => {
+        if (shardOf(line) !== "") return true;
         const landmarks = byNode.get(line.node) ?? new Landmarks(vm);
         byNode.set(line.node, landmarks);
         landmarks.add(line);
@@ -129,7 +134,8 @@ export class TraceReadings {
       const lines: TraceLine[] = [];
       const take = (line: TraceLine): boolean => {
         const isBeyond = line.clock > clock + section.after;
-        if (!isBeyond && line.clock >= clock - section.before) lines.push(line);
+        if (!isBeyond && line.clock >= clock - section.before && shardOf(line) === shardOf(anchor.line))
+          lines.push(line);
         return !isBeyond;
       };
       const start = { fromIndex: Math.max(1, anchor.index - section.entriesBefore) };
@@ -145,7 +151,7 @@ export class TraceReadings {
     const wanted = Number(number);
     const found: { line?: TraceLine; index: number } = { index: 0 };
     const take = (line: TraceLine): boolean => {
-      if ("commitIndex" in line) found.index = line.commitIndex;
+      if ("commitIndex" in line && shardOf(line) === "") found.index = line.commitIndex;
       if (node === "" ? found.index >= wanted : line.seq === wanted) found.line = line;
       return found.line === undefined;
     };

@@ -22,7 +22,7 @@ const ofWorkloads: Readonly<Record<string, string>> = {
 const ofOthers: Readonly<Record<string, string>> = {
   ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },
   ...{ registered: "becomes a worker", joined: "joins the cluster", promoted: "votes", violation: "is violated" },
-  "asserted-off": "is said to be off",
+  ...{ "asserted-off": "is said to be off", planned: "is to be founded by @", opened: "is open" },
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy"];
 /** Their texts repeat what the sentence says. */
@@ -37,6 +37,7 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
   if (kind === "access") return say`${what} of ${bold(subject)}`;
   if (kind === "cluster" && what === "initialized") return say`The cluster is created`;
+  if (kind === "cluster" && what === "wanted") return say`The keys are to be in ${bold(subject)}`;
   const words = workloadKindOf(event) === null ? ofOthers : ofWorkloads;
   const predicate = (words[what] ?? `is ${what.replaceAll("-", " ")}`).replace(
     "@",

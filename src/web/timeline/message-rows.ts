@@ -1,6 +1,7 @@
 /** The level "Messages": all lines of a section, each with the line that has sent what it receives. */
 
 import type { TraceLine } from "../../trace/event.ts";
+import { isShard } from "../../trace/group-names.ts";
 import { MessageMatcher } from "../../trace/messages.ts";
 import type { Timeline } from "../page-data.ts";
 import { Bars } from "./bars.ts";
@@ -25,7 +26,7 @@ export function messageRows(
   const rows = section.map((line, at): NodeStep => {
     if ("role" in line && line.role === "Leader") leaders.begin(line.node, "leads", at);
     else if ("role" in line) leaders.end(line.node, at);
-    const entry = line.event === "AdvanceCommitIndex" ? line.commitIndex : undefined;
+    const entry = line.event === "AdvanceCommitIndex" && !isShard(line.group) ? line.commitIndex : undefined;
     const timeMs = events.find(({ index, kind }) => index === entry && kind !== "leader")?.timeMs;
     return { ...lineStep(line, context), text: lineSentence(line, nameOf), sender: matcher.match(line, at), timeMs };
   });

@@ -1,6 +1,13 @@
 /** What the server knows about the cluster. All pages are computed from it. */
 
-import type { ClusterEvent, MemberStatus, NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
+import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../cli/views/shard-health.ts";
+import type {
+  ClusterEvent,
+  MemberStatus,
+  NodeStatusResponse,
+  ShardStatus,
+  WorkerView,
+} from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";
 import type { Workloads } from "./workloads.ts";
 
@@ -15,6 +22,7 @@ export interface ClusterState {
   readonly workloads: Readonly<Record<Kind, Workloads>>;
   readonly events: readonly ClusterEvent[];
   readonly isCheckOn: boolean;
+  readonly shards?: readonly ShardStatus[];
   /** The lists have been read once. */
   readonly isRead: boolean;
   /** No leader is known, and that is more than an election. */
@@ -51,6 +59,23 @@ export function namesIn(state: ClusterState): (node: string) => string {
 /** Returns the members that do not answer the daemon, or the leader. */
 export function silentMembers(state: ClusterState): readonly MemberStatus[] {
   return membersOf(state).filter(({ id }) => state.statuses.get(id) === null || state.silentSinceMs.has(id));
+}
+
+/** Returns the shards that are not well, in the words of `cluster health`. */
+export function troubledShards(state: ClusterState) {
+  const { statuses, shards = [] } = state;
+  if (shards.length === 0) return [];
+  const nodes = membersOf(state).map(({ id, name, address, role }) => {
+    return { id, name, address, memberRole: role, status: statuses.get(id) ?? null, failure: null };
+  });
+  return shards
+    .filter((shard) => holdersOf(shard).every((id) => statuses.has(id)))
+    .map((shard) => shardHealth(shard, nodes))
+    .filter(({ health }) => health !== "healthy")
+    .map((known) => ({
+      ...{ group: known.shard.group, isDown: known.health !== "degraded" },
+      ...{ text: shardSentence(known, nodes), advice: shardAdvice(known, nodes) ?? "" },
+    }));
 }
 
 export const mayTrace = ({ own }: ClusterState): boolean => own.caller?.role !== "viewer";

@@ -4,7 +4,15 @@ import type { Frame } from "../page-data.ts";
 import { asSentence, bold, counted, listed, say, timelineHref } from "../sentence.ts";
 import { stepId } from "../timeline/step-context.ts";
 import type { CheckState } from "./check-state.ts";
-import { type ClusterState, mayTrace, membersOf, silentMembers, votes, type WebSettings } from "./cluster-state.ts";
+import {
+  type ClusterState,
+  mayTrace,
+  membersOf,
+  silentMembers,
+  troubledShards,
+  votes,
+  type WebSettings,
+} from "./cluster-state.ts";
 import { isStuck } from "./workloads.ts";
 
 export function frameOf(state: ClusterState, check: CheckState, settings: WebSettings): Frame {
@@ -22,6 +30,8 @@ function summaryOf(state: ClusterState, { verdict }: CheckState): string {
   if (state.lost !== null) return "No connection";
   if (state.lacksLeader) return "No leader";
   if (verdict.tone === "bad") return "Violation";
+  const down = troubledShards(state).flatMap(({ group, isDown }) => (isDown ? [group] : []));
+  if (down.length > 0) return `No leader in ${listed(down)}`;
   const {
     troubled,
     counts: { failed },

@@ -4,7 +4,7 @@ import { formatMebibytes } from "../../cli/flags/size.ts";
 import type { Need, OverviewPage } from "../page-data.ts";
 import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
-import { type ClusterState, membersOf, namesIn, silentMembers, votes } from "./cluster-state.ts";
+import { type ClusterState, membersOf, namesIn, silentMembers, troubledShards, votes } from "./cluster-state.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, isStuck, type Workload } from "./workloads.ts";
 
@@ -25,7 +25,7 @@ export function overviewPage(state: ClusterState): OverviewPage {
     is: "overview",
     ...headOf(state),
     hasVms: state.workloads.vm.all.length > 0,
-    needs: [...nodeNeeds(state), ...workloadNeeds(state)],
+    needs: [...shardNeeds(state), ...nodeNeeds(state), ...workloadNeeds(state)],
     workers: workerRows(state, workers.length > mostWorkers ? silentFirst.slice(0, mostWorkers) : workers),
     moreWorkers: Math.max(0, workers.length - mostWorkers),
     lately: eventRows(events.slice(-latestEvents), namesIn(state)),
@@ -104,6 +104,13 @@ function riskText(state: ClusterState): string {
     )} fails, the others lack room for its VMs.`;
   if (ready.length < 2) return "";
   return `If one of the ${ready.length} workers fails, the others have memory and CPUs for its VMs without a disk.`;
+}
+
+function shardNeeds(state: ClusterState): readonly Need[] {
+  return troubledShards(state).map(({ isDown, text, advice }) => ({
+    ...{ tone: isDown ? "bad" : "wait", text: say`${text.replace(/^group/, "Group")}`, advice: asSentence(advice) },
+    link: { label: "What happened", href: "/timeline" },
+  }));
 }
 
 function nodeNeeds(state: ClusterState): readonly Need[] {

@@ -128,3 +128,10 @@ test("a reader that asks for an entry begins with the file in which the node has
     tracePieces(node, { file: "", offset: 0, afterSeq: 0, fromIndex }).next().value?.file;
   expect([1, 40, 41, 90, 91, 1_000].map(firstFile)).toEqual([1, 1, 2, 2, 3, 3].map(nameOf));
 });
+
+test("the entry that a reader asks for is one of `meta`, whatever shards have reached", () => {
+  const lineOf = (group: string, lastLogIndex: number) => `${JSON.stringify({ seq: ++seq, group, lastLogIndex })}\n`;
+  for (const [at, index] of [0, 90].entries())
+    writeFileSync(join(node, nameOf(at + 1)), lineOf("shard-1-5", 7) + lineOf("meta", index));
+  expect(tracePieces(node, { file: "", offset: 0, afterSeq: 0, fromIndex: 40 }).next().value?.file).toBe(nameOf(1));
+});

@@ -1,6 +1,7 @@
 /** What the pages say in states that are rare or large. */
 
-import { expect, test } from "vitest";
+import { gzipSync } from "node:zlib";
+import { expect, onTestFinished, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import {
   type ClusterEvent,
@@ -14,6 +15,8 @@ import {
 } from "../../../src/transport/messages.generated.ts";
 import { decode } from "../../../src/transport/wire.ts";
 import { bold, plainText, say } from "../../../src/web/sentence.ts";
+import type { DaemonLink } from "../../../src/web/server/daemon-link.ts";
+import { TraceReadings } from "../../../src/web/server/trace-readings.ts";
 import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
 import { Landmarks } from "../../../src/web/timeline/landmarks.ts";
 import { messageRows } from "../../../src/web/timeline/message-rows.ts";
@@ -235,4 +238,55 @@ test("with 10,000 VMs a list has 100 rows, and a change takes less than 16 ms of
     // The others include the compiler and the collection of garbage.
     expect(times.sort((a, b) => a - b)[5]).toBeLessThan(16);
   }
+});
+
+test("the overview names a shard without a majority first, and says what to do", () => {
+  const ids = { voterIds: nodes, learnerIds: [], leavingIds: [], founderId: "", preferredId: "" };
+  const shards = [{ group: "shard-1", id: "shard-1-9", state: "open", ...ids }];
+  const early = stateOf([vmOf("a")], { shards });
+  expect(overviewPage(early).needs, "before all members were asked").toEqual([]);
+  const own = { ...early.own, groups: [{ ...early.own.groups[0]!, group: "shard-1", id: "shard-1-9" }] };
+  const state = { ...early, statuses: new Map(nodes.map((id) => [id, id === "n1" ? own : null])) };
+  const [need] = overviewPage(state).needs;
+  expect(plainText(need?.text ?? [])).toBe("Group shard-1 has no quorum: 1 of 3 voters answer, leader none");
+  expect(need).toMatchObject({ tone: "bad", advice: expect.stringContaining("cluster recover --group shard-1") });
+  expect(frameOf(state, checkState(state), settings).summary).toBe("No leader in shard-1");
+});
+
+test("events about shards are sentences", () => {
+  const textOf = (subject: string, what: string): string =>
+    plainText(eventSentence(eventOf({ kind: "cluster", subject, what, nodeId: "n2" }), String));
+  expect([textOf("2 shards", "wanted"), textOf("shard-2", "planned"), textOf("shard-2", "opened")]).toEqual([
+    "The keys are to be in 2 shards",
+    "shard-2 is to be founded by n2",
+    "shard-2 is open",
+  ]);
+});
+
+test("the timeline takes neither the leader nor the indexes of a shard for those of the cluster", async () => {
+  const steps = [
+    { group: "meta", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 4 },
+    { group: "shard-1-3", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 900 },
+    { group: "meta", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 5 },
+    { group: "meta", event: "StartVm", vm: "a" },
+  ];
+  const text = steps.map((step, seq) => `${JSON.stringify({ node: "n1", seq, clock: seq, ...step })}\n`).join("");
+  const ended = new AbortController();
+  onTestFinished(() => ended.abort());
+  const link = {
+    status: { groups: [{ members: [{ id: "n1", role: "voter" }] }] },
+    signal: ended.signal,
+    session: { stream: () => [{ file: "f", offset: 0, data: gzipSync(text) }] },
+  } as unknown as DaemonLink;
+  const readings = new TraceReadings(link, () => {}, ended.signal);
+  const soon = { timeout: 60_000 };
+  const seqsAround = (at: string) => () =>
+    readings
+      .section(at)
+      ?.items.slice(0, 3)
+      .map(({ seq }) => seq);
+  await expect.poll(seqsAround("5"), soon).toEqual([0, 2, 3]);
+  expect(readings.section("5")?.anchor).toBe("n1:2");
+  await expect.poll(() => seqsAround("n1:1")()?.[0], soon).toBe(1);
+  await expect.poll(() => readings.story("a", 1, [])?.items[0]?.commits.map(({ upTo }) => upTo), soon).toEqual([4, 5]);
 });

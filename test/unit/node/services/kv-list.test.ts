@@ -93,10 +93,9 @@ test("the index of the listing is that of its first answer: a watch from there m
   });
 });
 
-test("with shards, the position of the listing is that of its first answer, too", async () => {
+test("with shards, the position of the listing is the earliest of its answers, for the shards of the first", async () => {
   const kv = daemonWith(1_500, "v");
-  let index = 100;
-  const growing: List = async (request) => ({ ...(await present(kv)(request)), position: `1:${index++},2:7` });
-  expect((await listKeys(sessionWith(growing), { ...everything, limit: 5_000 })).position).toBe("1:100,2:7");
-  expect(index).toBe(102);
+  const positions = ["1:100,2:70", "1:120,2:9,3:110"];
+  const changing: List = async (request) => ({ ...(await present(kv)(request)), position: positions.shift() });
+  expect((await listKeys(sessionWith(changing), { ...everything, limit: 5_000 })).position).toBe("1:100,2:9");
 });
