@@ -45,7 +45,7 @@ try {
   await tab.sees("mail runs on n2", ".timeline li");
   await tab.sees("2 of 7 VMs wait for n1", "h1");
   await tab.sees(/(Start without disk.*){2}/);
-  await save("overview", 690);
+  await save("overview", 650);
 
   await n1.start();
   await tab.page.setViewportSize({ width: 1120, height: 880 });
