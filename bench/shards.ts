@@ -66,7 +66,7 @@ async function microsOfWrites(groups: readonly string[]): Promise<readonly numbe
   const each = 60_000;
   const times = (): readonly number[] => cluster.nodes.map(({ pid }) => usageOf([pid]).cpuSeconds * 1e6);
   const since = (before: readonly number[]): readonly number[] => times().map((now, at) => now - before[at]!);
-  const rounds = [];
+  const rounds: number[][] = [];
   for (let round = 0; round < 5; round++) {
     const leaders = await Promise.all(groups.map((group) => shardLeader(cluster, group)));
     const [before, beganMs] = [times(), performance.now()];

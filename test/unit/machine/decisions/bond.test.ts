@@ -65,3 +65,9 @@ test("a new lease ends the assertion, and the VM counts as still running", () =>
   expire();
   expect(log.refuse(reassign)).toMatch(/^WRONG_STATE/);
 });
+
+test("a VM that ran on after a wrong assertion leaves an event", () => {
+  const log = MachineLog.started(5);
+  log.accept({ kind: "survivor-report", name: name("db"), node: "n1", asserted: "anna" });
+  expect(eventsAfter(log.state, 1, 10).events).toMatchObject([{ what: "ended-twice", subject: "db", node: "n1" }]);
+});
