@@ -186,6 +186,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     leaseLeftMs: () => leases.worker.leftMs(),
     health: leases.duties.health,
     membership: () => network().membership,
+    pullSnapshot: (...asked) => network().transport.pullSnapshot(...asked),
     nodeStatus: () => nodeStatus({ ...parts, ...network(), uptimeSeconds: (monotonicClock() - startedMs) / 1000 }),
     machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), pidOf),
     runDirectory: runs.of,

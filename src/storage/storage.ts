@@ -122,6 +122,8 @@ export interface StoredIdentity {
   readonly heldLevel?: number;
   /** True during a recovery or restore. No daemon starts on data that may be incomplete. */
   readonly unfinished?: true;
+  /** With `unfinished`: the epoch that is being recovered. */
+  readonly formerEpoch?: number;
 }
 
 /** A position between two pages of a snapshot, for the reader that returned it. */

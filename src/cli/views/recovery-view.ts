@@ -2,7 +2,7 @@
 
 import { connectCommand } from "../../transport/admin-socket.ts";
 import { UserError } from "../../errors.ts";
-import type { Evidence, Founded } from "../../node/host/offline.ts";
+import type { Evidence, Founded, Merged, ShardSource } from "../../node/host/offline.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
 import { renderFields, renderTable } from "./table.ts";
@@ -39,7 +39,10 @@ export async function askOthers({ members, nodeId, clusterId }: Evidence): Promi
  * Throws if this node and the voters that answer are a quorum. The cluster then needs no recovery; starting this daemon
  * is enough.
  */
-export function requireLostQuorum({ members, name }: Evidence, others: readonly OtherMember[]): void {
+export function requireLostQuorum(evidence: Evidence, others: readonly OtherMember[]): void {
+  const { members, name, isSharded, isUnfinished } = evidence;
+  // No daemon starts on the directory of an interrupted recovery.
+  if (isUnfinished) return;
   const voters = members.filter(({ role }) => role === "voter").length;
   const up = others.filter(({ role, answers }) => role === "voter" && answers).map((other) => other.name);
   if (up.length + 1 <= voters / 2) return;
@@ -48,7 +51,7 @@ export function requireLostQuorum({ members, name }: Evidence, others: readonly 
     "WRONG_STATE",
     `the quorum is not lost: ${answering}with ${name} there are ${up.length + 1} of ${voters} voters`,
     {
-      next: "Start the daemon of this node instead. Nothing was changed.",
+      next: `Start the daemon of this node instead. Nothing was changed.${isSharded ? " Recover a shard with --group." : ""}`,
     },
   );
 }
@@ -57,11 +60,15 @@ export function requireLostQuorum({ members, name }: Evidence, others: readonly 
 export function compared(all: readonly Evidence[], best: Evidence): Answer {
   const clusters = new Set(all.map(({ clusterId, epoch }) => `${clusterId} epoch ${epoch}`));
   const strangers = clusters.size > 1 ? ["these directories are not all of one cluster and epoch"] : [];
+  const isSharded = all.some((one) => one.isSharded);
+  const advice = isSharded ? "this --data-dir, and the others as --shards-from" : "only this directory";
+  const shardsOf = ({ groups }: Evidence): string =>
+    groups.flatMap(({ group, state }) => (group !== "meta" && state === "member" ? [group] : [])).join(" ");
   return {
     json: { evidence: all, best: best.dataDir },
     notes: [
       ...strangers,
-      `continue with ${best.dataDir}, which has the most complete log: run the command with only this directory`,
+      `continue with ${best.dataDir}, which has the most complete log: run the command with ${advice}`,
     ],
     text: (paint) =>
       renderTable(
@@ -72,6 +79,7 @@ export function compared(all: readonly Evidence[], best: Evidence): Answer {
           { heading: "APPLIED", cell: ({ appliedIndex }) => appliedIndex, right: true },
           { heading: "EPOCH", cell: ({ epoch }) => epoch, right: true },
           { heading: "MEMBERS", cell: ({ members }) => members.map(({ name }) => name).join(" ") },
+          ...(isSharded ? [{ heading: "SHARDS", cell: shardsOf }] : []),
           { heading: "", cell: (one) => (one === best ? { text: "best", tone: "good" } : "") },
           { heading: "DIRECTORY", cell: ({ dataDir }) => dataDir },
         ],
@@ -82,7 +90,12 @@ export function compared(all: readonly Evidence[], best: Evidence): Answer {
 }
 
 /** Describes one data directory, and the consequences of a recovery from it. */
-export function evidenceText(one: Evidence, others: readonly OtherMember[], paint: Paint): string {
+export function evidenceText(
+  one: Evidence,
+  others: readonly OtherMember[],
+  shards: readonly ShardSource[],
+  paint: Paint,
+): string {
   const {
     dataDir,
     name,
@@ -123,18 +136,67 @@ export function evidenceText(one: Evidence, others: readonly OtherMember[], pain
     "the other members have are lost; this node cannot know how many there are. The others can return only as new nodes,",
     "with new data directories. Make sure that they stay off: several of them could continue as a separate cluster.",
   ];
-  return [fields, members, meaning.join("\n")].join("\n\n");
+  return [fields, members, ...shardsText(one, shards, paint), meaning.join("\n")].join("\n\n");
+}
+
+/** Returns the groups of the directory, and where the keys of each shard would come from. */
+function shardsText({ groups }: Evidence, shards: readonly ShardSource[], paint: Paint): readonly string[] {
+  if (shards.length === 0) return [];
+  const here = renderTable<Evidence["groups"][number]>(
+    [
+      { heading: "GROUP HERE", cell: ({ id }) => id },
+      { heading: "TERM", cell: ({ lastTerm }) => lastTerm, right: true },
+      { heading: "LAST", cell: ({ lastIndex }) => lastIndex, right: true },
+      { heading: "STATE", cell: ({ state }) => state },
+    ],
+    groups,
+    paint,
+  );
+  const sources = renderTable<ShardSource>(
+    [
+      { heading: "SHARD", cell: ({ group }) => group },
+      { heading: "KEYS", cell: ({ state }) => ({ text: state, tone: state === "found" ? "good" : "warning" }) },
+      { heading: "TERM", cell: ({ from }) => from?.lastTerm ?? "", right: true },
+      { heading: "LAST", cell: ({ from }) => from?.lastIndex ?? "", right: true },
+      { heading: "MEMBERS", cell: ({ members }) => members.join(" ") },
+      { heading: "DIRECTORY", cell: ({ from }) => from?.dataDir ?? "" },
+    ],
+    shards,
+    paint,
+  );
+  const meaning = "The keys of these shards move to meta. Later writes that only their other members have are lost.";
+  return [here, sources, [meaning, ...shards.flatMap(lossesOf)].join("\n")];
+}
+
+function lossesOf({ group, state, hasLaterBatch }: ShardSource): readonly string[] {
+  return [
+    ...(state === "missing" ? [`${group} is missing: the cluster goes on without its keys`] : []),
+    ...(state === "outdated" ? [`${group} is from a node that had left it: later writes are lost`] : []),
+    ...(hasLaterBatch ? [`${group} has a batch whose outcome meta has lost: other shards may lack their part`] : []),
+  ];
+}
+
+function mergedNotes({ shards, keys, raisedLimitMib, sources = [] }: Merged): readonly string[] {
+  const again = shards === 0 ? "" : `; \`blixard cluster shards ${shards}\` founds them again`;
+  const raised = `the keys exceed the limit of one shard, so it is ${raisedLimitMib} MiB now; see \`blixard kv limit\``;
+  return [
+    `the cluster has no shards any more, and each node has all keys (${keys})${again}`,
+    ...(raisedLimitMib === null ? [] : [raised]),
+    ...sources.flatMap(lossesOf),
+  ];
 }
 
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
-  const { name, clusterId, epoch, index, term, dataDir, bound, formerWorkers } = done;
-  const unlisted = `VMs that were bound or moved after index ${index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
+  const { name, clusterId, epoch, index, term, dataDir, bound, formerWorkers, merged } = done;
+  // With shards, the index continues above those of all groups.
+  const unlisted = `VMs that were bound or moved after index ${merged?.metaIndex ?? index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
   return {
     json: { ...(evidence === null ? {} : { evidence }), [verb]: done },
     text: () => `cluster ${clusterId} ${verb} with ${name} alone: epoch ${epoch}, index ${index}, term ${term}`,
     notes: [
       `start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`,
+      ...(merged === undefined ? [] : mergedNotes(merged)),
       ...bound.map(
         ({ worker, vms }) =>
           `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\``,

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { UserError } from "../../errors.ts";
-import type { BackupHead } from "../../node/services/backup-head.ts";
+import type { BackupHead, BackupRow } from "../../node/services/backup-head.ts";
 import type { BackupChunk } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { directoryStore, type Draft, type FileStore } from "./file-store.ts";
@@ -20,7 +20,10 @@ interface Row {
 /** The content of a backup. */
 export interface Backup {
   readonly head: BackupHead;
+  /** The rows of `meta`. */
   readonly rows: readonly Row[];
+  /** The rows of each of the shards that the head names. */
+  readonly shards: readonly (readonly Row[])[];
 }
 
 /** Writes a file that only its owner can read. An existing file is replaced only if `replace` is set. */
@@ -69,11 +72,13 @@ export async function writeBackupFile(
 }
 
 function backedUp(path: string, head: BackupHead, rows: number, bytes: number): Answer {
-  const { clusterId, epoch, level = 1, group, index, term } = head;
+  const { clusterId, epoch, level = 1, group, index, term, shards } = head;
+  const more = shards === undefined ? "" : ` and of ${shards.length === 1 ? "1 shard" : `${shards.length} shards`}`;
+  const listed = shards?.map(({ group: id, ...applied }, at) => ({ group: `shard-${at + 1}`, id, ...applied }));
   return {
-    json: { file: path, clusterId, epoch, level, group, index, term, rows, bytes },
+    json: { file: path, clusterId, epoch, level, group, index, term, rows, bytes, ...(listed && { shards: listed }) },
     notes: ["the backup contains no disks of VMs; write them with `blixard vm backup --all DIRECTORY`"],
-    text: () => `${path}: ${rows} rows of group ${group} at index ${index}, level ${level}, ${bytes} bytes`,
+    text: () => `${path}: ${rows} rows of group ${group} at index ${index}${more}, level ${level}, ${bytes} bytes`,
   };
 }
 
@@ -91,16 +96,28 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
   const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
   if (body.length === 0 || typeof end?.sha256 !== "string") throw damaged("its end is missing");
   if (createHash("sha256").update(body).digest("hex") !== end.sha256) throw damaged("its checksum is wrong");
-  const [first, ...pages] = body.toString().trimEnd().split("\n");
-  const head = parsed(first ?? "") as (BackupHead & { blixard?: unknown }) | undefined;
+  const lines = linesOf(body);
+  const head = parsed(lines.next().value ?? "") as (BackupHead & { blixard?: unknown }) | undefined;
   if (head?.blixard !== "backup") throw damaged("it is not a backup");
-  if (head.format !== 1 && head.format !== 2)
-    throw damaged(`it has format ${String((head as BackupHead).format)}, which this version does not support`);
-  const rows = pages.flatMap((page) =>
-    (parsed(page) as [string, string, string][]).map(([table, key, value]) => ({ table, key, value })),
-  );
-  if (rows.length !== end.rows) throw damaged(`it has ${rows.length} rows, not ${String(end.rows)}`);
-  return { head, rows };
+  if (![1, 2, 3].includes(head.format))
+    throw damaged(`it has format ${String(head.format)}, which this version does not support`);
+  if ((head.format === 3) !== Array.isArray(head.shards)) throw damaged("its head does not say which shards it has");
+  const groups: [Row[], ...Row[][]] = [[], ...(head.shards ?? []).map(() => [])];
+  for (const line of lines)
+    for (const [table, key, value, shard = 0] of parsed(line) as BackupRow[])
+      groups[shard]?.push({ table, key, value });
+  const count = groups.reduce((sum, { length }) => sum + length, 0);
+  if (count !== end.rows) throw damaged(`it has ${count} rows, not ${String(end.rows)}`);
+  const [rows, ...shards] = groups;
+  const lacking = shards.findIndex((some) => !some.some(({ table }) => table === "share"));
+  if (lacking !== -1) throw damaged(`it lacks the rows of shard-${lacking + 1}`);
+  return { head, rows, shards };
+}
+
+/** All lines together may be longer than a string can be. */
+function* linesOf(body: Buffer): Generator<string, undefined> {
+  for (let start = 0, end = body.indexOf(10); end !== -1; start = end + 1, end = body.indexOf(10, start))
+    yield body.toString("utf8", start, end);
 }
 
 function parsed(text: string): unknown {

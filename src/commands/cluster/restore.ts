@@ -13,7 +13,7 @@ import { UserError } from "../../errors.ts";
 export default class ClusterRestore extends LocalCommand {
   static override summary = "Restore a cluster from a backup, with a new node as its only member.";
   static override description =
-    "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. A damaged file is refused before anything is written.";
+    "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. It has all keys, and no shards. A damaged file is refused before anything is written.";
   static override examples = [
     "<%= config.bin %> cluster restore monday.backup --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
     "<%= config.bin %> cluster restore --from /mnt/backups --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
@@ -46,9 +46,9 @@ export default class ClusterRestore extends LocalCommand {
     const found =
       from === undefined ? undefined : backupAt(await filesInTarget(from, s3), "", at ?? parseBackupTime("latest"));
     if (found !== undefined) notify(chosenLine(found));
-    const { head, rows } = await readBackup(found?.file ?? args.file ?? "", found?.store);
+    const { head, rows, shards } = await readBackup(found?.file ?? args.file ?? "", found?.store);
     const { restoreIn } = await import("../../node/host/offline.ts");
     const target = { dataDir: resolve(flags["data-dir"]), name: flags.id, address: flags.address };
-    await this.print(flags, founded(await restoreIn(target, head, rows, Date.now()), "restored", null));
+    await this.print(flags, founded(await restoreIn(target, head, rows, Date.now(), shards), "restored", null));
   }
 }

@@ -1,17 +1,26 @@
 /** Operations on the data directory of a stopped daemon: recovery from a lost quorum, and restoring a backup. */
 
 import { randomUUID } from "node:crypto";
+import { present } from "../../assert.ts";
 import { UserError } from "../../errors.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
 import { listWorkers } from "../../machine/state/query.ts";
 import { lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
+import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
+import { shardName } from "../../machine/model/shard-layout.ts";
+import { layoutOf } from "../../machine/state/shards.ts";
 import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
 import { foundCluster, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
 import type { BackupHead } from "../services/backup-head.ts";
 import { formatOf, holdsDatabase, openStorageIn, openTrace } from "./concrete.ts";
+import { loadGroup } from "./load-group.ts";
+import { findShards, groupEvidence, requireShards, storedLogs } from "./offline-shards.ts";
+import type { FoundShards, GroupEvidence, NodeDirectory, ShardLosses, ShardSource } from "./offline-shards.ts";
+
+export { requireShards, type ShardSource };
 
 /** Contents of a data directory, so that an operator can choose the best one for a recovery. */
 export interface Evidence {
@@ -34,6 +43,12 @@ export interface Evidence {
     readonly address: string;
     readonly role: string;
   }[];
+  /** All groups of which the directory has files, `meta` first. */
+  readonly groups: readonly GroupEvidence[];
+  /** The cluster has asked for shards. */
+  readonly isSharded: boolean;
+  /** A recovery of this directory was interrupted. */
+  readonly isUnfinished: boolean;
 }
 
 /** Result of a recovery or a restore. */
@@ -49,6 +64,25 @@ export interface Founded {
   readonly bound: readonly { readonly worker: string; readonly vms: readonly string[] }[];
   /** The names of all other workers. Entries that were lost may have bound more VMs to them. */
   readonly formerWorkers: readonly string[];
+  /** Only if the cluster had shards. */
+  readonly merged?: Merged;
+}
+
+/** What has become of the shards. */
+export interface Merged {
+  readonly shards: number;
+  readonly keys: number;
+  /** The last entry of `meta` that the state includes. */
+  readonly metaIndex: number;
+  /** The new limit of the tree. Null: it has not changed. */
+  readonly raisedLimitMib: number | null;
+  /** Only after a recovery. */
+  readonly sources?: readonly ShardSource[];
+}
+
+export interface ShardChoice extends ShardLosses {
+  /** Data directories of other nodes. */
+  readonly from?: readonly string[];
 }
 
 const pageRows = 2_000;
@@ -57,15 +91,23 @@ const traceRotateBytes = 64 * 1024 * 1024;
 /** Reads the contents of a directory without changing it. */
 export async function readEvidence(dataDir: string): Promise<Evidence> {
   return withStorage(dataDir, async (storage) => {
-    const { identity, recoverable } = await readRecoveryState(dataDir, storage);
-    return evidenceOf(dataDir, identity, recoverable);
+    return evidenceOf(await readRecoveryState(dataDir, storage));
+  });
+}
+
+/** Returns where a recovery would take each shard from. It changes nothing. */
+export async function readShardSources(own: Evidence, from: readonly string[]): Promise<readonly ShardSource[]> {
+  if (!own.isSharded && from.length === 0) return [];
+  return withStorage(own.dataDir, async (storage) => {
+    return (await readShards(await readRecoveryState(own.dataDir, storage), storage, from))?.sources ?? [];
   });
 }
 
 /** Recovers the cluster from this directory, with its node as the only member. Each call begins a new epoch. */
-export async function recoverIn(dataDir: string, nowMs: number): Promise<Founded> {
+export async function recoverIn(dataDir: string, nowMs: number, choice: ShardChoice = {}): Promise<Founded> {
   return withStorage(dataDir, async (storage) => {
-    const { identity, recoverable } = await readRecoveryState(dataDir, storage);
+    const own = await readRecoveryState(dataDir, storage);
+    const { identity, recoverable } = own;
     const self = recoverable.members.find(({ id }) => id === identity.nodeId);
     if (self === undefined) {
       throw new UserError("WRONG_STATE", `node ${identity.name} was not a member any more, according to its log`, {
@@ -73,8 +115,24 @@ export async function recoverIn(dataDir: string, nowMs: number): Promise<Founded
         next: "Recover on a node that was one.",
       });
     }
-    return found(dataDir, storage, identity, recoverable, self, nextEpoch(identity.epoch ?? 1, nowMs), nowMs);
+    const shards = await readShards(own, storage, choice.from ?? []);
+    requireShards(shards?.sources ?? [], choice);
+    const [whole, merged] = shards === null ? [recoverable] : withoutShards(recoverable, shards);
+    // If this is repeated after a crash, its own `meta` must be the latest.
+    const currentTerm = Math.max(whole.currentTerm, shards?.latest.lastTerm ?? 0);
+    const epoch = nextEpoch(identity.epoch ?? 1, nowMs);
+    const done = await found(dataDir, storage, identity, { ...whole, currentTerm }, self, epoch, nowMs);
+    return { ...done, ...(merged && shards && { merged: { ...merged, sources: shards.sources } }) };
   });
+}
+
+/** Returns the state of `meta` with all keys. */
+function withoutShards(meta: RecoveryState, groups: GroupStates): readonly [RecoveryState, Merged] {
+  const { machine, lastIndex, raisedLimitMib } = mergedShards(groups);
+  return [
+    { ...meta, machine, lastIndex },
+    { shards: groups.layout.count, keys: machine.kv.size, metaIndex: meta.lastIndex, raisedLimitMib },
+  ];
 }
 
 /** The first node of a restored cluster. Its directory must be empty. */
@@ -84,12 +142,13 @@ export interface Restoration {
   readonly address: string;
 }
 
-/** Creates a cluster from the rows of a backup, with a new node as the only member. */
+/** Creates a cluster from the rows of a backup, those of `meta` and of each shard, with a new node as the only member. */
 export async function restoreIn(
   target: Restoration,
   head: BackupHead,
   rows: readonly Row[],
   nowMs: number,
+  shardRows: readonly (readonly Row[])[] = [],
 ): Promise<Founded> {
   const { dataDir, name, address } = target;
   const { group, index, term, configuration, clusterId, epoch, level = 1 } = head;
@@ -102,7 +161,7 @@ export async function restoreIn(
   }
   const applied = { index, term, configuration, configurationIndex: index };
   // Read the whole backup before anything is written, so that an unusable backup leaves no files.
-  const recoverable = recoveryStateOf({
+  const meta = recoveryStateOf({
     group,
     hardState: { currentTerm: term, votedFor: null },
     applied,
@@ -110,6 +169,8 @@ export async function restoreIn(
     entries: [],
     rows,
   });
+  const [recoverable, merged] =
+    meta.machine.layout.size === 0 ? [meta] : withoutShards(meta, groupsOfBackup(meta, head, shardRows));
   if (await holdsDatabase(dataDir)) {
     throw new UserError("DATA_DIR_FOREIGN", `${dataDir} holds the data of a node already`, {
       next: "Name an empty or a new directory.",
@@ -120,18 +181,26 @@ export async function restoreIn(
     const identity: StoredIdentity = { nodeId: randomUUID(), name, clusterId, incarnation: 0, epoch };
     await storage.load();
     await storage.setFormat(formatOf(levelOf(recoverable.machine)));
-    return await found(
-      dataDir,
-      storage,
-      identity,
-      recoverable,
-      { id: identity.nodeId, name, address },
-      nextEpoch(epoch, nowMs),
-      nowMs,
-    );
+    const self = { id: identity.nodeId, name, address };
+    const done = await found(dataDir, storage, identity, recoverable, self, nextEpoch(epoch, nowMs), nowMs);
+    return { ...done, ...(merged && { merged }) };
   } finally {
     await storage.close();
   }
+}
+
+/** Throws if the backup lacks a shard that its `meta` names. */
+function groupsOfBackup(meta: RecoveryState, head: BackupHead, shardRows: readonly (readonly Row[])[]): GroupStates {
+  const layout = layoutOf(meta.machine);
+  const shards = Array.from({ length: layout.count }, (_, at) => {
+    const [name, named, rows] = [shardName(at + 1), head.shards?.[at], shardRows[at]];
+    if (named !== undefined && rows !== undefined && named.group === meta.machine.shards.get(name)?.group)
+      return { machine: stateFromRows(rows), lastIndex: named.index };
+    throw new UserError("BACKUP_DAMAGED", `the backup cannot be restored: it lacks the keys of ${name}`, {
+      next: "Nothing was changed. Use another backup.",
+    });
+  });
+  return { meta, latest: meta, layout, shards };
 }
 
 /**
@@ -158,9 +227,9 @@ async function found(
 ): Promise<Founded> {
   const { group } = recoverable;
   const foundation = foundCluster(recoverable, self, epoch, nowMs);
-  const { unfinished: _, ...known } = before;
+  const { unfinished: _, formerEpoch: __, ...known } = before;
   const identity: StoredIdentity = { ...known, epoch, incarnation: before.incarnation + 1 };
-  await storage.setIdentity({ ...identity, unfinished: true });
+  await storage.setIdentity({ ...identity, unfinished: true, formerEpoch: epochOfData(before) });
   const trace = openTrace({ dataDir, traceRotateBytes }, identity);
   trace.append(group, foundation.event);
   trace.flush();
@@ -237,25 +306,57 @@ async function withStorage<T>(
   }
 }
 
-async function readRecoveryState(
-  dataDir: string,
-  storage: Storage,
-): Promise<{ identity: StoredIdentity; recoverable: RecoveryState }> {
+interface MemberDirectory extends NodeDirectory {
+  readonly identity: StoredIdentity;
+}
+
+interface OwnDirectory extends MemberDirectory {
+  readonly recoverable: RecoveryState;
+}
+
+async function readDirectory(dataDir: string, storage: Storage): Promise<MemberDirectory> {
   const identity = await storage.identity();
-  const [stored] = await storage.load();
-  if (identity?.clusterId == null || stored === undefined || stored.applied.index + stored.entries.length === 0) {
+  const logs = await storedLogs(storage);
+  if (identity?.clusterId == null || logs.every(({ id }) => id !== shardName(0))) {
     throw new UserError("NOT_INITIALIZED", `the node in ${dataDir} did not belong to a cluster`, {
       next: "There is nothing to recover: found a cluster with `blixard cluster init`.",
     });
   }
-  return { identity, recoverable: recoveryStateOf(stored) };
+  return { dataDir, nodeId: identity.nodeId, identity, logs };
 }
 
-function evidenceOf(
-  dataDir: string,
-  { name, nodeId, clusterId, epoch = 1 }: StoredIdentity,
-  recoverable: RecoveryState,
-): Evidence {
+async function readGroup(storage: Storage, id: string): Promise<RecoveryState> {
+  const { stored, machine } = await loadGroup(storage, id);
+  return recoveryStateOf(present(stored, "a group that has a log is stored"), machine);
+}
+
+async function readRecoveryState(dataDir: string, storage: Storage): Promise<OwnDirectory> {
+  return { ...(await readDirectory(dataDir, storage)), recoverable: await readGroup(storage, shardName(0)) };
+}
+
+const epochOfData = ({ formerEpoch, epoch = 1 }: StoredIdentity): number => formerEpoch ?? epoch;
+
+/** The other directories are only read. Returns null if the cluster has no shards. */
+async function readShards(own: OwnDirectory, storage: Storage, from: readonly string[]): Promise<FoundShards | null> {
+  const { identity, recoverable } = own;
+  const all: NodeDirectory[] = [own];
+  const clusterOf = (of: StoredIdentity): string => `cluster ${of.clusterId ?? ""} in epoch ${epochOfData(of)}`;
+  for (const dataDir of from.filter((other) => other !== own.dataDir)) {
+    const other = await withStorage(dataDir, (opened) => readDirectory(dataDir, opened));
+    if (clusterOf(other.identity) !== clusterOf(identity)) {
+      const message = `${dataDir} belongs to ${clusterOf(other.identity)}, not to ${clusterOf(identity)}`;
+      throw new UserError("DATA_DIR_FOREIGN", message, { next: "Nothing was changed. Leave it out of --shards-from." });
+    }
+    all.push(other);
+  }
+  const read = ({ dataDir }: NodeDirectory, id: string): Promise<RecoveryState> =>
+    dataDir === own.dataDir ? readGroup(storage, id) : withStorage(dataDir, (opened) => readGroup(opened, id));
+  return findShards(recoverable, all, read);
+}
+
+function evidenceOf(own: OwnDirectory): Evidence {
+  const { dataDir, identity, recoverable } = own;
+  const { name, nodeId, clusterId, epoch = 1, unfinished = false } = identity;
   const { group, currentTerm, lastIndex, lastTerm, appliedIndex, doubtful, configurationIndex, members, machine } =
     recoverable;
   const rest = {
@@ -268,6 +369,9 @@ function evidenceOf(
     configurationIndex,
     members,
     digest: digest(machine),
+    groups: groupEvidence(machine, own),
+    isSharded: machine.layout.size > 0,
+    isUnfinished: unfinished,
   };
   return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, ...rest };
 }

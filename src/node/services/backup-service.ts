@@ -1,77 +1,79 @@
-/** Backup: all applied rows of the group, read in one transaction (row O7). */
+/** Backup: all applied rows of all groups, each read in one transaction (row O7). */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { levelOf } from "../../machine/model/level.ts";
-import type { Storage } from "../../storage/storage.ts";
+import { shardOf, type Layout } from "../../machine/model/shard-layout.ts";
 import type { BackupChunk, BackupRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { Loop } from "../../shell/loop.ts";
-import { openRows } from "../host/rows-on-disk.ts";
-import { readAs } from "./service-parts.ts";
+import { readAs, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
-import { build } from "../host/concrete.ts";
-import type { BackupHead } from "./backup-head.ts";
+import { build, monotonicClock } from "../host/concrete.ts";
+import type { BackupHead, BackupRow } from "./backup-head.ts";
+import { openSnapshots, unreadable } from "./backup-snapshots.ts";
+import type { GroupSnapshot, SnapshotParts, Snapshots } from "./backup-snapshots.ts";
 
-/** Time for the rows of a large state to reach the disk. The deadline of the client ends the wait earlier. */
-const rowsMs = 600_000;
+export interface BackupParts extends ServiceParts, SnapshotParts {}
 
-export interface BackupParts extends ServiceParts {
-  readonly storage: Storage;
-  readonly loop: Pick<Loop, "writeRowsNow">;
-}
-
-const pageBytes = 64 * 1024;
+/** A shard that cannot be read is named after this time, or shortly before the deadline of the client. */
+const shardsWithinMs = 30_000;
 
 /**
  * Streams a backup that includes everything applied when the request arrived. Rows reach the disk later, so this waits
- * until they are there.
+ * until they are there. All formats have one head and then pages of rows, so older clients write complete files, too.
  */
 export async function* backUp(
   parts: BackupParts,
   { read }: BackupRequest,
   context: CallContext,
 ): AsyncIterable<Init<BackupChunk>> {
-  await readAs(parts, read, context);
-  const { replica, storage, loop } = parts;
-  const { group } = replica.raft;
-  const reader = await openRows(
-    { storage, writeRowsNow: () => loop.writeRowsNow(group) },
-    group,
-    replica.appliedIndex,
-    rowsMs,
-    context.signal,
-  );
+  const deadline = monotonicClock() + Math.min(shardsWithinMs, 0.8 * timeoutOf(context));
+  const { stale } = await readAs(parts, read, context);
+  const snapshots = await openSnapshots(parts, { isConsistent: stale !== true, deadline, signal: context.signal });
   try {
-    const { index, term, configuration } = reader.applied;
-    // The rows may be older than the state but never newer. So the level in the header is at least that of the rows,
-    // and programs that do not support them refuse the backup.
-    const level = levelOf(replica.machine);
-    const head: BackupHead = {
-      format: level === 1 ? 1 : 2,
-      level,
-      version: build.version,
-      clusterId: parts.clusterId(),
-      epoch: parts.epoch(),
-      group,
-      node: replica.raft.self,
-      index,
-      term,
-      configuration,
-      timeMs: Date.now(),
-    };
-    yield { head: Buffer.from(JSON.stringify(head)) };
-    for (;;) {
-      const rows = await reader.next(pageBytes);
-      yield {
-        rows: Buffer.from(JSON.stringify(rows.map(({ table, key, value }) => [table, key, value]))),
-        last: rows.length === 0,
-      };
-      if (rows.length === 0) return;
-      // The reader holds megabytes of rows, and returns them without a turn of the event loop.
-      await nextTurn();
-    }
+    yield { head: Buffer.from(JSON.stringify(headOf(parts, snapshots))) };
+    for (const [shard, snapshot] of snapshots.groups.entries()) yield* pagesOf(snapshot, shard, snapshots.layout);
+    yield { rows: Buffer.from("[]"), last: true };
   } finally {
-    await reader.close();
+    await Promise.all(snapshots.groups.map((snapshot) => snapshot.close()));
+  }
+}
+
+function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snapshots): BackupHead {
+  const { replica } = parts;
+  const { index, term, configuration } = meta.applied;
+  // The rows may be older than the state but never newer. So the level in the header is at least that of the rows,
+  // and programs that do not support them refuse the backup.
+  const level = levelOf(replica.machine);
+  const shards = others.map(({ group, applied }) => ({ group, index: applied.index, term: applied.term }));
+  return {
+    format: layout !== null ? 3 : level === 1 ? 1 : 2,
+    level,
+    version: build.version,
+    clusterId: parts.clusterId(),
+    epoch: parts.epoch(),
+    group: meta.group,
+    node: replica.raft.self,
+    index,
+    term,
+    configuration,
+    timeMs: Date.now(),
+    ...(layout !== null && { shards }),
+  };
+}
+
+/** Leaves out the keys that the group has given away and not deleted yet. */
+async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout | null) {
+  for (;;) {
+    const read = await snapshot.next().catch((error: unknown) => {
+      throw shard === 0 ? error : unreadable(shard, error);
+    });
+    if (read.length === 0) return;
+    const rows = read
+      .filter(({ table, key }) => layout === null || table !== "kv" || shardOf(key, layout) === shard)
+      .map(({ table, key, value }): BackupRow => (shard === 0 ? [table, key, value] : [table, key, value, shard]));
+    if (rows.length > 0) yield { rows: Buffer.from(JSON.stringify(rows)), last: false };
+    // The reader holds megabytes of rows, and returns them without a turn of the event loop.
+    await nextTurn();
   }
 }

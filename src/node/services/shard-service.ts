@@ -10,6 +10,7 @@ import type { Sharding } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { recoveryOf } from "../shards/shard-recovery.ts";
+import { recordAccess } from "./access-record.ts";
 import { hashedEnvelope, requireLevel, timeoutOf, type ServiceParts } from "./service-parts.ts";
 
 export type ShardHandlers = Pick<ServiceHandlers["cluster"], "setShards" | "recoverShard">;
@@ -36,7 +37,11 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
       const record = shardNamed(replica.machine, asked.group);
       const survivors = await shards.survivors(record, Math.min(survivorsWithinMs, timeoutOf(context) / 2));
       const command = recoveryOf(record, survivors, replica.raft.self, asked.empty);
-      if (!asked.dryRun) await requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      if (!asked.dryRun) {
+        const envelope = hashedEnvelope(parts, asked, command, context);
+        await recordAccess(parts, context, "cluster-recover", asked.group);
+        await requests.execute(envelope, timeoutOf(context));
+      }
       return { founderId: command.founder, survivors: survivors.map((one) => ({ ...one, nodeId: one.node })) };
     },
   };

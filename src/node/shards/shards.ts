@@ -5,8 +5,8 @@ import { UserError } from "../../errors.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../machine/model/shard-record.ts";
-import { listShards } from "../../machine/state/shards.ts";
+import type { ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
+import { listShards, shareOf } from "../../machine/state/shards.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
@@ -23,7 +23,13 @@ import { ShardPlanning } from "./shard-planning.ts";
 import { remainsOf, survivorsOf, type Remains, type Survivor } from "./shard-recovery.ts";
 
 /** What a daemon asks another one about a shard. */
-export type ShardQuestion = TreeCall | { readonly remains: true };
+export type ShardQuestion = TreeCall | { readonly remains: true } | { readonly progress: "consistent" | "stale" };
+
+/** How far one member has applied a shard. */
+export interface ShardProgress {
+  readonly index: number;
+  readonly share: ShareRecord;
+}
 
 export interface ShardsParts extends Omit<FounderParts, "calls" | "founded"> {
   readonly clock: Clock;
@@ -105,7 +111,23 @@ export class Shards {
   /** Answers another daemon. */
   answer(group: GroupId, question: ShardQuestion, timeoutMs: number): Promise<unknown> {
     if ("remains" in question) return remainsOf(this.groups, this.#parts.storage, group);
+    if ("progress" in question) return this.#progress(group, question.progress === "consistent", timeoutMs);
     return this.keys.calls.answer(group, question, timeoutMs);
+  }
+
+  async #progress(id: GroupId, isConsistent: boolean, timeoutMs: number): Promise<ShardProgress> {
+    const group = this.groups.get(id);
+    if (isConsistent) await group?.requests.linearize(0.9 * timeoutMs);
+    const share = group && shareOf(group.replica.machine);
+    if (group !== undefined && share !== undefined) return { index: group.replica.appliedIndex, share };
+    throw new UserError("UNREACHABLE", `node ${this.#parts.self} does not have it`, { group: groupName(id) });
+  }
+
+  /** With `isConsistent`, the member first applies all that is committed. */
+  progressAt(member: NodeId, group: GroupId, isConsistent: boolean, timeoutMs: number): Promise<ShardProgress> {
+    const { self, ask } = this.#parts;
+    if (member === self) return this.#progress(group, isConsistent, timeoutMs);
+    return ask(member, group, { progress: isConsistent ? "consistent" : "stale" }, timeoutMs) as Promise<ShardProgress>;
   }
 
   /** Returns the members that have something of the shard, the best first. */
