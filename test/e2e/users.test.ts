@@ -170,3 +170,23 @@ test.skipIf(reason !== null)(
     );
   },
 );
+
+test.skipIf(reason !== null)(
+  "a restored node listens outside of loopback at once, and another machine joins it",
+  async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    const cluster = await run.cluster(0);
+    const made = [];
+    for (const [at, space] of spaces.entries()) {
+      const node = await cluster.make(`r${at + 1}`, undefined, `${addresses[at]}:7100`);
+      node.launchOptions = { under: on(space), isolated: true };
+      made.push(node);
+    }
+    const [r1, r2] = made as [TestNode, TestNode];
+    const target = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
+    succeeded(await run.cli(["cluster", "restore", "all.backup", ...target]));
+    await Promise.all([r1.start(), r2.start()]);
+    await cluster.join(r2, r1);
+    expect(await r2.json(["kv", "get", "/a", "--consistent"])).toMatchObject({ value: "1" });
+  },
+);

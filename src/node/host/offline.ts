@@ -3,10 +3,11 @@
 import { randomUUID } from "node:crypto";
 import { present } from "../../assert.ts";
 import { UserError } from "../../errors.ts";
+import { isLoopback } from "../../loopback-address.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
 import { listWorkers } from "../../machine/state/query.ts";
-import { lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
+import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import { layoutOf } from "../../machine/state/shards.ts";
@@ -14,8 +15,9 @@ import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
 import { foundCluster, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
+import { parseAddress } from "../../transport/address.ts";
 import type { BackupHead } from "../services/backup-head.ts";
-import { formatOf, holdsDatabase, openStorageIn, openTrace } from "./concrete.ts";
+import { formatOf, holdsDatabase, openKeys, openStorageIn, openTrace } from "./concrete.ts";
 import { loadGroup } from "./load-group.ts";
 import { findShards, groupEvidence, requireShards, storedLogs } from "./offline-shards.ts";
 import type { FoundShards, GroupEvidence, NodeDirectory, ShardLosses, ShardSource } from "./offline-shards.ts";
@@ -181,12 +183,22 @@ export async function restoreIn(
     const identity: StoredIdentity = { nodeId: randomUUID(), name, clusterId, incarnation: 0, epoch };
     await storage.load();
     await storage.setFormat(formatOf(levelOf(recoverable.machine)));
+    if (needsKeys(recoverable, address)) await (await openKeys(dataDir, identity.nodeId)).requireFounderKeys();
     const self = { id: identity.nodeId, name, address };
     const done = await found(dataDir, storage, identity, recoverable, self, nextEpoch(epoch, nowMs), nowMs);
     return { ...done, ...(merged && { merged }) };
   } finally {
     await storage.close();
   }
+}
+
+/**
+ * A node without keys opens no port for other machines. With the keys of a founder, it creates a certificate authority
+ * when it starts. A cluster without one stays so while it is on loopback.
+ */
+function needsKeys({ machine }: RecoveryState, address: string): boolean {
+  if (levelOf(machine) < credentialLevel) return false;
+  return machine.authorities.size > 0 || !isLoopback(parseAddress(address).host);
 }
 
 /** Throws if the backup lacks a shard that its `meta` names. */
