@@ -411,7 +411,7 @@ GoesOnUnknown(e) ==
 RecoveryGap == 1000000000
 
 OriginAfter(line) ==
-    IF line.event \notin {"Recover", "Resume"} \/ "shard" \notin DOMAIN line \/ committedLog # <<>> THEN origin
+    IF "shard" \notin DOMAIN line \/ line.event \notin {"Recover", "Resume"} \/ committedLog # <<>> THEN origin
     ELSE [isShard |-> TRUE,
           skipped |-> IF line.event = "Recover" THEN Max(line.lastLogIndex - 2, 0)
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
@@ -429,8 +429,10 @@ Renumbered(line, skipped) ==
               [] OTHER                                   -> line[field]]
 
 Step(line) ==
-  \E e \in {IF OriginAfter(line).skipped = 0 THEN line ELSE Renumbered(line, OriginAfter(line).skipped)} :
-    /\ origin' = OriginAfter(line)
+  LET after == OriginAfter(line)
+      e     == IF after.skipped = 0 THEN line ELSE Renumbered(line, after.skipped)
+  IN
+    /\ origin' = after
     /\ HeardAsTold(e) /\ TrimmedAsTold(e)
     /\ IF role[e.node] = Unknown /\ e.event \notin {"Resume", "Recover"}
        THEN UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>

@@ -50,7 +50,7 @@ interface CheckParts {
   readonly late: LateLines;
   readonly cut: CutTraces;
   readonly shards: ShardCheck;
-  readonly hasLost: boolean;
+  readonly lost: ReadonlySet<string>;
 }
 
 type Rejection = RejectedVerdict | UndecidedVerdict;
@@ -91,7 +91,7 @@ export async function checkRun(
       late: new LateLines(continuation?.nodes),
       cut,
       shards,
-      hasLost: named.size > 0,
+      lost: named,
     });
     if (ofShards !== undefined) return ofShards;
     if (rejection !== undefined) {
@@ -110,7 +110,7 @@ export async function checkRun(
     // Copies of different age, and files that grow, may lack the cause of a step. The next check has it.
     const isComplete = continuation === undefined ? run.isPartial !== true : shards.oldest === waited;
     const isDue = isComplete && rejection === undefined && examination.steps > 0;
-    const verdict = isDue ? await shards.settle(named.size > 0) : undefined;
+    const verdict = isDue ? await shards.settle(named) : undefined;
     if (verdict !== undefined) return verdict;
     shards.warnOfRest();
     const removed = cut.fault(finish());
@@ -202,7 +202,7 @@ async function checkLines(
       if (shards.needsLoad(placed.line)) await shards.load();
       shards.add(placed);
       // No cause comes so much later than its effect.
-      const verdict = shards.isFull ? await shards.settle(common.hasLost) : undefined;
+      const verdict = shards.isFull ? await shards.settle(common.lost) : undefined;
       if (verdict !== undefined) return { ofShards: verdict, finish };
     }
   } finally {

@@ -19,6 +19,7 @@ import { verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
+import { type KnownMembers, mayHaveLostCause, membersAfter } from "./lost-witnesses.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { RejectedVerdict, UndecidedVerdict } from "./verdict.ts";
 import { FirstLines } from "./first-lines.ts";
@@ -29,8 +30,6 @@ export const shardsModule = "ShardsTrace";
 /** Maximum number of steps that wait. */
 const mostWaiting = 20_000;
 const contextSteps = 10;
-/** Steps whose cause may have been known to one node only. */
-const answeredEvents = new Set(["OpenShard", "CommitBatch", "EndBatch", "DropKeys"]);
 
 /** Returns the index of the entry if the line is a step of shards. */
 function stepIndex(line: TraceLine): number | undefined {
@@ -52,6 +51,7 @@ export class ShardCheck {
   /** The epoch whose shards are checked; 0 before the first step. */
   #epoch: number;
   #ended: string | undefined;
+  #members: KnownMembers | undefined;
   /** The steps that wait, in the order of their arrival. */
   #waiting: PlacedLine[];
   /** The first of them of each group. */
@@ -68,6 +68,7 @@ export class ShardCheck {
     this.#isWanted = module === "BlixardTrace" && group === undefined && (share?.part ?? 0) === 0;
     this.#first = new FirstLines(from?.progress);
     this.#epoch = from?.epoch ?? 0;
+    this.#members = from?.members;
     this.#waiting = [...(from?.waiting ?? [])];
     for (const placed of this.#waiting.toReversed()) this.#heads.set(placed.line.group, placed);
     if (from?.ended !== undefined && this.#isWanted) this.#end(from.ended);
@@ -113,6 +114,7 @@ export class ShardCheck {
     const index = stepIndex(line);
     if (index !== undefined && epochOf(line.group) > this.#epoch) this.#begin(placed, index);
     if (this.#ended !== undefined || epochOf(line.group) !== this.#epoch) return;
+    this.#members = membersAfter(this.#members, line);
     if (index === undefined) return this.#first.note(line);
     if (!this.#first.isFirst(line, index)) return;
     const isBehind = this.#heads.has(line.group);
@@ -125,12 +127,12 @@ export class ShardCheck {
    * Returns the verdict on the step that has waited longest. Call it when all lines that were written before that step
    * have been added. If lines that could explain the step are lost, the check of shards ends with a warning instead.
    */
-  async settle(hasLostNodes: boolean): Promise<RejectedVerdict | UndecidedVerdict | undefined> {
+  async settle(lost: ReadonlySet<string>): Promise<RejectedVerdict | UndecidedVerdict | undefined> {
     const { oldest: placed } = this;
     if (placed === undefined) return undefined;
     if (this.#specification === undefined) await this.load();
     const heads = [...this.#heads.values()];
-    if (this.#first.hasGap || (hasLostNodes && heads.some(({ line }) => answeredEvents.has(line.event))))
+    if (this.#first.hasGap || heads.some(({ line }) => mayHaveLostCause(line, lost, this.#members)))
       return void this.giveUp();
     const value = fromJson(stepOf(placed.line));
     const objection = this.#checker?.check(value);
@@ -164,6 +166,7 @@ export class ShardCheck {
       ...{ epoch: this.#epoch, progress: this.#first.state(), waiting: [...this.#waiting] },
       ...(values && { values: Object.fromEntries(values) }),
       ...(this.#ended !== undefined && { ended: this.#ended }),
+      ...(this.#members && { members: this.#members }),
       records: writer.records,
     };
   }
@@ -181,6 +184,7 @@ export class ShardCheck {
     this.#first.beginAt(line, index);
     [this.#epoch, this.#ended, this.#waiting, this.#recent] = [epochOf(line.group), undefined, [], []];
     this.#heads.clear();
+    this.#members = undefined;
     this.#checker = this.#checkerFrom();
     const isBeginning = line.event === "ClaimShard" && line.shard === 1;
     const mayLackLines = cut.length + (this.#options.lost?.length ?? 0) > 0 || this.#epoch > 1;

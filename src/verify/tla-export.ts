@@ -135,7 +135,7 @@ async function exportGroups(
     shards.add(placed);
   }
   // A step that `verify` rejects comes last, so that TLC rejects it, too.
-  const refused = lastClock === Infinity ? (await shards.settle(false))?.event : undefined;
+  const refused = lastClock === Infinity ? (await shards.settle(new Set()))?.event : undefined;
   if (refused !== undefined) addStep({ ...refused, group: withoutEpoch(refused.group) }, epochOf(refused.group));
   else shards.warnOfRest();
   for (const text of examination.warnings) warn(text);

@@ -14,7 +14,7 @@ import { eventually } from "../e2e/eventually.ts";
 import { newId } from "../e2e/every-call.ts";
 import { setShards, settledShards, shardsOf, votersOf } from "../e2e/sharded-cluster.ts";
 import { damage } from "./make-samples.ts";
-import { append, type Files, type Line, renumber, root } from "./sample-files.ts";
+import { append, type Files, type Line, type NewLine, renumber, root } from "./sample-files.ts";
 
 const sample = join(root, "accepted", "shards");
 
@@ -114,7 +114,7 @@ function remove(files: Files, gone: readonly Line[]): void {
 }
 
 /** Inserts a line before another one of the same node. All clocks are doubled to make room. */
-function insertBefore(files: Files, next: Line, fields: object): void {
+function insertBefore(files: Files, next: Line, fields: NewLine): void {
   for (const line of all(files)) line.clock *= 2;
   const lines = [...files.values()].find((one) => one.includes(next))!;
   const { group, node, incarnation, clock } = next;
@@ -123,7 +123,7 @@ function insertBefore(files: Files, next: Line, fields: object): void {
 }
 
 /** Makes the entry of `meta` before this claim, which plans the shard, another step. */
-function inPlaceOfPlan(files: Files, claim: Line, fields: object): number {
+function inPlaceOfPlan(files: Files, claim: Line, fields: NewLine): number {
   const index = Number(claim["index"]) - 1;
   const [applied] = step(files, "Apply", "meta", (line) => Number(line["index"]) >= index);
   insertBefore(files, applied, { index, ...fields });

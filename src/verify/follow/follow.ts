@@ -201,14 +201,13 @@ class Follower {
 
   /** Returns the verdict on a step of shards that still waits when all lines before it are checked. */
   async #settleShards(): Promise<Verdict | undefined> {
-    const { shards, lost } = this.#checker;
+    const { shards, lostIds } = this.#checker;
     const { oldest: placed } = shards;
     if (placed === undefined) return undefined;
     if (this.#shardWait?.placed !== placed) this.#shardWait = { placed, sinceMs: performance.now() };
     const wait = this.#shardWait;
     if (!this.#hasSilent && this.#readAllMs > wait.sinceMs + this.#patienceMs) wait.readMs ??= this.#readAllMs;
-    if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs)
-      return shards.settle(lost.length + (this.#options.continuation?.lost.length ?? 0) > 0);
+    if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs) return shards.settle(lostIds);
     if (shards.isFull) shards.giveUp();
     return undefined;
   }

@@ -71,6 +71,10 @@ export class StreamChecker {
     return [...(this.#options.lost ?? []), ...this.#foundLost];
   }
 
+  get lostIds(): ReadonlySet<string> {
+    return this.#lost;
+  }
+
   isLost(node: string): boolean {
     return this.#lost.has(node);
   }

@@ -182,6 +182,25 @@ test.each(["n1", "n2", "n3"])("if the trace of %s is lost, nobody is accused", a
   expect(isWarned).toBe(verdict.shardSteps !== shardSteps);
 });
 
+test("a lost node excuses a missing lock only if it was a member when the batch began", async () => {
+  const files = load(rejected("batch-committed-without-a-lock"));
+  const [member, former] = [lines[0]!.node, "00000000-0000-4000-8000-000000000000"];
+  const claim = merged(files).find((line) => line.event === "ClaimShard" && line["shard"] === 2)!;
+  // A line names the members of `meta` before the batch.
+  const resumed = merged(files).findLast((line) => line.event === "Resume" && line["group"] === "meta")!;
+  const configuration = { index: claim["index"], voters: [...new Set(lines.map(({ node }) => node))], learners: [] };
+  const told = [...merged(files), { ...resumed, commitIndex: claim["index"], configuration }];
+  const settle = async (lost: string) => {
+    const examination = new Examination();
+    const check = new ShardCheck({ specDirectory }, examination);
+    await check.load();
+    for (const line of told) check.add({ line: line as unknown as TraceLine, file: "", number: 0 });
+    return [(await check.settle(new Set([lost])))?.event?.event, examination.warnings];
+  };
+  expect(await settle(member)).toEqual([undefined, [expect.stringContaining("not their steps together")]]);
+  expect(await settle(former)).toEqual(["CommitBatch", []]);
+});
+
 test("a node that has removed lines holds no checkpoint back, although it is not in every shard", async () => {
   cpSync(sample, run, { recursive: true });
   for (const name of ["n1", "n2", "n3"])
