@@ -33,6 +33,8 @@ export interface ReadableTable<R> {
   has(key: string): boolean;
   /** Returns all keys in order. */
   keys(): readonly string[];
+  /** Returns the least key. It is faster than `keys` in a table that changes often. */
+  firstKey(): string | undefined;
 }
 
 /**
@@ -162,6 +164,13 @@ export class Table<R> implements ReadableTable<R> {
   keys(): readonly string[] {
     if (this.#packed !== null) return inOrder([...this.#packed.keys(), ...this.rows.keys()]);
     return (this.#keys ??= inOrder(this.rows.keys()));
+  }
+
+  firstKey(): string | undefined {
+    if (this.#packed !== null || this.#keys !== undefined) return this.keys()[0];
+    let first: string | undefined;
+    for (const key of this.rows.keys()) if (first === undefined || key < first) first = key;
+    return first;
   }
 
   set(key: string, record: R): RowChange {
