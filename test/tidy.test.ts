@@ -85,7 +85,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   worker: ["", "lease", "duties", "vms"],
   node: ["host", "metrics", "requests", "worker", "leases", "membership", "shards", "services", ""],
   cli: ["flags", "terminal", "session", "views", "work", "demo"],
-  sim: ["world", "disk", "node", "upgrade", "faults", "clients", "", "planted"],
+  sim: ["world", "disk", "node", "upgrade", "faults", "clients", "shards", "", "planted"],
   storage: ["disk", "log", "rows", ""],
   tla: ["values", "parse", "compile", "builtins", "search", ""],
   verify: ["history", "objects", "report", "", "follow", "model"],

@@ -1,5 +1,6 @@
 /** Reports of `simulate`. */
 
+import { addedShardStats, batchesIn, type ShardStats } from "../sim/shards/shard-world.ts";
 import type { CheckedRun } from "./simulated-run.ts";
 import { failureOf, findingsText } from "./simulated-run.ts";
 
@@ -34,6 +35,8 @@ export interface RunsSummary {
   readonly diskCopies: number;
   readonly problems: readonly string[];
   readonly traceHashes: readonly string[];
+  /** Only for clusters with shards. */
+  readonly shards?: ShardStats;
 }
 
 /** Adds up the results of runs, so that the runs need not be kept. */
@@ -57,6 +60,7 @@ export class RunsCount {
   readonly #failedSeeds: number[] = [];
   readonly #problems: string[] = [];
   readonly #traceHashes: string[] = [];
+  #shards: ShardStats | undefined;
   #runs = 0;
   #simulatedInMs = 0;
   #verifiedInMs = 0;
@@ -82,6 +86,7 @@ export class RunsCount {
     sums.diskCopies += stats.diskCopies;
     for (const [kind, count] of Object.entries(stats.byKind))
       this.#byKind.set(kind, (this.#byKind.get(kind) ?? 0) + count);
+    if (run.result.shards !== undefined) this.#shards = addedShardStats(run.result.shards, this.#shards);
     this.#traceHashes.push(traceHash);
     const failure = failureOf(run);
     if (failure === undefined) return;
@@ -100,6 +105,7 @@ export class RunsCount {
       faultsByKind: Object.fromEntries([...this.#byKind].sort((a, b) => b[1] - a[1])),
       problems: this.#problems,
       traceHashes: this.#traceHashes,
+      ...(this.#shards === undefined ? {} : { shards: this.#shards }),
     };
   }
 }
@@ -151,5 +157,15 @@ export function summaryText(summary: RunsSummary): string {
     `${round(summary.faults)} faults${kinds.length === 0 ? "" : `: ${kinds.join(", ")}`}`,
     `${round(summary.diskCopies + summary.crashes)} moves and deaths: ${round(summary.diskCopies)} moves of disks, ${round(summary.crashes - summary.powerCuts)} deaths of daemons, ${round(summary.powerCuts)} power cuts`,
     `messages: ${round(summary.messagesDropped)} lost, ${round(summary.messagesDuplicated)} twice, ${round(summary.messagesLate)} late`,
+    ...(summary.shards === undefined ? [] : [shardsText(summary.shards)]),
+  ].join("\n");
+}
+
+export function shardsText(stats: ShardStats): string {
+  const count = (name: keyof ShardStats): string => stats[name].toLocaleString("en-US");
+  return [
+    `${batchesIn(stats).toLocaleString("en-US")} batches over several shards: ${count("committed")} committed, ${count("refused")} refused, ${count("late")} aborted without a vote, ${count("answered")} answered before`,
+    `${count("writes")} writes in one group, ${count("reads")} reads, ${count("repeats")} requests repeated after their reply, ${count("lateCommands")} late commands`,
+    `${count("splits")} new shards, ${count("refoundings")} foundings given up, ${count("moves")} moves of members, ${count("recoveries")} recoveries with ${count("replayed")} outcomes sent again, ${count("metaLeaders")} leaders of meta`,
   ].join("\n");
 }

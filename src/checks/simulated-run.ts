@@ -4,6 +4,7 @@ import type { SimulationOptions, SimulationResult } from "../sim/simulation.ts";
 import { runWithoutLines, streamLines } from "../sim/line-stream.ts";
 import type { StorageMode } from "../sim/scenario.ts";
 import { simulate } from "../sim/simulate.ts";
+import { simulateShards, type ShardOptions } from "../sim/simulate-shards.ts";
 import { simulateWithSql } from "../sim/sql-disks.ts";
 import { verifyLines } from "../verify/check.ts";
 import { checkLinearizability } from "../verify/history/linearizability.ts";
@@ -56,6 +57,16 @@ export async function checkedRun(options: SimulationOptions, check: CheckOptions
     : { result, verdict: await verifyResult(result, check) };
   const history = checkLinearizability(historyOf(result.requests));
   return { ...checked, history, simulatedInMs: simulated - began, verifiedInMs: performance.now() - simulated };
+}
+
+/** Runs a cluster with shards. The simulation checks what the clients see, because recoveries may lose writes. */
+export async function checkedShardRun(options: ShardOptions, check: CheckOptions): Promise<CheckedRun> {
+  const began = performance.now();
+  const result = simulateShards({ ...options, hasTraces: check.verifies !== false });
+  const simulated = performance.now();
+  const verdict = await verifyResult(result, check);
+  const history = checkLinearizability(historyOf(result.requests));
+  return { result, verdict, history, simulatedInMs: simulated - began, verifiedInMs: performance.now() - simulated };
 }
 
 async function verifyResult(

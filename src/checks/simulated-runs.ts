@@ -13,12 +13,13 @@ import type { PlantedBug } from "../sim/planted/planted-bug.ts";
 import { plantedBug } from "../sim/planted/planted-bugs.ts";
 import { parseScenario } from "../sim/scenario.ts";
 import type { Scenario, StorageMode } from "../sim/scenario.ts";
+import { shardFaultKinds } from "../sim/shards/shard-faults.ts";
 import type { SimulationOptions } from "../sim/simulation.ts";
 import { writeTraces } from "../sim/write-traces.ts";
 import { readTextFileSync } from "../text-file.ts";
 import { checkedScenario, smallestScenario, writeScenario } from "./simulated-failure.ts";
 import { RunsCount, runText, summaryText } from "./simulated-report.ts";
-import { checkedRun, failureOf } from "./simulated-run.ts";
+import { checkedRun, checkedShardRun, failureOf } from "./simulated-run.ts";
 import type { CheckedRun } from "./simulated-run.ts";
 
 export interface SimulatedRuns {
@@ -30,6 +31,7 @@ export interface SimulatedRuns {
   readonly clients: number;
   readonly thinkMs: number;
   readonly storage: StorageMode;
+  readonly shards?: boolean | undefined;
   readonly faults?: string | undefined;
   readonly planted?: string | undefined;
   readonly scenario?: string | undefined;
@@ -52,7 +54,10 @@ export async function runSimulations(options: SimulatedRuns): Promise<number> {
     if (how !== undefined && options.shrinkSeconds > 0) written = await writeFailure(how, run, options);
     return false;
   };
-  if (options.scenario === undefined) {
+  if (options.shards === true) {
+    checkShardOptions(options);
+    for (const how of plannedRuns(options)) if (!(await report(await checkedShardRun(how, options), undefined))) break;
+  } else if (options.scenario === undefined) {
     for (const how of plannedRuns(options)) if (!(await report(await checkedRun(how, options), how))) break;
   } else {
     await report(await playFile(options.scenario, options), undefined);
@@ -62,6 +67,18 @@ export async function runSimulations(options: SimulatedRuns): Promise<number> {
     await writeLine(JSON.stringify({ ...summary, ...(written === undefined ? {} : { scenario: written }) }, null, 2));
   else await writeLine(summaryText(summary));
   return summary.failedSeeds.length === 0 ? exitStatus.ok : exitStatus.verificationFailed;
+}
+
+/** The trace of a run with shards stays in memory, and has some thousand lines for each second. */
+const mostShardSeconds = 120;
+
+function checkShardOptions({ storage, nodes, seconds }: SimulatedRuns): void {
+  const refuse = (what: string, next: string): never => {
+    throw new UserError("INVALID_ARGUMENT", `a simulation with --shards ${what}`, { next });
+  };
+  if (storage !== "memory") refuse("keeps its disks in memory", "Leave out --storage.");
+  if (nodes < 3) refuse("needs at least 3 nodes", "Give --nodes 3 or more.");
+  if (seconds > mostShardSeconds) refuse(`lasts at most ${mostShardSeconds} seconds`, "Give --seeds for more runs.");
 }
 
 function* plannedRuns({
@@ -74,8 +91,9 @@ function* plannedRuns({
   thinkMs,
   planted,
   faults,
+  shards,
 }: SimulatedRuns): Generator<SimulationOptions> {
-  const kinds = faultsNamed(faults);
+  const kinds = faultsNamed(faults, shards === true ? shardFaultKinds : faultKinds);
   for (let at = 0; at < seeds; at += 1) {
     // A planted bug has state, so each run needs a new one.
     yield { seed: seed + at, nodes, seconds, pace, clients, thinkMs, faults: kinds, planted: bugNamed(planted) };
@@ -91,14 +109,14 @@ function playFile(path: string, { planted, specDirectory }: SimulatedRuns): Prom
   return checkedScenario(scenario, bugNamed(planted ?? scenario.planted), specDirectory);
 }
 
-function faultsNamed(text: string | undefined): "swarm" | readonly FaultKind[] {
+function faultsNamed(text: string | undefined, kinds: readonly FaultKind[]): "swarm" | readonly FaultKind[] {
   if (text === undefined) return "swarm";
   if (text === "none") return [];
   return text.split(",").map((word) => {
-    const kind = faultKinds.find((known) => known === word);
+    const kind = kinds.find((known) => known === word);
     if (kind === undefined)
       throw new UserError("INVALID_ARGUMENT", `there is no fault ${word}`, {
-        next: `Known are ${faultKinds.join(", ")}.`,
+        next: `Known are ${kinds.join(", ")}.`,
       });
     return kind;
   });

@@ -12,13 +12,18 @@ export default class Simulate extends LocalCommand {
     "<%= config.bin %> simulate --seed 7 --nodes 5 --seconds 60",
     "<%= config.bin %> simulate --seed 7 --nodes 5 --hours 24 --faults crash,partition,bit-flip",
     "<%= config.bin %> simulate --seeds 20 --seconds 20 --storage sqlite",
+    "<%= config.bin %> simulate --shards --seconds 5",
     "<%= config.bin %> simulate --scenario test/simulation/scenarios/figure-8.json --out ./traces",
   ];
   static override flags = {
     seed: Flags.integer({ description: "Seed of the first run.", default: 1, min: 0 }),
     seeds: Flags.integer({ description: "Number of runs, each with the next seed.", default: 1, min: 1 }),
     nodes: Flags.integer({ description: "Number of nodes.", default: 5, min: 1, max: 15 }),
-    seconds: Flags.integer({ description: "Virtual seconds with faults. [default: 30]", min: 1, exclusive: ["hours"] }),
+    seconds: Flags.integer({
+      description: "Virtual seconds with faults. [default: 30; with --shards 10]",
+      min: 1,
+      exclusive: ["hours"],
+    }),
     hours: Flags.integer({ description: "Virtual hours with faults.", min: 1 }),
     faults: Flags.string({
       description: "Kinds of faults, or `none`. [default: a mix that the seed gives]",
@@ -28,9 +33,14 @@ export default class Simulate extends LocalCommand {
       description: "Factor for the time between faults. [default: 1; with --hours 10]",
       min: 1,
     }),
-    clients: Flags.integer({ description: "Number of clients.", default: 3, min: 0, max: 100 }),
+    shards: Flags.boolean({
+      description: "Instead of VMs, simulate keys that move into up to 16 shards, and batches over several of them.",
+      exclusive: ["hours", "planted", "scenario"],
+    }),
+    clients: Flags.integer({ description: "Number of clients. [default: 3; with --shards 32]", min: 0, max: 100 }),
     think: Flags.integer({
-      description: "Mean milliseconds between two requests of a client. [default: 120; with --hours 5000]",
+      description:
+        "Mean milliseconds between two requests of a client. [default: 120; with --hours 5000; with --shards 20]",
       min: 1,
     }),
     storage: Flags.option({
@@ -64,9 +74,10 @@ export default class Simulate extends LocalCommand {
     const { runSimulations } = await import("../checks/simulated-runs.ts");
     return runSimulations({
       ...rest,
-      seconds: hours === undefined ? (flags.seconds ?? 30) : hours * 3_600,
+      seconds: hours === undefined ? (flags.seconds ?? (flags.shards ? 10 : 30)) : hours * 3_600,
       pace: flags.pace ?? (hours === undefined ? 1 : 10),
-      thinkMs: flags.think ?? (hours === undefined ? 120 : 5_000),
+      thinkMs: flags.think ?? (flags.shards ? 20 : hours === undefined ? 120 : 5_000),
+      clients: flags.clients ?? (flags.shards ? 32 : 3),
       shrinkSeconds,
       specDirectory: spec ?? join(this.config.root, "spec"),
     });

@@ -9,6 +9,7 @@ import type { ScheduledFault } from "./faults/faults.ts";
 import type { ClientRequest } from "./clients/history.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
 import type { PlantedBug } from "./planted/planted-bug.ts";
+import type { ShardStats } from "./shards/shard-world.ts";
 import type { SimulationParts } from "./simulation-parts.ts";
 import type { WorldStats } from "./world/world.ts";
 
@@ -95,4 +96,6 @@ export interface SimulationResult {
   /** Everything that must not have happened. Empty if the run was correct. */
   readonly problems: readonly string[];
   readonly traceHash: string;
+  /** Only for a cluster with shards. */
+  readonly shards?: ShardStats;
 }

@@ -99,16 +99,23 @@ const loaded = new Map<SourceMistake, Promise<typeof run>>();
 
 /** Returns `run` of a simulator that contains the mistake. */
 export function runWith(mistake: SourceMistake): Promise<typeof run> {
-  const known = loaded.get(mistake) ?? load(mistake);
+  const known =
+    loaded.get(mistake) ??
+    bundled<{ run: typeof run }>("test/simulation/planted-conditions.ts", mistake).then((module) => module.run);
   loaded.set(mistake, known);
   return known;
 }
 
-async function load({ file, right, wrong }: SourceMistake): Promise<typeof run> {
+function changedSource({ file, right, wrong }: SourceMistake) {
   const path = join(root, "src", file);
   const parts = readFileSync(path, "utf8").split(right);
   if (parts.length !== 2) throw new Error(`src/${file} must contain this text exactly once: ${right}`);
-  const changed = { contents: parts.join(wrong), loader: "ts" } as const;
+  return { path, changed: { contents: parts.join(wrong), loader: "ts" } as const };
+}
+
+/** Returns the module at this path below the root, as a bundle. A bundle also runs faster than the sources. */
+export async function bundled<Module>(entry: string, mistake?: SourceMistake): Promise<Module> {
+  const { path, changed } = mistake === undefined ? {} : changedSource(mistake);
   // Below `node_modules`, the bundle finds the packages that it imports.
   const cache = join(root, "node_modules/.cache");
   mkdirSync(cache, { recursive: true });
@@ -116,7 +123,7 @@ async function load({ file, right, wrong }: SourceMistake): Promise<typeof run> 
   const outfile = join(directory, "simulator.mjs");
   try {
     await build({
-      ...{ entryPoints: [join(root, "test/simulation/planted-conditions.ts")], outfile, bundle: true },
+      ...{ entryPoints: [join(root, entry)], outfile, bundle: true },
       ...{ platform: "node", format: "esm", packages: "external", target: "node20", logLevel: "error" },
       plugins: [
         {
@@ -125,7 +132,7 @@ async function load({ file, right, wrong }: SourceMistake): Promise<typeof run> 
         },
       ],
     });
-    return ((await import(pathToFileURL(outfile).href)) as { run: typeof run }).run;
+    return (await import(pathToFileURL(outfile).href)) as Module;
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -73,6 +73,11 @@ export function shareOf(state: MachineState): ShareRecord | undefined {
   return state.share.get(shareKey);
 }
 
+/** Returns whether this group has given the keys of that shard away, so that the shard may be founded from it. */
+export function hasGiven(state: MachineState, shard: number): boolean {
+  return shareOf(state)?.gave.some((child) => child.shard === shard) === true;
+}
+
 /** Returns whether this group may read and write the key. */
 export function ownsKey(state: MachineState, key: string): boolean {
   const share = shareOf(state);

@@ -7,7 +7,7 @@ import { UserError } from "../../errors.ts";
 import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
 import { foundingRows, shareOfChild, shareOfRecovered } from "../../machine/shard-rows.ts";
-import { getShard, listShards, shareOf, wantedLayout } from "../../machine/state/shards.ts";
+import { getShard, hasGiven, listShards, shareOf, wantedLayout } from "../../machine/state/shards.ts";
 import { StateLoader, type MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
@@ -115,7 +115,7 @@ export class Founder {
       .submit(oneTimeEnvelope({ kind: "shard-part", ...layout }), stepWithinMs)
       .catch(() => undefined);
     const { machine } = parent.replica;
-    if (shareOf(machine)?.gave.some((child) => child.shard === shard) !== true) return null;
+    if (!hasGiven(machine, shard)) return null;
     const { index: lastIndex, term: lastTerm } = parent.replica.appliedState();
     return { machine, share: shareOfChild(machine, layout), lastIndex, lastTerm };
   }

@@ -10,8 +10,11 @@ const inboxLimit = 2_000;
 /** Time after which a supervisor restarts a daemon that has ended by itself. */
 export const restartAfterMs = { least: 200, most: 2_000 };
 
-export abstract class SimulatedProcess {
-  readonly world: World;
+/** What a process needs of its world. */
+export type ProcessWorld = Pick<World, "scheduler" | "stats">;
+
+export abstract class SimulatedProcess<Its extends ProcessWorld = World> {
+  readonly world: Its;
   readonly chance: Chance;
   state: NodeState = "down";
   /** The number of starts. */
@@ -20,7 +23,7 @@ export abstract class SimulatedProcess {
   /** Work that follows the present event. Null while no event is handled. */
   #following: (() => void)[] | null = null;
 
-  constructor(world: World, chance: Chance) {
+  constructor(world: Its, chance: Chance) {
     this.world = world;
     this.chance = chance;
   }

@@ -1,14 +1,17 @@
 /** Timers and pending results for the shells of a simulated node. They end with its process. */
 
 import type { Cancel, Pending, Timers } from "../../shell/ports.ts";
-import type { SimulatedNode } from "./node.ts";
+import type { NodeClock } from "./node-clock.ts";
+import type { ProcessWorld, SimulatedProcess } from "./simulated-process.ts";
+
+type Process = SimulatedProcess<ProcessWorld>;
 
 /** Events that arrive within this time belong to one turn. */
 const turnMs = 0.1;
 /** A timer is late by up to this time, so that nodes that start together do not stay in step. */
 const lateMs = 1;
 
-export function virtualTimers(node: SimulatedNode): Timers {
+export function virtualTimers(node: Process & { readonly clock: NodeClock }): Timers {
   const after = (ms: number, work: () => void): Cancel => {
     let isCancelled = false;
     node.later(node.clock.trueMs(ms) + node.chance.between(0, lateMs), () => void (isCancelled || work()));
@@ -31,7 +34,7 @@ export function virtualTimers(node: SimulatedNode): Timers {
  * present event.
  */
 export function pending<Value>(
-  node: SimulatedNode,
+  node: Process,
   start: (done: (value: Value) => void, failed: (error: unknown) => void) => void,
 ): Pending<Value> {
   const outcome = new Outcome<Value>(node);
@@ -40,12 +43,12 @@ export function pending<Value>(
 }
 
 class Outcome<Value> implements Pending<Value> {
-  readonly #node: SimulatedNode;
+  readonly #node: Process;
   #isOpen = true;
   #onDone: ((value: Value) => void) | null = null;
   #onFailed: ((error: unknown) => void) | null = null;
 
-  constructor(node: SimulatedNode) {
+  constructor(node: Process) {
     this.#node = node;
   }
 

@@ -127,7 +127,7 @@ export const noStats = (): WorldStats => ({
 });
 
 /** Counts an injected fault. */
-export function countFault({ stats }: World, kind: string): void {
+export function countFault({ stats }: Pick<World, "stats">, kind: string): void {
   stats.faults += 1;
   stats.byKind[kind] = (stats.byKind[kind] ?? 0) + 1;
 }
@@ -136,7 +136,7 @@ export function countFault({ stats }: World, kind: string): void {
 const problemLimit = 20;
 
 /** Records something that must not happen. */
-export function recordProblem(world: World, problem: string): void {
+export function recordProblem(world: Pick<World, "problems" | "scheduler">, problem: string): void {
   if (world.problems.length >= problemLimit) return;
   world.problems.push(`at ${world.scheduler.nowMs.toFixed(1)} ms: ${problem}`);
 }

@@ -1,0 +1,57 @@
+/** The disk of a node with several groups. Writes become durable in order, each for all its groups at once. */
+
+import type { GroupId } from "../../raft/message.ts";
+import type { Pending } from "../../shell/ports.ts";
+import type { GroupWrite } from "../../storage/storage.ts";
+import { Disk } from "../disk/disk.ts";
+import { pending } from "../node/virtual-timers.ts";
+import type { ShardNode } from "./shard-node.ts";
+
+export class GroupDisks {
+  writes = 0;
+  readonly #node: ShardNode;
+  readonly #disks = new Map<GroupId, Disk>();
+  #queue: { readonly writes: readonly GroupWrite[]; readonly done: () => void }[] = [];
+
+  constructor(node: ShardNode) {
+    this.#node = node;
+  }
+
+  of(group: GroupId): Disk {
+    const disk = this.#disks.get(group) ?? new Disk();
+    this.#disks.set(group, disk);
+    return disk;
+  }
+
+  /** An empty write waits for the earlier ones. */
+  write(writes: readonly GroupWrite[]): Pending<void> {
+    return pending(this.#node, (done) => {
+      if (this.#queue.push({ writes, done }) === 1) this.#start();
+    });
+  }
+
+  #start(): void {
+    const { chance, world } = this.#node;
+    const { minWriteMs, maxWriteMs, stallChance, stallMs } = world.disk;
+    const stall = chance.happens(stallChance) ? chance.between(0, stallMs) : 0;
+    this.#node.later(chance.between(minWriteMs, maxWriteMs) + stall, () => {
+      const first = this.#queue.shift();
+      this.#commit(first?.writes ?? []);
+      first?.done();
+      if (this.#queue.length > 0) this.#start();
+    });
+  }
+
+  #commit(writes: readonly GroupWrite[]): void {
+    this.writes += 1;
+    for (const write of writes) this.of(write.group).commit(write);
+  }
+
+  /** Some of the writes in progress are kept. */
+  crash(): void {
+    const kept = this.#queue.slice(0, this.#node.chance.below(this.#queue.length + 1));
+    for (const { writes } of kept) this.#commit(writes);
+    this.#queue = [];
+    for (const disk of this.#disks.values()) disk.forgetStaged();
+  }
+}

@@ -1,0 +1,152 @@
+/** A program that reads and writes keys at any node, and sends each request again until it has an answer. */
+
+import { UserError } from "../../errors.ts";
+import type { Command, KvOperation, Reply } from "../../machine/model/commands.ts";
+import type { Layout } from "../../machine/model/shard-layout.ts";
+import { layoutOf } from "../../machine/state/shards.ts";
+import { hashRequest } from "../../machine/tables/request-hash.ts";
+import { run, spawn, type Task } from "../../shell/task.ts";
+import type { Chance } from "../world/chance.ts";
+import { describeError, recordProblem } from "../world/world.ts";
+import type { KeyRequest } from "./key-model.ts";
+import { onlyShardOf, readKey, writeKeys } from "./key-requests.ts";
+import type { KeyState } from "./key-tree.ts";
+import type { ShardNode } from "./shard-node.ts";
+import type { ShardWorld } from "./shard-world.ts";
+import { attemptMs } from "./simulated-group.ts";
+
+export interface Workload {
+  readonly keys: readonly string[];
+  /** Mean pause between two requests. */
+  readonly thinkMs: number;
+}
+
+/** Probability that an attempt uses any earlier number of shards. */
+const outdatedChance = 0.05;
+
+export class KeyClient {
+  readonly name: string;
+  acknowledged = 0;
+  retries = 0;
+  givenUp = 0;
+  isBusy = false;
+  #isStopped = false;
+  readonly #world: ShardWorld;
+  readonly #chance: Chance;
+  #sequence = 0;
+  /** An answered request that will be sent again at this time, perhaps after a split. */
+  #kept: { readonly request: KeyRequest; readonly atMs: number } | null = null;
+
+  constructor(world: ShardWorld, name: string) {
+    this.name = name;
+    this.#world = world;
+    this.#chance = world.chance.stream(`client ${name}`);
+  }
+
+  start(workload: Workload): void {
+    spawn(this.#work(workload));
+  }
+
+  /** The present request is still completed. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  *#work({ keys, thinkMs }: Workload): Task<void> {
+    const chance = this.#chance;
+    const { scheduler, shardStats } = this.#world;
+    for (this.isBusy = true; !this.#isStopped; yield* this.#sleep(chance.exponential(thinkMs))) {
+      if (this.#kept !== null && this.#kept.atMs <= scheduler.nowMs) {
+        yield* this.send(this.#kept.request);
+        shardStats.repeats += 1;
+        this.#kept = null;
+      }
+      const count = chance.pick([1, 2, 2, 2, 2, 3, 3, 3, 3, 4]);
+      const chosen = [...new Set(Array.from({ length: count }, () => chance.pick(keys)))];
+      const request = this.newRequest(chosen.map((key) => this.#operationOn(key)));
+      const reply = yield* this.send(request, chance.happens(0.05) ? 1 : Infinity);
+      if (reply !== null) this.#kept ??= { request, atMs: scheduler.nowMs + chance.exponential(1_500) };
+      // The other shards of a batch may not know its outcome yet.
+      if (chance.happens(0.15)) for (const key of chosen) yield* this.read(key);
+      else if (chance.happens(0.1)) yield* this.read(chance.pick(keys));
+    }
+    this.isBusy = false;
+  }
+
+  #operationOn(key: string): KvOperation {
+    const value = `${this.name}-${this.#sequence + 1}`;
+    const ifVersion = this.#world.model.tree.get(key).version;
+    const lot = this.#chance.next();
+    if (lot < 0.75) return { kind: "kv-put", key, value };
+    if (lot < 0.92) return { kind: "kv-cas", key, value, ifVersion };
+    if (lot < 0.94) return { kind: "kv-put-if-absent", key, value };
+    return lot < 0.97 || ifVersion === 0 ? { kind: "kv-delete", key } : { kind: "kv-delete", key, ifVersion };
+  }
+
+  newRequest(operations: readonly KvOperation[]): KeyRequest {
+    return this.#world.model.addRequest(this.name, ++this.#sequence, operations);
+  }
+
+  /** Returns null if the outcome stays unknown. */
+  *send(request: KeyRequest, attempts = Infinity): Task<Reply | null> {
+    const { client, sequence, operations } = request;
+    const [only, second] = operations;
+    const command: Command = only !== undefined && second === undefined ? only : { kind: "kv-batch", operations };
+    const hash = second === undefined ? {} : { request: hashRequest(JSON.stringify(operations)) };
+    const acknowledged = Math.min(sequence, this.#kept?.request.sequence ?? sequence);
+    const reply = yield* this.#persist(attempts, (node, layout) => {
+      request.isDirect ||= onlyShardOf(operations, layout) !== undefined;
+      return writeKeys(node, { client, sequence, acknowledged, ...hash, command }, operations, layout);
+    });
+    if (reply === null) this.givenUp += 1;
+    else this.#world.model.checkReply(request, reply);
+    if (reply?.ok === true) this.acknowledged += 1;
+    return reply;
+  }
+
+  *read(key: string): Task<KeyState | null> {
+    const check = this.#world.model.beginRead(key);
+    const seen = yield* this.#persist(Infinity, (node, layout) => readKey(node, key, layout));
+    if (seen !== null) check(seen);
+    this.#world.shardStats.reads += 1;
+    return seen;
+  }
+
+  *#persist<Value>(attempts: number, work: (node: ShardNode, layout: Layout) => Task<Value>): Task<Value | null> {
+    for (let count = 1; ; count += 1) {
+      const answer = yield* this.#attempt(work);
+      if (answer !== null) return answer.value;
+      if (count >= attempts) return null;
+      this.retries += 1;
+      yield* this.#sleep(Math.min(10 * count ** 2, 600));
+    }
+  }
+
+  *#attempt<Value>(work: (node: ShardNode, layout: Layout) => Task<Value>): Task<{ readonly value: Value } | null> {
+    const [world, chance] = [this.#world, this.#chance];
+    const node = chance.pick([...world.nodes.values()]);
+    if (node.state === "down") return null;
+    return (yield (done) => {
+      const timer = world.scheduler.after(3 * attemptMs, () => done(null));
+      const timeoutMs = timer.atMs;
+      const answer = (result: unknown): void => {
+        if (world.scheduler.nowMs >= timeoutMs) return;
+        world.scheduler.cancel(timer);
+        world.scheduler.after(0.2, () => done(result));
+      };
+      node.enter(() => {
+        const { count, depth } = layoutOf(node.meta.replica.machine);
+        const layout = { count: chance.happens(outdatedChance) ? chance.below(count + 1) : count, depth };
+        run(
+          work(node, layout),
+          (value) => answer({ value }),
+          (error) => (error instanceof UserError ? answer(null) : recordProblem(world, describeError(error))),
+        );
+      });
+    }) as { readonly value: Value } | null;
+  }
+
+  *#sleep(ms: number): Task<void> {
+    yield (done) => void this.#world.scheduler.after(ms, () => done(undefined));
+  }
+}

@@ -1,0 +1,221 @@
+/** A simulated node with several groups. It runs the loop and the replicas of the daemon, and no VMs. */
+
+import { present } from "../../assert.ts";
+import { UserError } from "../../errors.ts";
+import { apply } from "../../machine/apply.ts";
+import type { Member } from "../../raft/configuration.ts";
+import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
+import { defaultRaftOptions, type RaftOptions } from "../../raft/state.ts";
+import { Replica, type Output } from "../../replica/replica.ts";
+import { Attempts } from "../../shell/attempts.ts";
+import { Loop } from "../../shell/loop.ts";
+import { run, wait, type Task } from "../../shell/task.ts";
+import type { TraceWriter } from "../../trace/writer-contract.ts";
+import { MemoryTrace } from "../node/memory-trace.ts";
+import { NodeClock } from "../node/node-clock.ts";
+import { SimulatedProcess } from "../node/simulated-process.ts";
+import { pending, virtualTimers } from "../node/virtual-timers.ts";
+import { clusterId, describeError, recordProblem } from "../world/world.ts";
+import { GroupDisks } from "./group-disks.ts";
+import { ShardDuties } from "./shard-duties.ts";
+import type { ShardWorld } from "./shard-world.ts";
+import { attemptMs, noAnswer, SimulatedGroup } from "./simulated-group.ts";
+
+/** A short log, so that members that were away need snapshots. */
+const raft: RaftOptions = { ...defaultRaftOptions, heartbeatMs: 100, keepEntries: 200, maxPromoteLag: 64 };
+const rows = { maxRows: 2_000, maxDelayMs: 300 };
+const maintainEveryMs = 100;
+
+const noTrace = (): TraceWriter => ({ clock: 0, observe() {}, append() {}, flush() {}, close() {} });
+
+export class ShardNode extends SimulatedProcess<ShardWorld> {
+  readonly member: Member;
+  readonly clock: NodeClock;
+  readonly disks = new GroupDisks(this);
+  readonly lines: MemoryTrace;
+  readonly groups = new Map<GroupId, SimulatedGroup>();
+  trace = noTrace();
+  #parts: { readonly loop: Loop; readonly duties: ShardDuties } | null = null;
+  #ids = 0;
+
+  constructor(world: ShardWorld, member: Member) {
+    super(world, world.chance.stream(`node ${member.id}`));
+    this.member = member;
+    this.clock = new NodeClock(world.scheduler, this.chance.between(0, 1_000));
+    this.lines = new MemoryTrace({ node: member.id, name: member.name, cluster: clusterId });
+  }
+
+  get id(): NodeId {
+    return this.member.id;
+  }
+
+  get loop(): Loop {
+    return present(this.#parts, "the node runs").loop;
+  }
+
+  get meta(): SimulatedGroup {
+    return this.group("meta");
+  }
+
+  /** Throws `UserError` if the group does not run here. */
+  group(id: GroupId): SimulatedGroup {
+    const group = this.groups.get(id);
+    if (group === undefined) throw noAnswer;
+    return group;
+  }
+
+  newId(): string {
+    return `${this.member.name}-${++this.#ids}`;
+  }
+
+  start(): void {
+    if (this.state !== "down") return;
+    this.state = "up";
+    this.incarnation += 1;
+    this.enter(() => {
+      if (this.world.hasTraces) this.trace = this.lines.open(this.incarnation, this.clock.wallMs(), (event) => event);
+      const parts = { loop: this.#newLoop(), duties: new ShardDuties(this) };
+      this.#parts = parts;
+      this.open("meta");
+      parts.loop.start();
+      this.every(this.chance.between(0, maintainEveryMs), maintainEveryMs, () => {
+        for (const { attempts } of this.groups.values()) attempts.expire();
+        parts.duties.maintain();
+      });
+    });
+  }
+
+  #newLoop(): Loop {
+    const { incarnation, trace } = this;
+    const isAlive = (): boolean => this.incarnation === incarnation && this.#parts !== null;
+    return new Loop({
+      ...{ storage: this.disks, tickMs: 20, diskStallMs: raft.electionTimeoutMs * 3 },
+      trace: { flush: () => void (isAlive() && trace.flush()) },
+      clock: () => this.clock.localMs(),
+      timers: virtualTimers(this),
+      send: (message, clock) => void (isAlive() && this.#sendMessage(message, clock)),
+      output: (group, output) => void (isAlive() && this.#carryOut(group, output)),
+      gather: (busy) => this.groups.forEach(({ attempts }) => attempts.gather(busy)),
+      fatal: (error) => {
+        throw error;
+      },
+    });
+  }
+
+  /** Starts a group with what the disk has of it. */
+  open(group: GroupId): SimulatedGroup {
+    const { world, loop, trace } = this;
+    const clock = (): number => this.clock.localMs();
+    const replica = new Replica({
+      ...{ group, self: this.id, raft, rows, trace, stored: this.disks.of(group).load(), nowMs: clock() },
+      random: this.chance.stream(this.newId()),
+      apply: (state, entry) => {
+        const applied = apply(state, entry);
+        world.model.observe(group, state, entry, applied);
+        return applied;
+      },
+    });
+    world.model.observeStart(group, replica.machine, replica.appliedIndex);
+    trace.flush();
+    loop.add(replica);
+    const wallClock = (): number => this.clock.wallMs();
+    const attempts = new Attempts({ group, loop, clock, wallClock, bound: 100_000, count: { add() {} } });
+    const opened = new SimulatedGroup(this, replica, attempts);
+    this.groups.set(group, opened);
+    return opened;
+  }
+
+  close(id: GroupId): void {
+    const group = this.groups.get(id);
+    if (group === undefined) return;
+    this.groups.delete(id);
+    this.loop.remove(id);
+    group.attempts.close();
+  }
+
+  #carryOut(id: GroupId, output: Output): void {
+    const group = this.groups.get(id);
+    if (group === undefined || group.attempts.settle(output)) return;
+    if (output.kind === "fetch-snapshot") return group.fetchSnapshot(output.from, output.atLeastIndex);
+    if (output.kind === "role" && output.role === "Leader") {
+      this.world.stats.elections += 1;
+      if (id === "meta") this.world.shardStats.metaLeaders += 1;
+    }
+    if (output.kind !== "role" && output.kind !== "applied") return;
+    group.notifyWaiters();
+    if (id === "meta") this.#parts?.duties.wake();
+  }
+
+  #sendMessage(message: RaftMessage, clock: number): void {
+    this.#send(message.to, clock, (node) => node.loop.handle(message.group, { kind: "receive", message }));
+  }
+
+  #send(to: NodeId, clock: number, receive: (node: ShardNode) => void): void {
+    const node = present(this.world.nodes.get(to), "messages go to members");
+    this.world.network.carry(this.id, to, () => {
+      if (node.isFull) return;
+      node.enter(() => {
+        node.trace.observe(clock);
+        receive(node);
+      });
+    });
+  }
+
+  /** Lets a node do the work, perhaps twice. Throws `UserError` if its answer does not come in time. */
+  *call<Value>(to: NodeId, work: (node: ShardNode) => Task<Value>): Task<Value> {
+    if (to === this.id) return yield* work(this);
+    const { incarnation } = this;
+    const answer = (node: ShardNode, report: () => void): void => {
+      node.trace.flush();
+      node.#send(this.id, node.trace.clock, () => this.runInIncarnation(incarnation, report));
+    };
+    this.trace.flush();
+    return yield* wait(
+      pending<Value>(this, (done, failed) => {
+        this.later(attemptMs, () => failed(noAnswer));
+        this.#send(to, this.trace.clock, (node) =>
+          run(
+            node.call(to, work),
+            (value) => answer(node, () => done(value)),
+            (error) => (error instanceof UserError ? answer(node, () => failed(error)) : node.onError(error)),
+          ),
+        );
+      }),
+    );
+  }
+
+  *sleep(ms: number): Task<void> {
+    yield (done) => this.later(ms, () => done(undefined));
+  }
+
+  /** Ends the process. After a power cut, the machine does not refuse connections either. */
+  crash(isPowerCut: boolean): void {
+    if (this.state !== "up" && this.state !== "paused") return;
+    const { stats, nodes } = this.world;
+    this.#stop("down");
+    stats.crashes += 1;
+    if (isPowerCut) return void (stats.powerCuts += 1);
+    for (const other of nodes.keys())
+      if (other !== this.id)
+        this.#send(other, 0, ({ groups, loop }) => {
+          for (const group of groups.keys()) loop.handle(group, { kind: "gone", peer: this.id });
+        });
+  }
+
+  #stop(state: "down" | "broken"): void {
+    this.state = state;
+    this.#parts?.loop.stop();
+    this.#parts = null;
+    this.trace.close();
+    this.trace = noTrace();
+    this.disks.crash();
+    this.groups.clear();
+    this.clearInbox();
+  }
+
+  protected override onError(error: unknown): void {
+    recordProblem(this.world, `${this.member.name}: ${describeError(error)}`);
+    this.trace.flush();
+    this.#stop("broken");
+  }
+}
