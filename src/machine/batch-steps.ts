@@ -54,6 +54,14 @@ export function missedFinishes(meta: MachineState, state: MachineState): readonl
   });
 }
 
+/**
+ * Returns whether the batch was aborted for lack of a vote. If no shard has voted, the request may have been answered
+ * before its keys were split. So the client may only be told when one of the shards has no reply in its session.
+ */
+export function isUnvoted(outcome: BatchRecord["outcome"]): boolean {
+  return outcome?.is === "refused" && outcome.code === "NO_QUORUM";
+}
+
 /** Returns the reply to the client for an outcome that `meta` has. */
 export function replyOfOutcome(
   meta: MachineState,

@@ -207,3 +207,23 @@ test("keys that are locked do not leave until the batch is finished", () => {
   finish(true);
   expect([layoutOf(world.model.meta).count, listShards(world.model.meta).length]).toEqual([3, 3]);
 });
+
+test("a batch that was written before a split keeps its reply, also if no shard votes when it is repeated", () => {
+  const scene = new Scene();
+  const { cluster, client } = scene;
+  const request = client.newRequest([put(a), put(keyIn(1, 1))]);
+  const reply = scene.await(client.send(request));
+  cluster.submit({ kind: "shards-set", count: 3 });
+  cluster.settle();
+  for (const { group } of listShards(scene.world.model.meta)) {
+    scene.world.lost.set(group!, null);
+    for (const node of cluster.nodes) node.close(group!);
+  }
+  const again = scene.start(client.send(request));
+  scene.waitFor(() => scene.world.shardStats.late === 1);
+  scene.pass(2_000);
+  scene.world.lost.clear();
+  cluster.settle();
+  scene.waitFor(() => "value" in again);
+  expect(again.value).toEqual(reply);
+});

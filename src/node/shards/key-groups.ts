@@ -4,11 +4,11 @@
  */
 
 import { UserError } from "../../errors.ts";
-import { getBatch, replyOfOutcome } from "../../machine/batch-steps.ts";
+import { getBatch, isUnvoted, replyOfOutcome } from "../../machine/batch-steps.ts";
 import type { BatchBegun } from "../../machine/model/batch-record.ts";
 import type { BatchCommand, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
 import { shardName, shardOf, shardsUnder } from "../../machine/model/shard-layout.ts";
-import { layoutOf } from "../../machine/state/shards.ts";
+import { layoutOf, partsOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Group } from "./groups.ts";
@@ -112,6 +112,8 @@ export class KeyGroups {
         const reply = await this.calls.attempt(outcome.shard, { kind: "reply", envelope }, deadline - this.#clock());
         return { reply: reply ?? forgotten(envelope, id), group: shardName(outcome.shard) };
       }
+      const earlier = isUnvoted(outcome) ? await this.#earlierReply(envelope, operations, deadline) : null;
+      if (earlier !== null) return earlier;
       if (outcome?.is === "committed")
         for (const [locked, index] of Object.entries(outcome.locks)) this.calls.noteWrite(locked, index);
       if (outcome !== undefined) return { reply: replyOfOutcome(this.#machine, outcome), group };
@@ -119,6 +121,17 @@ export class KeyGroups {
       if (this.#clock() >= deadline)
         throw new UserError("TIMEOUT", "not all shards of the batch have answered", { group });
     }
+  }
+
+  /** Returns the reply from the time when one group had all these keys. Each of their shards has taken it along. */
+  #earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Promise<GroupReply | null> {
+    const answers = partsOf(this.#machine, operations).map(async ({ shard }) => {
+      const reply = await this.calls.attempt(shard, { kind: "reply", envelope }, deadline - this.#clock());
+      return reply && { reply, group: shardName(shard) };
+    });
+    return Promise.any(answers).catch(() => {
+      throw new UserError("TIMEOUT", "no shard of the batch answers", { group: this.#meta.id });
+    });
   }
 
   get(asked: Omit<Get, "kind">, timeoutMs: number): Promise<TreeAnswer<Get>> {

@@ -1,13 +1,13 @@
 /** The way of a request from a simulated node to the group that has its keys, as in `node/shards/key-groups.ts`. */
 
-import { getBatch, replyOfOutcome } from "../../machine/batch-steps.ts";
+import { getBatch, isUnvoted, replyOfOutcome } from "../../machine/batch-steps.ts";
 import { readHeldBack } from "../../machine/decisions/share.ts";
 import type { BatchBegun } from "../../machine/model/batch-record.ts";
 import type { Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
 import { groupName, shardOf, type Layout } from "../../machine/model/shard-layout.ts";
 import { kvGet } from "../../machine/state/query.ts";
 import { findReply } from "../../machine/state/session.ts";
-import { holdersOf, openGroupOf, shareOf } from "../../machine/state/shards.ts";
+import { holdersOf, openGroupOf, partsOf, shareOf } from "../../machine/state/shards.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { Task } from "../../shell/task.ts";
 import type { KeyState } from "./key-tree.ts";
@@ -82,8 +82,14 @@ function* span(node: ShardNode, envelope: Envelope, operations: readonly KvOpera
   yield* meta.until(isOver);
   const outcome = getBatch(replica.machine, id)?.outcome;
   if (outcome === undefined) return null;
-  if (outcome.is !== "answered") return replyOfOutcome(replica.machine, outcome);
-  return yield* atMember(node, groupOf(node, outcome.shard), function* (group) {
+  if (outcome.is === "answered") return yield* replyIn(node, outcome.shard, envelope);
+  const anyShard = (): number => node.chance.pick(partsOf(replica.machine, operations)).shard;
+  const earlier = isUnvoted(outcome) ? yield* replyIn(node, anyShard(), envelope) : null;
+  return earlier ?? replyOfOutcome(replica.machine, outcome);
+}
+
+function replyIn(node: ShardNode, shard: number, envelope: Envelope): Task<Reply | null> {
+  return atMember(node, groupOf(node, shard), function* (group) {
     yield* group.linearize();
     return findReply(group.replica.machine, envelope, group.replica.appliedIndex) ?? null;
   });
