@@ -19,7 +19,7 @@ export interface ClusterView {
 }
 
 /** Writers wait during a founding, so it does not wait long for a node. */
-const foundingWaitsMs = 10_000;
+export const foundingWaitsMs = 10_000;
 
 export function nextShardCommand(view: ClusterView): ShardCommand | null {
   const shards = listShards(view.meta);
