@@ -75,7 +75,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["kv cas /a 2 --if-version 1", { version: 2 }],
     ["kv put-if-absent /b 1", { version: 1 }],
     ["kv ls /", { items: [{ key: "/a" }, { key: "/b" }] }],
-    ["kv limit 1GiB", { keys: 2, limitBytes: 2 ** 30 }],
+    ...(isNew ? ([["kv limit 1GiB", { keys: 2, limitBytes: 2 ** 30 }]] as const) : []),
     ["kv delete /b", { key: "/b" }],
     [`kv batch ${batch}`, { written: true }],
     ["kv watch / --since 1", [{ changes: [{ key: "/a" }] }, {}, {}, {}, { progress: true }]],
@@ -219,6 +219,8 @@ const snapshotChanges = ["create", "restore", "delete"].map((verb) => `snapshot 
 const unknownToFormer = (directory: string): readonly (readonly [string, number, string])[] => [
   ["node config", 1, "NOT_IMPLEMENTED"],
   ["node reload", 1, "NOT_IMPLEMENTED"],
+  ["kv limit 1GiB", 1, "NOT_IMPLEMENTED"],
+  ["cluster shards 1", 1, "NOT_IMPLEMENTED"],
   ["volume list", 1, "NOT_IMPLEMENTED"],
   [`apply ${clusterFile(directory)}`, 1, "NOT_IMPLEMENTED"],
   ["volume forget web n1", 1, "NOT_IMPLEMENTED"],

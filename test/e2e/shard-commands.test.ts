@@ -7,6 +7,7 @@ import { shardOf } from "../../src/machine/model/shard-layout.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
+import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, type Outcome, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { settledShards, shardLeader, votersOf } from "./sharded-cluster.ts";
@@ -59,6 +60,10 @@ test("without shards, answers have nothing about them", async () => {
       expect(succeeded(await node.cli([...command.split(" "), ...json])).stdout).not.toMatch(/groups|shard|position/i);
   expect(succeeded(await node.cli(["cluster", "shards"])).stdout).toContain("no shards");
   expectRefusal(await node.cli(["cluster", "shards", "17"]), 2, "INVALID_ARGUMENT");
+  const tooMany = node.ask((client) => client.cluster.setShards({ ...newId(), count: 17 }));
+  await expect(tooMany).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  const missing = node.ask((client) => client.cluster.recoverShard({ ...newId(), group: "shard-1" }));
+  await expect(missing).rejects.toMatchObject({ code: "NOT_FOUND" });
   expectRefusal(await node.cli(["cluster", "shards", "--voters", "3"]), 2, "INVALID_ARGUMENT");
   expectRefusal(await node.cli(["cluster", "transfer", "--group", "shard-1"]), 3, "NOT_FOUND");
 });
@@ -153,7 +158,7 @@ test("`events --by` at a daemon outside of the shard has the writes of a user", 
 test("with two shards, watches and events continue from a position", async () => {
   const before = await outside.json(["kv", "ls", "--consistent"]);
   const { position } = linesOf(succeeded(await outside.cli(["events", "--kind", "key", "--json"]))).at(-1);
-  await outside.json(["cluster", "shards", "2"]);
+  expect(await outside.json(["cluster", "shards", "2", "--no-wait"])).toMatchObject({ count: 2, shards: [{}, {}] });
   await settledShards(cluster, 2);
   expectRefusal(await outside.cli(["cluster", "shards", "1"]), 6, "CONFLICT", /never merged/);
   const file = join(run.directory, "batch.jsonl");
