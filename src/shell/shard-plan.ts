@@ -18,8 +18,8 @@ export interface ClusterView {
   readonly silentMs: (node: NodeId) => number;
 }
 
-/** Writers wait during a founding, so it does not wait long for a node. */
-export const foundingWaitsMs = 10_000;
+/** Somebody waits for a founding or a removal, so these do not wait long for a node. */
+export const waitsForNodeMs = 10_000;
 
 export function nextShardCommand(view: ClusterView): ShardCommand | null {
   const shards = listShards(view.meta);
@@ -48,7 +48,7 @@ const heard = (view: ClusterView): readonly NodeId[] =>
 const votersWanted = ({ meta }: ClusterView): number => wantedLayout(meta).voters || wantedVoters(meta).count;
 
 function planAgain(view: ClusterView, now: ShardRecord): ShardCommand | null {
-  const isLost = (id: NodeId): boolean => !available(view).includes(id) || view.silentMs(id) >= foundingWaitsMs;
+  const isLost = (id: NodeId): boolean => !available(view).includes(id) || view.silentMs(id) >= waitsForNodeMs;
   const needed = now.source === undefined && now.founder !== null ? [now.founder, ...now.voters] : now.voters;
   return now.voters.length === 0 || needed.some(isLost) ? plan(view, now.shard, now) : null;
 }
@@ -73,11 +73,15 @@ function nextMembers(view: ClusterView, now: ShardRecord, mayBalance: boolean): 
   const { isHeld } = wantedVoters(view.meta);
   const count = votersWanted(view);
   const present = now.voters.filter((id) => available(view).includes(id));
-  const failed = isHeld ? [] : present.filter((id) => view.silentMs(id) >= replacedAfterMs);
+  // An operator waits for the removal of a member, so its successor must answer.
+  const isAwaited = now.leaving.some((id) => wantedLayout(view.meta).retiring.includes(id));
+  const failed = isHeld
+    ? []
+    : present.filter((id) => view.silentMs(id) >= (isAwaited ? waitsForNodeMs : replacedAfterMs));
   const kept = present.filter((id) => !failed.includes(id));
   const chosen = kept.length > count ? kept.toSorted((one, other) => silence(view, one) - silence(view, other)) : kept;
-  // A voter that has failed stays if nobody can take its place.
-  const filled = [...filledUp(view, shard, chosen, count), ...failed].slice(0, count);
+  // Otherwise a voter that has failed stays if nobody can take its place.
+  const filled = [...filledUp(view, shard, chosen, count), ...(isAwaited ? [] : failed)].slice(0, count);
   const isSame = filled.length === now.voters.length && filled.every((id) => now.voters.includes(id));
   const voters = !isSame ? filled : mayBalance && !isHeld ? balanced(view, now) : now.voters;
   const isPinned = now.isPinned && voters.includes(now.preferred ?? "");

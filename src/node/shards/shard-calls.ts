@@ -64,6 +64,14 @@ export function mayPass(error: unknown): error is UserError {
   return error instanceof UserError && passing.has(error.code);
 }
 
+/** A write that is repeated is appended again, which would finish off a leader that is only overloaded. */
+export function limitOf({ kind }: Pick<TreeQuestion, "kind">, local: Group | undefined, timeoutMs: number): number {
+  const least = Math.min(timeoutMs, attemptMs);
+  if (kind !== "submit") return least;
+  if (local === undefined) return Math.max(least, 0.6 * timeoutMs);
+  return local.replica.raft.leader === null ? least : timeoutMs;
+}
+
 export class ShardCalls {
   readonly #parts: ShardCallsParts;
   readonly #known = new Map<number, Known>();
@@ -114,8 +122,8 @@ export class ShardCalls {
     if (record?.founder !== null)
       throw new UserError("CHANGE_PENDING", `${shardName(shard)} is being founded`, { group: shardName(shard) });
     const known = this.#knownOf(record);
-    const limitMs = Math.min(timeoutMs, attemptMs);
     const group = this.local(shard);
+    const limitMs = limitOf(question, group, timeoutMs);
     const answer = await (group === undefined
       ? this.#askMember(record, known, question, limitMs)
       : this.#askHere(group, record, known, question, limitMs));

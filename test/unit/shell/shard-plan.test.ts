@@ -112,6 +112,25 @@ test("a voter is replaced after five minutes of silence if another node can, and
   expect(cluster.settle()).toEqual(["n1 n3"]);
 });
 
+test("a removal does not wait for a successor that has just stopped", () => {
+  for (const [size, voters] of [
+    [5, "n1 n2 n5"],
+    [4, "n2 n4"],
+  ] as const) {
+    const cluster = new Planned(size);
+    cluster.silent
+      .set("n1", size === 5 ? 0 : 6_000)
+      .set("n4", size === 5 ? 6_000 : 0)
+      .set("n5", 6_000);
+    cluster.settle(1);
+    cluster.silent.clear();
+    cluster.log.accept({ kind: "shard-retire", node: "n3", isRetiring: true });
+    cluster.log.accept(cluster.next()!);
+    cluster.silent.set(size === 5 ? "n4" : "n1", 10_000);
+    expect(cluster.settle()).toEqual([voters]);
+  }
+});
+
 test("a split is founded by a voter of the parent, and by another one if that is silent", () => {
   const cluster = new Planned(6);
   cluster.settle(1);
