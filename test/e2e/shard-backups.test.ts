@@ -8,6 +8,7 @@ import { mergedShards } from "../../src/machine/merged-shards.ts";
 import { layoutOf } from "../../src/machine/state/shards.ts";
 import { stateFromRows, type MachineState } from "../../src/machine/state/state.ts";
 import { keyIn } from "../unit/machine/group-logs.ts";
+import { formerBuild } from "../upgrade/former-build.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
@@ -95,6 +96,20 @@ test("without shards a backup has format 2; with one, a daemon that lacks it wri
   expect([head.format, shards[0]!.filter(({ table }) => table === "kv").length]).toEqual([3, saved.length]);
 });
 
+const former = await formerBuild();
+
+test.skipIf(former.missing !== undefined)(
+  "the first release writes a complete file, and refuses to restore it",
+  async () => {
+    const options = { program: former.directory! };
+    succeeded(await run.cli(["cluster", "backup", fileOf("former"), "--addr", n1.address, ...patient], options));
+    expect((await stateIn(fileOf("former"))).kv.size).toBe(saved.length);
+    const target = ["--data-dir", join(run.directory, "former"), "--id", "r1", "--address", "127.0.0.1:1"];
+    const refused = await run.cli(["cluster", "restore", fileOf("former"), ...target], options);
+    expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining("format 3") });
+  },
+);
+
 test("a client that knows no shards gets one head and pages with all keys", async () => {
   const chunks = await n1.ask(async (client) => {
     const all = [];
@@ -176,14 +191,21 @@ test("a shard of which nobody has anything begins again only with --empty", asyn
   await n1.stop();
 });
 
-test("a restore has all keys in meta, above the index of the recovered shard, and applies no request twice", async () => {
-  cluster = await restoredFrom(fileOf("recovered"));
+test("a restore continues above the index of a shard that was recovered", async () => {
+  const target = ["--data-dir", join(run.directory, "unused"), "--id", "r1", "--address", "127.0.0.1:1"];
+  const { restored } = succeeded(await run.cli(["cluster", "restore", fileOf("recovered"), ...target, "--json"])).json;
+  expect(restored.merged).toMatchObject({ shards: 1, keys: saved.length });
+  expect(restored.index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
+});
+
+test("a restore has all keys in meta, and applies no request twice", async () => {
+  cluster = await restoredFrom(fileOf("one"));
   const r1 = cluster.any;
   expect(await shardsOf(cluster)).toEqual([]);
   expect(await r1.ask(({ kv }) => kv.put(once))).toMatchObject({ version: 1 });
   expect(await listAll(r1)).toEqual(saved);
   const { index } = await r1.ask(({ kv }) => kv.put({ ...newId(), key: "/after", value: "1" }));
-  expect(index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
+  expect(index).toBeGreaterThan((await readBackup(fileOf("one"))).head.shards![0]!.index);
 });
 
 /** Returns the state that a restore would write. */

@@ -13,7 +13,7 @@ import { shardName } from "../../machine/model/shard-layout.ts";
 import { layoutOf } from "../../machine/state/shards.ts";
 import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
-import { foundCluster, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
+import { foundCluster, recoveryGap, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { BackupHead } from "../services/backup-head.ts";
@@ -130,7 +130,9 @@ export async function recoverIn(dataDir: string, nowMs: number, choice: ShardCho
 
 /** Returns the state of `meta` with all keys. */
 function withoutShards(meta: RecoveryState, groups: GroupStates): readonly [RecoveryState, Merged] {
-  const { machine, lastIndex, raisedLimitMib } = mergedShards(groups);
+  const { machine, lastIndex: highest, raisedLimitMib } = mergedShards(groups);
+  // The indexes of `meta` keep their order if the gaps of recovered shards are left out, as a check of traces must do.
+  const lastIndex = highest + Math.max(0, (meta.lastIndex % recoveryGap) - (highest % recoveryGap));
   return [
     { ...meta, machine, lastIndex },
     { shards: groups.layout.count, keys: machine.kv.size, metaIndex: meta.lastIndex, raisedLimitMib },

@@ -104,10 +104,12 @@ test("a missing shard is refused by name, and changes nothing; of its copies the
 });
 
 test("the keys of a missing shard are given up only by its name, and its indexes are not used again", async () => {
-  const own = await directoryOf("n1", present(twoShards(), 1));
+  const groups = twoShards();
+  groups.meta.index += 500;
+  const own = await directoryOf("n1", present(groups, 1));
   const { merged, index } = await recoverIn(own, nowMs, { without: ["shard-2"] });
   expect(merged?.sources).toMatchObject([{ state: "found" }, { state: "missing" }]);
-  expect(index).toBeGreaterThan(recoveryGap);
+  expect(index).toBeGreaterThan(recoveryGap + groups.meta.index);
   expect(await keysIn(own)).toEqual([`${a}=1@1`]);
 });
 
