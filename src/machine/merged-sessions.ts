@@ -1,4 +1,4 @@
-/** The sessions of several groups as those of one, so that a request that any group has answered is not applied again. */
+/** The sessions of several groups as those of one, so that no request that a group has answered is applied again. */
 
 import { getBatch } from "./batch-steps.ts";
 import { sessionRows } from "./state/session.ts";

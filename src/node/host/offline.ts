@@ -146,7 +146,7 @@ export interface Restoration {
   readonly address: string;
 }
 
-/** Creates a cluster from the rows of a backup, those of `meta` and of each shard, with a new node as the only member. */
+/** Creates a cluster from the rows of all groups of a backup, with a new node as the only member. */
 export async function restoreIn(
   target: Restoration,
   head: BackupHead,
