@@ -132,4 +132,12 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     wrong: "",
     caughtBy: ["AppliedOnce"],
   },
+  "a shard without keys gets the sessions of meta": {
+    file: "machine/shard-rows.ts",
+    right: "isEmpty ? [] : ",
+    wrong: "",
+    caughtBy: ["AppliedOnce"],
+    faults: ["lose-disk"],
+    pace: 0.1,
+  },
 };
