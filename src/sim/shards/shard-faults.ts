@@ -4,7 +4,7 @@ import { listShards, wantedLayout } from "../../machine/state/shards.ts";
 import { isVoter } from "../../raft/configuration.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import { voteWithinMs } from "../../shell/batch-driver.ts";
-import { foundingWaitsMs } from "../../shell/shard-plan.ts";
+import { waitsForNodeMs } from "../../shell/shard-plan.ts";
 import type { FaultKind } from "../faults/fault-kinds.ts";
 import type { Chance } from "../world/chance.ts";
 import { goodLinks } from "../world/network.ts";
@@ -77,7 +77,7 @@ export class ShardFaults {
   /** Most faults are short. Some outlast the waits for a founder and for a vote. */
   #durationMs(): number {
     return this.#chance.happens(0.04)
-      ? foundingWaitsMs + this.#chance.between(0, 4_000)
+      ? waitsForNodeMs + this.#chance.between(0, 4_000)
       : this.#chance.exponential(600);
   }
 
