@@ -66,7 +66,9 @@ IsLocked(g, k)   == \E lock \in locks[g] : lock[1] = k
 (* The group to which Meta sends requests for the key.                     *)
 Home(k) == IF Count = 0 THEN Meta ELSE open[ShardOf(k[1], Count)]
 
-(* Daemons learn late that a group is open, never early.                   *)
+(* Daemons learn late that a group is open, never early.  A read is one    *)
+(* step here: the code answers it a moment later, also if a batch has      *)
+(* locked the key since.                                                   *)
 MayWrite(g, k) == g \in opened /\ Has(g, k) /\ ~IsLocked(g, k)
 MayRead(g, k)  == g \in opened /\ Has(g, k) /\ ~IsLocked(g, k)
 

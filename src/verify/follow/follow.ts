@@ -120,6 +120,8 @@ class Follower {
   #held: HeldLine | undefined;
   /** The step of shards that waits longest, since when, and when a later pass has read all traces to their ends. */
   #shardWait: { readonly placed: PlacedLine; readonly sinceMs: number; readMs?: number } | undefined;
+  /** When the lines were read that were checked while a step of shards waited. */
+  readonly #readTimes = new WeakMap<object, number>();
   /** Counts the lines that were read, and those that were taken from the queue. */
   #progress = 0;
   #checkpointMs = performance.now();
@@ -170,13 +172,15 @@ class Follower {
   state(): FollowState {
     const { lines, steps, nodes, warnings } = this.#examination.summary();
     const now = performance.now();
-    const sinceMs = Math.min(this.#queue.oldestMs ?? now, this.#isAllRead ? now : this.#readAllMs);
+    const step = this.#checker.shards.oldest?.line;
+    const stepMs = step === undefined ? now : (this.#readTimes.get(step) ?? this.#shardWait?.sinceMs ?? now);
+    const sinceMs = Math.min(this.#queue.oldestMs ?? now, this.#isAllRead ? now : this.#readAllMs, stepMs);
     const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
     return {
       ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
       checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
-      waitingFor: this.#held?.needs.map((node) => this.#checker.nameOf(node)) ?? [],
+      waitingFor: (this.#held?.needs ?? this.#neededByShards).map((node) => this.#checker.nameOf(node)),
       silent: silent.map(({ name, reason = "" }) => ({ name, reason })),
       gaps: warnings,
     };
@@ -195,8 +199,16 @@ class Follower {
     return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(() => {});
   }
 
-  get #hasSilent(): boolean {
-    return [...this.#members.values()].some(({ node, state }) => state === "silent" && !this.#checker.isLost(node));
+  get #silent(): readonly string[] {
+    const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
+    return silent.map(({ node }) => node).filter((node) => !this.#checker.isLost(node));
+  }
+
+  /** The silent members, if a step of shards has waited so long that only they can have its cause. */
+  get #neededByShards(): readonly string[] {
+    const wait = this.#shardWait;
+    const isWaiting = wait !== undefined && wait.placed === this.#checker.shards.oldest;
+    return isWaiting && performance.now() - wait.sinceMs > this.#patienceMs ? this.#silent : [];
   }
 
   /** Returns the verdict on a step of shards that still waits when all lines before it are checked. */
@@ -206,14 +218,14 @@ class Follower {
     if (placed === undefined) return undefined;
     if (this.#shardWait?.placed !== placed) this.#shardWait = { placed, sinceMs: performance.now() };
     const wait = this.#shardWait;
-    if (!this.#hasSilent && this.#readAllMs > wait.sinceMs + this.#patienceMs) wait.readMs ??= this.#readAllMs;
+    if (this.#silent.length === 0 && this.#readAllMs > wait.sinceMs + this.#patienceMs) wait.readMs ??= this.#readAllMs;
     if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs) return shards.settle(lostIds);
     if (shards.isFull) shards.giveUp();
     return undefined;
   }
 
   #isDone(): boolean {
-    if (this.#checker.shards.oldest !== undefined && !this.#hasSilent && this.#held === undefined) return false;
+    if (this.#checker.shards.oldest !== undefined && this.#held === undefined) return this.#neededByShards.length > 0;
     return this.#queue.isPastFirstEnds || (this.#held?.needs.some((node) => this.#members.has(node)) ?? false);
   }
 
@@ -315,6 +327,7 @@ class Follower {
     }
     continuation?.add(placed);
     this.#checkedSeqs.set(line.node, line.seq);
+    if (this.#checker.shards.oldest !== undefined) this.#readTimes.set(line, this.#queue.oldestMs ?? this.#readAllMs);
     this.#queue.remove(placed);
     this.#progress++;
     if (this.#held?.placed === placed) this.#held = undefined;

@@ -171,6 +171,22 @@ test("a check that follows rejects a step for which no cause comes", async () =>
   expect(verdict).toMatchObject({ kind: "rejected", code: "TRACE_REFUSED", event: { event: "CommitBatch" } });
 });
 
+test("a step whose cause a silent member may have gets no verdict, and the check names this member", async () => {
+  const directory = rejected("batch-committed-without-a-lock");
+  const members = merged(load(directory)).filter((line) => line.seq === 1);
+  const copies = members.map(({ node, name }) => ({
+    ...{ node, name: String(name) },
+    state: name === "n3" ? ("silent" as const) : ("complete" as const),
+  }));
+  const source = { roundMs: 1, fetch: async () => copies };
+  const { signal } = new AbortController();
+  const options = { paths: [directory], specDirectory, signal, source, once: true, patienceMs: 1 };
+  const { verdict, state } = await followTraces(options);
+  expect(verdict).toMatchObject({ kind: "accepted", warnings: [expect.stringContaining("wait for later lines")] });
+  expect(state.waitingFor).toEqual(["n3"]);
+  expect(state.behindMs).toBeGreaterThan(1);
+});
+
 test.each(["n1", "n2", "n3"])("if the trace of %s is lost, nobody is accused", async (name) => {
   const files = load(sample);
   const lost = [...files].find(([path]) => path.startsWith(name))![1][0]!.node;
