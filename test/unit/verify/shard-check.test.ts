@@ -127,9 +127,9 @@ test("a node that has left a shard does not keep its history, and may return wit
   for (const line of merged(files)) line.clock *= 2;
   const restarts = merged(files).filter((line) => line.event === "Restart" && groupOf(line).startsWith("shard-"));
   const back = restarts.find((line) => restarts.some((one) => isSameReplica(one, line) && one.clock < line.clock))!;
-  const applied = merged(files).findLast(
-    (line) => line.event === "Apply" && line["group"] === back["group"] && line.clock < back.clock,
-  )!;
+  const before = (event: string, { clock }: Line): Line =>
+    merged(files).findLast((line) => line.event === event && line["group"] === back["group"] && line.clock < clock)!;
+  const applied = before("Apply", before("ChangeConfiguration", back));
   expect(applied["index"]).toBeGreaterThan(Number(back["commitIndex"]));
   const { group, node, incarnation, clock, index } = applied;
   const inFile = [...files.values()].find((all) => all.includes(applied))!;
@@ -137,8 +137,11 @@ test("a node that has left a shard does not keep its history, and may return wit
   inFile.splice(inFile.indexOf(applied) + 1, 0, trim);
   renumber(files);
 
-  const { checkpoint } = await continueWith(upTo(files, back.clock - 1));
-  expect(JSON.stringify(checkpoint?.records)).toMatch(/\["upTo",[1-9]/);
+  const { checkpoint } = await continueWith(upTo(files, trim.clock));
+  const founded = merged(files).find((line) => line.event === "Recover" && line["group"] === group)!;
+  // The specification counts the founding as entry 2.
+  const dropped = Number(index) - Number(founded["commitIndex"]) + 2;
+  expect(JSON.stringify(checkpoint?.records)).toContain(`["upTo",${dropped}]`);
   expect((await continueWith(files)).verdict).toMatchObject({ kind: "accepted", warnings: [] });
 });
 
