@@ -18,7 +18,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["AppliedOnce"],
   },
   "a shard is founded before shard-part": {
-    seed: 2,
+    seed: 3,
     file: "machine/state/shards.ts",
     right: "shareOf(state)?.gave.some((child) => child.shard === shard) === true",
     wrong: "true",
@@ -64,13 +64,14 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["NoLockForEver"],
   },
   "locked keys are given away": {
-    seed: 2,
+    seed: 3,
     file: share,
     right: "if (locked !== undefined) return",
     wrong: "if (false) return",
     caughtBy: ["NoLockForEver", "NobodySeesHalf"],
   },
   "the vote of a group that was given up counts": {
+    seed: 12,
     file: batch,
     right: "group === part.group && items.length",
     wrong: "group.startsWith(`shard-${part.shard}-`) && items.length",
@@ -126,7 +127,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     pace: 0.2,
   },
   "the begin of a batch is taken for its reply": {
-    seed: 2,
+    seed: 4,
     file: "machine/apply.ts",
     right: "mayHaveBegun ? undefined : ",
     wrong: "",
