@@ -125,12 +125,13 @@ export class KeyGroups {
 
   /** Returns the reply from the time when one group had all these keys. Each of their shards has taken it along. */
   #earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Promise<GroupReply | null> {
-    const answers = partsOf(this.#machine, operations).map(async ({ shard }) => {
+    const parts = partsOf(this.#machine, operations);
+    const answers = parts.map(async ({ shard }) => {
       const reply = await this.calls.attempt(shard, { kind: "reply", envelope }, deadline - this.#clock());
       return reply && { reply, group: shardName(shard) };
     });
     return Promise.any(answers).catch(() => {
-      throw new UserError("TIMEOUT", "no shard of the batch answers", { group: this.#meta.id });
+      throw new UserError("TIMEOUT", "no shard of the batch answers", { group: shardName(parts[0]?.shard ?? 0) });
     });
   }
 
