@@ -24,6 +24,9 @@ const nothing: StoredState = {
   file: null,
 };
 
+/** A larger snapshot goes to a file. Inserting its rows would take longer, and writers may wait for a new shard. */
+const stagedFileBytes = 256 * 1024;
+
 export interface RowsChange extends Omit<StoredState, "file"> {
   readonly group: GroupId;
   readonly rows: RowsToWrite;
@@ -176,7 +179,8 @@ export class RowStore {
     let staged = this.#staged.get(group);
     if (first || staged === undefined) {
       await staged?.abandon();
-      this.#staged.set(group, (staged = new StagedRows(token, this.#parts.files, this.#parts.fileBytes)));
+      staged = new StagedRows(token, this.#parts.files, Math.min(this.#parts.fileBytes, stagedFileBytes));
+      this.#staged.set(group, staged);
     }
     await staged.add(group, rows);
   }
