@@ -411,7 +411,10 @@ GoesOnUnknown(e) ==
 RecoveryGap == 1000000000
 
 OriginAfter(line) ==
-    IF "shard" \notin DOMAIN line \/ line.event \notin {"Recover", "Resume"} \/ committedLog # <<>> THEN origin
+    IF line.event \notin {"Recover", "Resume"} \/ committedLog # <<>> THEN origin
+    ELSE IF "shard" \notin DOMAIN line
+    THEN LET first == IF line.event = "Recover" THEN line.lastLogIndex ELSE line.configuration.index
+         IN  [origin EXCEPT !.skipped = (Max(first - 1, 0) \div RecoveryGap) * RecoveryGap]
     ELSE [isShard |-> TRUE,
           skipped |-> IF line.event = "Recover" THEN Max(line.lastLogIndex - 2, 0)
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
@@ -428,9 +431,27 @@ Renumbered(line, skipped) ==
               [] field = "configuration"                 -> Moved(line[field])
               [] OTHER                                   -> line[field]]
 
+(* A cluster that is recovered or restored continues above all its shards, *)
+(* so meta has their gaps, too.  Its leases, moves and copies are named by *)
+(* indices, also by those from before a gap, which keep their order.       *)
+RECURSIVE WithoutGaps(_, _, _)
+WithoutGaps(told, skipped, isVm) ==
+    [field \in DOMAIN told |->
+        CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
+                 WithoutGaps(told[field], skipped, FALSE)
+          [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
+                        "roomChanges", "diskChanges", "copies"} ->
+                 [k \in 1..Len(told[field]) |-> WithoutGaps(told[field][k], skipped, field \in {"vms", "vmChanges"})]
+          [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince"}
+             \/ field = "move" /\ ~isVm
+             \/ field = "epoch" /\ "formerTerm" \notin DOMAIN told ->
+                 IF told[field] > skipped THEN told[field] - skipped ELSE told[field] % RecoveryGap
+          [] OTHER -> told[field]]
+
 Step(line) ==
   LET after == OriginAfter(line)
-      e     == IF after.skipped = 0 THEN line ELSE Renumbered(line, after.skipped)
+      e     == IF after.skipped = 0 THEN line
+               ELSE IF after.isShard THEN Renumbered(line, after.skipped) ELSE WithoutGaps(line, after.skipped, FALSE)
   IN
     /\ origin' = after
     /\ HeardAsTold(e) /\ TrimmedAsTold(e)

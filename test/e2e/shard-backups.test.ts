@@ -191,21 +191,14 @@ test("a shard of which nobody has anything begins again only with --empty", asyn
   await n1.stop();
 });
 
-test("a restore continues above the index of a shard that was recovered", async () => {
-  const target = ["--data-dir", join(run.directory, "unused"), "--id", "r1", "--address", "127.0.0.1:1"];
-  const { restored } = succeeded(await run.cli(["cluster", "restore", fileOf("recovered"), ...target, "--json"])).json;
-  expect(restored.merged).toMatchObject({ shards: 1, keys: saved.length });
-  expect(restored.index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
-});
-
-test("a restore has all keys in meta, and applies no request twice", async () => {
-  cluster = await restoredFrom(fileOf("one"));
+test("a restore has all keys in meta, above the index of the recovered shard, and applies no request twice", async () => {
+  cluster = await restoredFrom(fileOf("recovered"));
   const r1 = cluster.any;
   expect(await shardsOf(cluster)).toEqual([]);
   expect(await r1.ask(({ kv }) => kv.put(once))).toMatchObject({ version: 1 });
   expect(await listAll(r1)).toEqual(saved);
   const { index } = await r1.ask(({ kv }) => kv.put({ ...newId(), key: "/after", value: "1" }));
-  expect(index).toBeGreaterThan((await readBackup(fileOf("one"))).head.shards![0]!.index);
+  expect(index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
 });
 
 /** Returns the state that a restore would write. */
@@ -253,6 +246,15 @@ test("shards are founded again, and backups during splits and batches have each 
   }
   stop.abort();
   await writing;
+});
+
+test("a VM moves with its disk, so that the check of the traces sees leases and moves after the gap", async () => {
+  const [r1, r2] = cluster.nodes as [TestNode, TestNode];
+  for (const node of [r1, r2]) await node.json(["worker", "register"]);
+  await r1.json(["vm", "create", "db", "--driver", "process", "--disk", "1", "--node", "r1", "--wait", ...patient]);
+  await r1.json(["vm", "migrate", "db", "--to", "r2", "--wait", ...patient]);
+  expect(await cluster.vm("db")).toMatchObject({ ownerId: r2.id, observed: "running" });
+  await r1.json(["vm", "stop", "db", "--wait", ...patient]);
 });
 
 test("an offline recovery misses no shard silently, and takes them from the directories of other nodes", async () => {
