@@ -421,19 +421,19 @@ export function diskLogsAt(level: number): readonly (readonly Step[])[] {
   ];
 }
 
-function player(): GoldenPlayer {
-  return new GoldenPlayer({ ...machine, apply: (state, entry) => machine.apply(state, entry, 4) });
+function player(level: number): GoldenPlayer {
+  return new GoldenPlayer({ ...machine, apply: (state, entry) => machine.apply(state, entry, level) });
 }
 
-/** `third` and `fourth`: a log of `diskLogsAt(3)` and the same one of `diskLogsAt(4)`. */
-export function playFourth(third: readonly Step[], fourth: readonly Step[]): ThirdLevelLog {
-  const [beginning, raised] = [player(), player()];
+/** `former` and `log`: a log of `diskLogsAt(level - 1)` and the same one of `diskLogsAt(level)`. */
+export function playRaised(former: readonly Step[], log: readonly Step[], level: number): ThirdLevelLog {
+  const [beginning, raised] = [player(level), player(level)];
   let steps = "";
-  for (const step of fourth) {
+  for (const step of log) {
     beginning.play(step);
     steps += digest(beginning.state).slice(0, digits);
   }
-  for (const step of raisedInMiddle(third, 4)) raised.play(step);
+  for (const step of raisedInMiddle(former, level)) raised.play(step);
   return { steps, digest: digest(beginning.state), raised: digest(raised.state) };
 }
 
@@ -441,6 +441,6 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
   const third = diskLogsAt(3);
   writeLines(
     fourthLevelLog,
-    diskLogsAt(4).map((log, place) => playFourth(third[place] ?? [], log)),
+    diskLogsAt(4).map((log, place) => playRaised(third[place] ?? [], log, 4)),
   );
 }

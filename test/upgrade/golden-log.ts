@@ -36,6 +36,8 @@ export type Step =
   | { readonly step: "log"; readonly title: string }
   /** The node restarts: the state is rebuilt from the rows. */
   | { readonly step: "restart" }
+  /** A shard begins with these rows. */
+  | { readonly step: "rows"; readonly rows: readonly RowLine[] }
   | (At & { readonly step: "command" } & Payload)
   /**
    * Repeats these commands `times` times, with `#` replaced by the number of the repetition. `index` is that of the
@@ -93,6 +95,9 @@ export class GoldenPlayer {
         this.#rows.clear();
         return {};
       case "restart":
+        return this.#restart();
+      case "rows":
+        for (const [table, key, value] of step.rows) this.#rows.set(`${table} ${key}`, { table, key, value });
         return this.#restart();
       case "command":
         return this.#command(step, payloadBytes(step));

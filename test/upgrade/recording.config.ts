@@ -1,6 +1,7 @@
 /**
  * Runs the unit tests for `src/machine` of a former version and writes each entry that they apply to the file
- * `BLIXARD_RECORDING`, as JSON lines. `make-golden-log.ts` uses it with the directory of that version as root.
+ * `BLIXARD_RECORDING`, as JSON lines. `make-golden-log.ts` uses it with the directory of that version as root,
+ * `make-fifth-level.ts` with the current version and the test files `BLIXARD_RECORDED`.
  */
 
 import { defineConfig } from "vitest/config";
@@ -31,7 +32,7 @@ export function ${name}(state, ...rest) {
 export default defineConfig({
   plugins: [recorder],
   test: {
-    include: ["test/unit/machine/*.test.ts"],
+    include: [process.env["BLIXARD_RECORDED"] ?? "test/unit/machine/*.test.ts"],
     exclude: [],
     setupFiles: [new URL("recording-setup.ts", import.meta.url).pathname],
     // The former version is below `node_modules`, where files are normally not transformed.

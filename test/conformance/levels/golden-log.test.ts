@@ -4,7 +4,7 @@
  * current code must give exactly the same. `second-level.jsonl.br` has the results of a cluster at level 2 for the same
  * log (`test/upgrade/second-level.ts`), `third-level.jsonl.br` those at level 3 for the same log with some more entries
  * (`test/upgrade/third-level.ts`), and `fourth-level.jsonl.br` those at level 4 for logs in which disks move, too
- * (`test/upgrade/fourth-level.ts`).
+ * (`test/upgrade/fourth-level.ts`). `test/upgrade/fifth-level.ts` describes the logs of level 5.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -30,8 +30,10 @@ import {
   secondLevelPlayer,
   type SecondLevelLog,
 } from "../../upgrade/second-level.ts";
-import { diskLogsAt, fourthLevelLog, playFourth } from "../../upgrade/fourth-level.ts";
+import { diskLogsAt, fourthLevelLog, playRaised } from "../../upgrade/fourth-level.ts";
 import { digits, logsAt, play as playThird, thirdLevelLog, type ThirdLevelLog } from "../../upgrade/third-level.ts";
+import { levels } from "../../../src/machine/model/level.ts";
+import { fifthLevelLog, fifthLevelOwnLog, playOwn, type OwnLog } from "../../upgrade/fifth-level.ts";
 
 test("the log of release dafe35a gives the same replies, digests and rows as in that release", () => {
   const player = new GoldenPlayer(machine);
@@ -64,7 +66,8 @@ test("at level 2 this log gives the same rows and digests as in the release that
 
 test.each([
   { level: 3, file: thirdLevelLog, logsAt, play: playThird },
-  { level: 4, file: fourthLevelLog, logsAt: diskLogsAt, play: playFourth },
+  { level: 4, file: fourthLevelLog, logsAt: diskLogsAt, play: playRaised },
+  { level: 5, file: fifthLevelLog, logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -73,7 +76,7 @@ test.each([
     expect(golden.length).toBe(logs.length);
     for (const [place, log] of logs.entries()) {
       const then = golden[place]!;
-      const now = play(former[place]!, log);
+      const now = play(former[place]!, log, level);
       const first = log.findIndex((_, step) => !now.steps.startsWith(then.steps.slice(0, (step + 1) * digits)));
       if (first !== -1)
         throw new Error(
@@ -83,6 +86,19 @@ test.each([
     }
   },
 );
+
+test("the logs about what level 5 has added give the same digests as then, and accept each of its commands", () => {
+  const kinds = readLines<OwnLog>(fifthLevelOwnLog).flatMap(({ steps, digests }, place) => {
+    const now = playOwn(steps);
+    const first = steps.find((_, at) => !now.digests.startsWith(digests.slice(0, (at + 1) * digits)));
+    expect(
+      first,
+      `this step of log ${place} leaves another state than it did in the release\n${advice}`,
+    ).toBeUndefined();
+    return now.accepted;
+  });
+  expect(levels[5]!.commands.filter((kind) => !kinds.includes(kind))).toEqual([]);
+});
 
 test("the data of former versions has less than 200 kB", () => {
   const directories = [".", "../../upgrade"].map((path) => fileURLToPath(new URL(path, import.meta.url)));

@@ -1,0 +1,73 @@
+/**
+ * Writes the golden logs of level 5 with the current code (`tsx test/upgrade/make-fifth-level.ts`, some minutes). Its
+ * own logs are those of the unit tests, each up to the last entry that reaches new code. The files must not change.
+ */
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { BlockCoverage } from "./block-coverage.ts";
+import type { Step } from "./golden-log.ts";
+import type { RecordedStep } from "./recording-setup.ts";
+
+const longestLog = 120;
+const longestEntry = 4_000;
+
+function recordedLogs(): readonly (readonly Step[])[] {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-recording-"));
+  const recording = join(directory, "recording.jsonl");
+  const config = fileURLToPath(new URL("recording.config.ts", import.meta.url));
+  const env = {
+    ...process.env,
+    BLIXARD_RECORDING: recording,
+    BLIXARD_RECORDED: "test/unit/machine/decisions/*.test.ts",
+  };
+  const { status } = spawnSync("npx", ["--no-install", "vitest", "run", "--root", ".", "--config", config], {
+    stdio: "inherit",
+    env,
+  });
+  if (status !== 0) throw new Error("the unit tests failed");
+  const logs = new Map<string, Step[]>();
+  for (const line of readFileSync(recording, "utf8").trimEnd().split("\n")) {
+    const { file, log, step } = JSON.parse(line) as RecordedStep;
+    const name = `${file} ${String(log).padStart(8, "0")}`;
+    const steps = logs.get(name) ?? [];
+    if (steps.length < longestLog) logs.set(name, [...steps, step]);
+  }
+  rmSync(directory, { recursive: true });
+  return [...logs].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, steps]) => steps);
+}
+
+const recorded = recordedLogs();
+// The modules must be loaded after the coverage has begun.
+const coverage = new BlockCoverage(new URL("../../src/machine/", import.meta.url).href);
+const { levelOf } = await import("../../src/machine/model/level.ts");
+const { fifthLevelLog, fifthLevelOwnLog, playerOfFifth, playOwn } = await import("./fifth-level.ts");
+const { diskLogsAt, playRaised } = await import("./fourth-level.ts");
+const { writeLines } = await import("./golden-log.ts");
+
+const fourth = diskLogsAt(4);
+writeLines(
+  fifthLevelLog,
+  diskLogsAt(5).map((log, place) => playRaised(fourth[place] ?? [], log, 5)),
+);
+coverage.countNewBlocks();
+
+function usefulPart(all: readonly Step[]): readonly Step[] {
+  const large = all.findIndex((step) => JSON.stringify(step).length > longestEntry);
+  const steps = large === -1 ? all : all.slice(0, large);
+  const trial = playerOfFifth();
+  for (const step of steps) trial.play(step);
+  if (coverage.countNewBlocks(true) === 0 || levelOf(trial.state) < 5) return [];
+  const player = playerOfFifth();
+  const reachesNew = steps.map((step) => (player.play(step), coverage.countNewBlocks() > 0));
+  return steps.slice(0, reachesNew.lastIndexOf(true) + 1);
+}
+
+const own = recorded.map(usefulPart).filter((steps) => steps.length > 0);
+writeLines(
+  fifthLevelOwnLog,
+  own.map((log) => [...log, { step: "restart" } as const]).map((steps) => ({ steps, digests: playOwn(steps).digests })),
+);
