@@ -11,7 +11,11 @@ test("the leader sends the commit index to the follower that forwarded a read, a
   const parts = {
     trace: { clock: 1, observe: () => {}, flush: () => deeds.push("lines") },
     loop: { handle: (group: string, event: RaftEvent) => deeds.push([group, event]) },
-    requests: { attemptHere: () => Promise.resolve(deeds.push("answered")).then(() => attempt) },
+    shards: {
+      groups: {
+        get: () => ({ requests: { attemptHere: () => Promise.resolve(deeds.push("answered")).then(() => attempt) } }),
+      },
+    },
   } as unknown as PeerParts;
   const body = Buffer.from(JSON.stringify({ clock: 1, question: { kind: "read-index" } }));
   const answer = await peerHandlers(parts).forward("meta", body, "b", 1_000);
@@ -99,7 +103,7 @@ test.each([
   const parts = {
     trace: { clock: 1, observe: () => {}, flush: () => {} },
     loop: { handle: () => {} },
-    requests: { attemptHere: () => Promise.resolve(attempt) },
+    shards: { groups: { get: () => ({ requests: { attemptHere: () => Promise.resolve(attempt) } }) } },
   } as unknown as PeerParts;
   const about = { kind, node: "a" };
   const question = kind === "renew-lease" ? about : { kind: "submit", envelope: { command: about } };
