@@ -123,3 +123,16 @@ test("a worker with VMs cannot be removed, and a removed node's name can be reus
   expect(anew.id).not.toBe(n2!.id);
   await expectMembers(cluster, ["n1", "n2"]);
 });
+
+test("a learner that leaves gets its answer and stops, and so does one that is removed", async () => {
+  const cluster = await run.cluster(1);
+  await cluster.any.json(["cluster", "voters", "1"]);
+  const learners = await Promise.all(["n2", "n3"].map(async (name) => (await cluster.make(name)).start()));
+  for (const node of learners) await cluster.join(node, cluster.node("n1"));
+  const [leaving, removed] = learners as [TestNode, TestNode];
+  await leaving.json(["cluster", "leave", "--timeout", "60s"]);
+  await expectStopsRemoved(leaving);
+  await cluster.node("n1").json(["cluster", "remove", removed.name]);
+  await expectStopsRemoved(removed);
+  await expectMembers(cluster, ["n1"]);
+});

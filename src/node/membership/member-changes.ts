@@ -41,6 +41,11 @@ const pauseMs = 100;
 
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
+  /** Tells the calls that remove this node, which the others no longer answer, that it is removed. */
+  noteOwnRemoval: (index: number) => void = () => {};
+  readonly #ownRemoval = new Promise<Changed>((done) => {
+    this.noteOwnRemoval = (index) => done({ index, complete: true });
+  });
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
@@ -93,7 +98,8 @@ export class MemberChanges {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
-    return { ...(await this.#removeMember(id, deadline)), id };
+    const removal = this.#removeMember(id, deadline);
+    return { ...(await (id === this.#options.self ? Promise.race([removal, this.#ownRemoval]) : removal)), id };
   }
 
   /**

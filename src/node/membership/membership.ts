@@ -97,7 +97,13 @@ export class Membership {
 
   constructor(options: MembershipOptions) {
     this.#options = options;
-    this.#removalCheck = new RemovalCheck(options);
+    this.#removalCheck = new RemovalCheck({
+      ...options,
+      removed: (index) => {
+        this.changes.noteOwnRemoval(index);
+        options.removed(index);
+      },
+    });
     const { self, replica, requests, clock } = options;
     this.#voters = new VoterKeeping(options);
     this.changes = new MemberChanges({

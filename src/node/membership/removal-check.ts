@@ -27,12 +27,17 @@ export class RemovalCheck {
   run(): void {
     const { replica, self, clusterId, clock } = this.#options;
     const { configuration, index } = committedConfiguration(replica.raft);
-    if (replica.raft.leader !== null) this.#leaderSeenMs = clock();
+    const { leader, role, heardLeaderMs, options } = replica.raft;
+    // A learner keeps its leader however long that is silent.
+    const isSilent = role !== "Leader" && clock() - heardLeaderMs > 2 * options.electionTimeoutMs;
+    if (leader !== null && !isSilent) this.#leaderSeenMs = clock();
     const lacksLeader = this.#isKeyed && clock() - this.#leaderSeenMs > askAgainMs;
     if (this.#isAsking || index === 0 || clusterId() === "") return;
     if (isMember(configuration, self.id) && !lacksLeader) return;
     this.#isAsking = true;
-    const others = members(configuration).filter(({ id }) => id !== self.id);
+    // Hundreds of learners must not all ask each other when the voters are gone.
+    const asked = leader !== null && isMember(configuration, self.id) ? configuration.voters : members(configuration);
+    const others = asked.filter(({ id }) => id !== self.id);
     this.#ask(others).finally(() => setTimeout(() => (this.#isAsking = false), askAgainMs).unref());
   }
 
