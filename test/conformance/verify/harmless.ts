@@ -152,6 +152,10 @@ const reasons: Readonly<Record<string, string>> = {
   "field FreeVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
   "field VmEnded.how": forPeople,
 
+  "field WriteKeys.slots[]": "the group has this slot, too; one that it has given away, or never had, is refused",
+  "field Recover.share.batchesUpTo":
+    "what is left of a lost shard is believed, and no batch has an id in between; a batch that never began is refused",
+
   "field Header.schema":
     "schema 2 allows one more field in `ReportVm`, which may be absent: no line of the file is read otherwise",
   "field Header.name": forPeople,
@@ -161,7 +165,9 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** Returns the reason why the damage is harmless, or undefined if there is none. */
-export function argumentFor({ kind, hidden, name, same }: AcceptedDamage): string | undefined {
+export function argumentFor({ kind, hidden, name, same, isRepeated }: AcceptedDamage): string | undefined {
+  if (isRepeated)
+    return "the first line about an entry is its step; that the other members apply the same entry is checked by their digests";
   if (same && hidden && kind === "swap")
     return "the two steps of the node do not touch each other: the other order is a behaviour too, and ends in the same state";
   if (same && hidden && kind === "duplicate")

@@ -6,7 +6,12 @@
 
 import { changesOf, type Line } from "./line-change.ts";
 import { Replay, type ReplayOptions } from "./replay.ts";
-import { type Files, filesOf, type RunFile } from "./run-files.ts";
+import { type Files, filesOf, type RunFile, writeFiles } from "./run-files.ts";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { verifyTraces } from "../../../src/verify/check.ts";
+import { shardEvents } from "../../../src/trace/traced-shard.ts";
 
 export type DamageKind = "drop" | "duplicate" | "swap" | "field";
 
@@ -26,6 +31,8 @@ export interface Damage {
 export interface AcceptedDamage extends Damage {
   /** Whether the state after the damage equals that of the original trace. */
   readonly same: boolean;
+  /** Another member has written a line about this entry of shards before. */
+  readonly isRepeated: boolean;
 }
 
 export interface DamageReport {
@@ -61,8 +68,12 @@ export async function damageReport({ run, most, ...options }: DamageOptions): Pr
   const chosen = sampleOf([...planned(files)], most);
   for (const plan of chosen) {
     const { damage } = plan;
-    const { kind, same } = replay.verdictOf(damagedFiles(files, plan));
-    if (kind === "accepted") accepted.push({ ...damage, same });
+    const damaged = damagedFiles(files, plan);
+    const { kind: ofGroup, same } = replay.verdictOf(damaged);
+    // A replay checks each group, but not the steps between groups.
+    const isOfShards = shardEvents.has(damage.event) || damage.name.includes("Recover.share");
+    const kind = ofGroup === "accepted" && isOfShards ? await wholeVerdictOf(damaged, options.specDirectory) : ofGroup;
+    if (kind === "accepted") accepted.push({ ...damage, same, isRepeated: isOfShards && isRepeated(files, damage) });
     if (kind === "undecided") undecided.push(damage);
     const row = (byKind[`${damage.hidden ? "hidden " : ""}${damage.kind}`] ??= { made: 0, rejected: 0 });
     row.made++;
@@ -75,6 +86,23 @@ export async function damageReport({ run, most, ...options }: DamageOptions): Pr
     undecided,
     byKind,
   };
+}
+
+function isRepeated(files: Files, { file, line }: Damage): boolean {
+  const own = files.find(({ path }) => path === file)!.lines[line - 1]!;
+  const isEarlier = (other: Line): boolean =>
+    other.clock < own.clock && ["group", "event", "index"].every((field) => other[field] === own[field]);
+  return files.some(({ lines }) => lines.some(isEarlier));
+}
+
+async function wholeVerdictOf(files: Files, specDirectory: string): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-damaged-"));
+  try {
+    writeFiles(directory, files);
+    return (await verifyTraces({ paths: [directory], specDirectory })).kind;
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 }
 
 /** Returns `most` elements of `all`, distributed evenly. The selection is always the same. */
