@@ -76,9 +76,7 @@ export class ShardFaults {
 
   /** Most faults are short. Some outlast the waits for a founder and for a vote. */
   #durationMs(): number {
-    return this.#chance.happens(0.04)
-      ? waitsForNodeMs + this.#chance.between(0, 4_000)
-      : this.#chance.exponential(600);
+    return this.#chance.happens(0.04) ? waitsForNodeMs + this.#chance.between(0, 4_000) : this.#chance.exponential(600);
   }
 
   #inject(kind: Moment): void {
