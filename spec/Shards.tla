@@ -217,7 +217,7 @@ FinishBatch(g, b) ==
     /\ Release(g, b)
     /\ UNCHANGED <<open, founding, batch, claims, opened, lost, share, had, acked>>
 
-(* All groups of the batch are told, also those that have locked nothing.  *)
+(* Every group of the batch gets the outcome, even if it locked nothing.   *)
 EndBatch(b) ==
     /\ ~HasEnded(b) /\ batch[b].is # "begun"
     /\ \A k \in batch[b].keys : Home(k) # Nobody /\ b \in over[Home(k)]

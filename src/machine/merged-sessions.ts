@@ -26,7 +26,7 @@ export class MergedSessions {
 
   /**
    * Adds the replies to batches over several shards. `meta` has stored only that they began, so the reply follows from
-   * the outcome. Without one, the client is told that it is not known.
+   * the outcome. If `meta` has no outcome, the reply is `SESSION_EXPIRED`.
    */
   addBatches(meta: MachineState): void {
     this.#add(meta, (reply, client) => {

@@ -88,7 +88,7 @@ export function foundCluster(stored: RecoveryState, self: Member, epoch: number,
 
 /**
  * A recovered shard leaves out this many indexes. So no index of a lost entry is used again, and a watcher that has
- * seen one is told that it must read the keys anew.
+ * seen such an index gets `COMPACTED` and must list the keys again.
  */
 export const recoveryGap = 1_000_000_000;
 

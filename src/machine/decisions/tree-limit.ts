@@ -1,4 +1,4 @@
-/** The limit for the size of the tree. Every node has the whole tree in memory, beside its VMs. */
+/** The limit for the size of the tree. The members of a group have its keys in memory, beside their VMs. */
 
 import type { TreeLimitCommand } from "../model/cluster-settings.ts";
 import type { WorkerAnswered } from "../model/commands.ts";

@@ -64,7 +64,7 @@ export function mayPass(error: unknown): error is UserError {
   return error instanceof UserError && passing.has(error.code);
 }
 
-/** A write that is repeated is appended again, which would finish off a leader that is only overloaded. */
+/** Each repetition of a write is appended again and adds to the load of a slow leader, so writes wait longer. */
 export function limitOf({ kind }: Pick<TreeQuestion, "kind">, local: Group | undefined, timeoutMs: number): number {
   const least = Math.min(timeoutMs, attemptMs);
   if (kind !== "submit") return least;
