@@ -16,6 +16,8 @@ export class Fleet {
   readonly members: ChaosNode[];
   readonly #spare: ChaosNode[];
   readonly #directory: string;
+  /** The tokens of nodes whose join has failed. The cluster may have added them before its answer was lost. */
+  readonly #unfinishedJoins = new Map<ChaosNode, string>();
   #replacing = false;
   /** Set if nodes have different states at the same applied index. */
   divergence: string | null = null;
@@ -89,21 +91,29 @@ export class Fleet {
       await fresh.start();
       const token = await this.ask(["cluster", "token", fresh.name, "--json"], through);
       if (token.status !== 0) return reasonOf(token);
-      const joined = await fresh.cli([
-        "cluster",
-        "join",
-        through.address,
-        "--token",
-        (token.json as Json).token,
-        "--timeout",
-        "10s",
-      ]);
-      fresh.removed = joined.status !== 0;
-      return fresh.removed ? reasonOf(joined) : null;
+      const refusal = await this.#tryJoin(fresh, through, (token.json as Json).token);
+      fresh.removed = refusal !== null;
+      return refusal;
     } finally {
       fresh.hasFault = false;
       this.#replacing = false;
     }
+  }
+
+  /** Returns null, or the reason why the join failed. */
+  async #tryJoin(node: ChaosNode, seed: ChaosNode, token: string): Promise<string | null> {
+    const joined = await node.cli(["cluster", "join", seed.address, "--token", token, "--timeout", "10s"]);
+    if (joined.status === 0) this.#unfinishedJoins.delete(node);
+    else this.#unfinishedJoins.set(node, token);
+    return joined.status === 0 ? null : reasonOf(joined);
+  }
+
+  /** Repeats the join of a member that has no entries yet, as docs/members.md advises. Throws if it fails again. */
+  async #finishJoin(node: ChaosNode, seed: ChaosNode): Promise<void> {
+    const token = this.#unfinishedJoins.get(node);
+    if (token === undefined || (await node.groupStatus()).appliedIndex > 0) return;
+    const refusal = await this.#tryJoin(node, seed, token);
+    if (refusal !== null) throw new Error(`${node.name} cannot repeat its join: ${refusal}`);
   }
 
   /**
@@ -124,6 +134,7 @@ export class Fleet {
         for (const node of inside) await node.recover();
         const down = inside.filter(({ isUp }) => !isUp);
         if (down.length > 0) throw new Error(`${down.map(({ name }) => name).join(", ")} is a member and does not run`);
+        for (const node of inside) await this.#finishJoin(node, leader);
         const groups = await Promise.all(inside.map((node) => node.groupStatus()));
         if (!same(inside, groups)) return false;
         this.divergence = diverged(inside, groups);

@@ -26,7 +26,9 @@ async function chaos<Report>(args: readonly string[]): Promise<Report> {
   child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
   const status = await new Promise((resolve) => child.once("close", resolve));
-  expect(status, `${stderr}\n${stdout}`).toBe(0);
+  // The cause comes first, because the summary of CI shows only the first lines.
+  const cause = /^\w*Error\b.*/m.exec(stderr) ?? /"problems":.*/.exec(stdout);
+  expect(status, `${cause?.[0] ?? ""}\n${stderr}\n${stdout}`).toBe(0);
   return JSON.parse(stdout) as Report;
 }
 
