@@ -13,7 +13,7 @@ import { loadRows, type LoadedRows } from "./load.ts";
 import type { StoredState } from "./rows/record.ts";
 import type { RowFile } from "./rows/row-file.ts";
 import type { RowFiles } from "./rows/row-files.ts";
-import { SqliteSnapshotReader } from "./snapshot-reader.ts";
+import { type SnapshotLimit, SqliteSnapshotReader } from "./snapshot-reader.ts";
 import { StagedRows } from "./rows/staged-rows.ts";
 import type { Row, RowsToWrite, OnRows } from "./storage.ts";
 import { RowWriter, type RowsWrite } from "./writer.ts";
@@ -133,7 +133,7 @@ export class RowStore {
 
   /** Opens the present rows for copying to a file. Returns their generation; later writes belong to the next one. */
   async openToGather(group: GroupId): Promise<{ readonly reader: SqliteSnapshotReader; readonly generation: number }> {
-    const reader = await this.#read(group, Infinity);
+    const reader = await this.openSnapshot(group, null);
     return { reader, generation: this.#generation++ };
   }
 
@@ -152,18 +152,14 @@ export class RowStore {
     await this.#note(write);
   }
 
-  openSnapshot(group: GroupId, lifetimeMs: number): Promise<SqliteSnapshotReader> {
-    return this.#read(group, lifetimeMs);
-  }
-
-  async #read(group: GroupId, lifetimeMs: number): Promise<SqliteSnapshotReader> {
+  async openSnapshot(group: GroupId, limit: SnapshotLimit | null): Promise<SqliteSnapshotReader> {
     const { database, directory, files } = this.#parts;
     const reader: SqliteSnapshotReader = await SqliteSnapshotReader.open({
       database,
       directory,
       files,
       group,
-      lifetimeMs,
+      limit,
       onClose: () => this.#readers.delete(reader),
     });
     this.#readers.add(reader);

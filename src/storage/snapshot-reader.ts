@@ -11,8 +11,12 @@ import type { RowFiles } from "./rows/row-files.ts";
 import type { RowPage } from "./rows/row-page.ts";
 import type { AppliedState, Row, SnapshotMark, SnapshotReader } from "./storage.ts";
 
-/** Longest delay of a timer. */
-const longestMs = 2 ** 31 - 1;
+/** A reader prevents checkpoints from completing. So it is closed if the write-ahead log is too large at a check. */
+export interface SnapshotLimit {
+  readonly checkEveryMs: number;
+  readonly mostWalBytes: number;
+  readonly walBytes: () => number;
+}
 
 /** What the reader needs, and how long it may stay open. `onClose` is called when it is closed. */
 interface Place {
@@ -20,7 +24,7 @@ interface Place {
   readonly directory: string;
   readonly files: RowFiles;
   readonly group: GroupId;
-  readonly lifetimeMs: number;
+  readonly limit: SnapshotLimit | null;
   readonly onClose: () => void;
 }
 
@@ -30,7 +34,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   readonly #directory: string;
   readonly #group: GroupId;
   readonly #opened: OpenedRows;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: NodeJS.Timeout | undefined;
   #buffered: RowPage | null = null;
   /** Number of rows of `buffered` that were returned, and the position of that page. */
   #taken = 0;
@@ -50,13 +54,11 @@ export class SqliteSnapshotReader implements SnapshotReader {
     this.applied = opened.applied;
     this.#opened = opened;
     this.#begin = opened.rows.place;
-    this.#timer = setTimeout(() => this.#expire(place.lifetimeMs), Math.min(place.lifetimeMs, longestMs)).unref();
+    const { limit } = place;
+    if (limit !== null) this.#timer = setInterval(() => this.#check(limit), limit.checkEveryMs).unref();
   }
 
-  /**
-   * Begins the read transaction from which all pages come. It prevents checkpoints from completing, so its time is
-   * limited by `lifetimeMs`. No file of rows may be deleted until the promise resolves.
-   */
+  /** Begins the read transaction from which all pages come. No file of rows may be deleted until that is done. */
   static async open(place: Place): Promise<SqliteSnapshotReader> {
     const { directory, group } = place;
     const connection = await Connection.open(place.database, "read", 5000);
@@ -124,22 +126,19 @@ export class SqliteSnapshotReader implements SnapshotReader {
     }
   }
 
-  #expire(lifetimeMs: number): void {
-    const after = `after ${lifetimeMs / 1000} s`;
-    this.#ended ??= new UserError(
-      "TIMEOUT",
-      `the snapshot of group ${this.#group} was closed ${after}: it held back the write-ahead log`,
-      {
-        group: this.#group,
-        next: "Ask for a new one.",
-      },
-    );
+  #check({ walBytes, mostWalBytes }: SnapshotLimit): void {
+    if (walBytes() <= mostWalBytes) return;
+    const why = `it held back more than ${mostWalBytes / 2 ** 20} MiB of the write-ahead log`;
+    this.#ended ??= new UserError("TIMEOUT", `the snapshot of group ${this.#group} was closed: ${why}`, {
+      group: this.#group,
+      next: "Try again when there are fewer writes, or over a faster connection.",
+    });
     void this.close();
   }
 
   close(): Promise<void> {
     this.#ended ??= new UserError("FAILED", `the snapshot of group ${this.#group} is closed`, { group: this.#group });
-    clearTimeout(this.#timer);
+    clearInterval(this.#timer);
     this.#closing ??= this.#busy.then(() => this.#release()).finally(this.#onClose);
     return this.#closing;
   }

@@ -26,6 +26,7 @@ import { openDatabase } from "./open-database.ts";
 import type { StoredState } from "./rows/record.ts";
 import { RowFiles } from "./rows/row-files.ts";
 import { receivedPage } from "./rows/row-page.ts";
+import type { SnapshotLimit } from "./snapshot-reader.ts";
 import { RowStore, type RowsChange } from "./row-store.ts";
 import { firstFormat, makeDurable, writeFormat } from "./schema.ts";
 import type {
@@ -50,8 +51,10 @@ export interface SqliteStorageOptions {
   readonly directory: string;
   /** Newest database format that this program accepts. Default: the format of a new database. */
   readonly newestFormat?: number;
-  /** A snapshot that is open for longer is closed, because it prevents checkpoints from completing. Default: 60 s. */
-  readonly snapshotLifetimeMs?: number;
+  /** An open snapshot is checked at this interval. Default: 60 s. */
+  readonly snapshotCheckMs?: number;
+  /** It is closed if the write-ahead log is larger at a check. Default: 256 MiB. */
+  readonly snapshotWalBytes?: number;
   /** Smallest size of rows for which a file is created. Default: 4 MiB. */
   readonly fileBytes?: number;
   /** Move rows to files only when `gather` is called. For tests. */
@@ -136,7 +139,7 @@ class OpenStorage implements SqliteStorage {
   readonly #lock: DirectoryLock;
   readonly #latency = new Latency();
   readonly #onLogWrite: (ms: number) => void;
-  readonly #snapshotLifetimeMs: number;
+  readonly #snapshotLimit: SnapshotLimit;
   readonly #log: Log;
   readonly #rows: RowStore;
   readonly #fate: Fate;
@@ -147,10 +150,14 @@ class OpenStorage implements SqliteStorage {
   #closing: Promise<void> | undefined;
 
   constructor({ options, lock, log, ...parts }: Parts) {
-    const { directory, snapshotLifetimeMs = 60_000, fileBytes = 4 * 1024 * 1024, gathersWhenAsked = false } = options;
+    const { directory, fileBytes = 4 * 1024 * 1024, gathersWhenAsked = false } = options;
     this.directory = directory;
     this.#onLogWrite = options.onLogWrite ?? (() => {});
-    this.#snapshotLifetimeMs = snapshotLifetimeMs;
+    this.#snapshotLimit = {
+      checkEveryMs: options.snapshotCheckMs ?? 60_000,
+      mostWalBytes: options.snapshotWalBytes ?? 256 * 1024 * 1024,
+      walBytes: () => sizeOf(join(directory, `${databaseName}-wal`)),
+    };
     this.#lock = lock;
     this.#log = log;
     this.#connection = parts.connection;
@@ -293,7 +300,7 @@ class OpenStorage implements SqliteStorage {
   async openSnapshot(group: GroupId): Promise<SnapshotReader> {
     // A group that does not exist is not an error of the disk, so it must not stop the storage.
     const opened = await this.#enter(this.#rowLane, "opening a snapshot", () =>
-      this.#rows.openSnapshot(group, this.#snapshotLifetimeMs).then(
+      this.#rows.openSnapshot(group, this.#snapshotLimit).then(
         (reader) => ({ reader }),
         (error: unknown) => ({ error }),
       ),

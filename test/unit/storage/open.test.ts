@@ -3,6 +3,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { Connection, loadLibrary } from "../../../src/storage/disk/connection.ts";
@@ -132,7 +133,7 @@ describe("the database library", () => {
 
 describe("a storage", () => {
   it("closes a snapshot that is read for too long, and reports this", async () => {
-    const storage = await openSqliteStorage({ directory, snapshotLifetimeMs: 1 });
+    const storage = await openSqliteStorage({ directory, snapshotCheckMs: 1, snapshotWalBytes: 0 });
     await storage.write([loopWrite(1)]);
     const reader = await storage.openSnapshot("g");
     const failure = await (async () => {
@@ -142,6 +143,26 @@ describe("a storage", () => {
       }
     })().catch((error: unknown) => error);
     expect(failure).toMatchObject({ code: "TIMEOUT" });
+    await storage.close();
+  });
+
+  it("keeps a slow snapshot open until the write-ahead log is large", async () => {
+    const snapshotWalBytes = 2 * 1024 * 1024;
+    const storage = await openSqliteStorage({ directory, snapshotCheckMs: 1, snapshotWalBytes });
+    const write = (key: string, value: string) => storage.write([{ group: "g", rows: [{ table: "kv", key, value }] }]);
+    await storage.write([loopWrite(1)]);
+    await write("first", "old");
+    const reader = await storage.openSnapshot("g");
+    await write("first", "new");
+    await pause(50);
+    expect(await reader.next(1_000_000)).toContainEqual({ table: "kv", key: "first", value: "old" });
+
+    for (let n = 0; n < 30; n += 1) await write(`large${n}`, "x".repeat(100_000));
+    await pause(50);
+    await expect(reader.next(1)).rejects.toMatchObject({
+      code: "TIMEOUT",
+      message: expect.stringContaining("write-ahead log"),
+    });
     await storage.close();
   });
 
