@@ -166,7 +166,10 @@ test("a watch of all keys follows two splits by its position, and listings stay 
   const byIndex = node.ask(async ({ kv }) => {
     for await (const message of kv.watch({ prefix: "/", since: freshness!.appliedIndex })) return message;
   });
-  await expect(byIndex).rejects.toMatchObject({ code: "INVALID_ARGUMENT", message: /several shards/ });
+  await expect(byIndex).rejects.toMatchObject({
+    code: "INVALID_ARGUMENT",
+    message: expect.stringContaining("several shards"),
+  });
   for (const one of cluster.nodes) expect(await listAll(one, "/old", 700)).toEqual(before);
   expect(new Set((await shardsOf(cluster)).map(({ preferredId }) => preferredId)).size).toBe(3);
   for (const { group, preferredId } of await shardsOf(cluster))
