@@ -51,11 +51,20 @@ export class ChaosNode extends TestNode {
     return /^stopped: removed from the cluster|^ *code +REMOVED/m.test(this.log);
   }
 
-  /** Injects a fault for `forMs`, then makes sure that the node runs. */
-  async injectFault(kind: NodeFaultKind, forMs: number, lot: number): Promise<void> {
+  get #hasEndedByDisk(): boolean {
+    return this.hasDiskFault && /DISK_(FULL|FAILED)/.test(this.log);
+  }
+
+  /** Injects a fault for `forMs`, then makes sure that the node runs. Returns null, or why that was not possible. */
+  async injectFault(kind: NodeFaultKind, forMs: number, lot: number): Promise<string | null> {
     this.hasFault = true;
     try {
       await this.#applyFault(kind, forMs, lot);
+      return null;
+    } catch (error) {
+      // A daemon ends some time after a fault of its disk or its removal, so the next fault may be too late.
+      if (this.isUp || !(this.#hasEndedByDisk || this.hasEndedRemoved)) throw error;
+      return "it had ended";
     } finally {
       await this.recover();
       this.hasFault = false;
@@ -118,7 +127,7 @@ export class ChaosNode extends TestNode {
 
   /** Restarts a node that stopped because of its disk, as it must. Returns false if there was another reason. */
   async heal(): Promise<boolean> {
-    if (!this.hasDiskFault || !/DISK_(FULL|FAILED)/.test(this.log)) return false;
+    if (!this.#hasEndedByDisk) return false;
     this.hasFault = true;
     await this.recover().finally(() => (this.hasFault = false));
     return true;

@@ -139,10 +139,7 @@ export class ChaosRun {
 
   /** Injects a fault. Returns null, or the reason why the cluster refused the operation. */
   async #applyFault({ kind, forMs, lot }: PlannedFault, victim: ChaosNode): Promise<string | null> {
-    if (isNodeFault(kind)) {
-      await victim.injectFault(kind, forMs, lot);
-      return null;
-    }
+    if (isNodeFault(kind)) return victim.injectFault(kind, forMs, lot);
     if (isNetworkFault(kind)) {
       const repair = this.#links.break(
         kind,
