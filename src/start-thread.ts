@@ -1,13 +1,65 @@
+/** Starts threads that can be ended at any moment, by `terminate` or with the process. */
+
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { Worker, type WorkerOptions } from "node:worker_threads";
+import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
+
+/** The places of two flags that a thread shares with its parent. */
+const [isBusy, isEnding] = [0, 1];
+/** A thread that has run out of memory stays busy. */
+const longestWaitMs = 10_000;
+/** Undefined in the main thread. */
+const ownFlags = getEnvironmentData("flags") as Int32Array | undefined;
+const running = new Set<Int32Array>();
+
+/**
+ * Does short work during which this thread is not ended. Calls of zlib need that: Node.js 20 aborts the whole process
+ * if a thread ends while it sets up a compression.
+ */
+export function uninterrupted<Result>(work: () => Result): Result {
+  if (ownFlags === undefined) return work();
+  Atomics.store(ownFlags, isBusy, 1);
+  try {
+    if (Atomics.load(ownFlags, isEnding) === 0) return work();
+  } finally {
+    Atomics.store(ownFlags, isBusy, 0);
+    Atomics.notify(ownFlags, isBusy);
+  }
+  for (;;) Atomics.wait(ownFlags, isEnding, 1);
+}
+
+/** Waits for the uninterrupted work of a thread, and lets it begin no more. */
+function prepareEnd(flags: Int32Array): void {
+  if (!running.delete(flags)) return;
+  Atomics.store(flags, isEnding, 1);
+  Atomics.wait(flags, isBusy, 1, longestWaitMs);
+}
+
+const prepareExit = (): void => running.forEach(prepareEnd);
 
 /**
  * Starts a thread with the module `name` in the directory of the calling module, whose `import.meta.url` is `beside`.
- * When running from the sources, the thread first loads `tsx` to run TypeScript.
  */
 export function startThreadBeside(beside: string, name: string, options: WorkerOptions): Worker {
+  const flags = new Int32Array(new SharedArrayBuffer(8));
+  setEnvironmentData("flags", flags);
+  let thread: Worker;
+  try {
+    thread = newThread(beside, name, options).once("exit", () => running.delete(flags));
+  } finally {
+    // Another bundle may load this module later in the same thread.
+    setEnvironmentData("flags", ownFlags);
+  }
+  running.add(flags);
+  process.off("exit", prepareExit).on("exit", prepareExit);
+  const terminate = thread.terminate.bind(thread);
+  thread.terminate = () => (prepareEnd(flags), terminate());
+  return thread;
+}
+
+/** When running from the sources, the thread first loads `tsx` to run TypeScript. */
+function newThread(beside: string, name: string, options: WorkerOptions): Worker {
   if (!beside.endsWith(".ts")) return new Worker(new URL(`./${name}.js`, beside), options);
   const runner = pathToFileURL(
     join(dirname(createRequire(beside).resolve("tsx/package.json")), "dist/esm/api/index.mjs"),

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { uninterrupted } from "../start-thread.ts";
 import { compressedSuffix, TraceBytes } from "./trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "./trace-file-name.ts";
 import { fullerForm } from "./trace-forms.ts";
@@ -49,7 +50,7 @@ function compress(path: string, append: (bytes: Buffer) => void): void {
       if (piece.length === 0) return;
       const { bavail, bsize } = statfsSync(dirname(path));
       if (bavail * bsize < leastFreeBytes) throw new Error("the disk is too full");
-      append(gzipSync(piece, { level }));
+      append(uninterrupted(() => gzipSync(piece, { level })));
       pause(performance.now() - began);
     }
   } finally {

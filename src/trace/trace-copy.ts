@@ -6,6 +6,7 @@
 import { appendFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { uninterrupted } from "../start-thread.ts";
 import { UserError } from "../errors.ts";
 import { TraceFault } from "./fault.ts";
 import { removeOldFiles } from "./removal.ts";
@@ -114,7 +115,7 @@ function repairedLength(path: string): number {
 
 function recompress(from: string, to: string): number {
   let length = 0;
-  writeWhole(to, (append) => (length = readAll(from, (bytes) => append(gzipSync(bytes))).bytes));
+  writeWhole(to, (append) => (length = readAll(from, (bytes) => append(uninterrupted(() => gzipSync(bytes)))).bytes));
   return length;
 }
 

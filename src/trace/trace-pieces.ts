@@ -3,6 +3,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { uninterrupted } from "../start-thread.ts";
 import { lineBreakBefore } from "./last-line.ts";
 import { LineFile } from "./line-file.ts";
 import { lastRemoved } from "./removed-files.ts";
@@ -149,5 +150,5 @@ function* restOfCompressed(path: string, from: number): Generator<Content> {
 }
 
 function compressed(bytes: Buffer, offset: number): Content {
-  return { data: gzipSync(bytes), continues: false, offset, nextOffset: offset + bytes.length };
+  return { data: uninterrupted(() => gzipSync(bytes)), continues: false, offset, nextOffset: offset + bytes.length };
 }

@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
+import { uninterrupted } from "../start-thread.ts";
 import { Fault } from "../tla/values/fault.ts";
 import type { Host } from "../tla/values/host.ts";
 import { fromJson, record, sequenceOf, type Value } from "../tla/values/values.ts";
@@ -45,7 +46,7 @@ function appendLine(file: string, line: string): void {
 function readText(file: string): string {
   try {
     const bytes = inEitherForm(file, (path) => readFileSync(path));
-    return decodeText(isGzip(bytes[0], bytes[1]) ? gunzipSync(bytes) : bytes, file);
+    return decodeText(isGzip(bytes[0], bytes[1]) ? uninterrupted(() => gunzipSync(bytes)) : bytes, file);
   } catch (error) {
     throw new Fault(`${file} cannot be read: ${(error as Error).message}`);
   }
