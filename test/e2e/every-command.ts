@@ -231,7 +231,6 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   ["vm set web --cpus 2", 1, "NOT_IMPLEMENTED"],
   ["vm rename web renamed", 1, "NOT_IMPLEMENTED"],
   ["vm clone web cloned", 1, "NOT_IMPLEMENTED"],
-  ["vm create connected --network lan", 1, "NOT_IMPLEMENTED"],
   ...["create shop", "set shop --vms 1", "list", "delete shop"].map(
     (it) => [`project ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),
@@ -354,6 +353,9 @@ export async function runEveryCommand(cluster: Cluster, options: EveryCommandOpt
   }
   for (const [command, exit, code] of refusals(cluster, directory).filter(isGiven))
     expectRefusal(await give(command), exit, code);
+  // The commands of the first release have this flag, but refuse the name of a network themselves.
+  if (isOfFirstRelease(cluster) && program === undefined)
+    expectRefusal(await give("vm create connected --network lan"), 1, "NOT_IMPLEMENTED");
   return Object.fromEntries([...answers].map(([id, values]) => [id, fieldsOf(values)]));
 }
 

@@ -58,7 +58,12 @@ complete(
     const half = await n1.json(["cluster", "upgrade"]);
     expect(half).toMatchObject({ level: 1, complete: false, missing: ["n3"] });
     expect(half.members.map(({ most }: { most: number }) => most)).toEqual([newestLevel, newestLevel, 1]);
-    const refused = await n1.cli(["cluster", "upgrade", "--finish"]);
+    // A node that has just started may still count as offline, which is a reason to refuse, too.
+    const finish = async () => {
+      const outcome = await n1.cli(["cluster", "upgrade", "--finish"]);
+      return !outcome.stderr.includes("is offline") && outcome;
+    };
+    const refused = await eventually(finish, 60_000, "all members are online");
     expect(refused.stderr).toMatch(/supports level 1 only/);
     expect(refused.status).toBe(6);
     // Until the level is raised, every node can return to the former program.
