@@ -11,8 +11,8 @@ interface State {
   readonly behindMs: number;
 }
 
-/** Maximum delay while the cluster has no faults and little work. */
-const mostBehindMs = 5_000;
+/** The check prints its state once a second. */
+const mostBehindMs = 1_000;
 
 export class LiveCheck {
   readonly #child: ChildProcess;
@@ -32,9 +32,12 @@ export class LiveCheck {
     this.#child = child;
   }
 
-  /** Waits until every line is checked, and stops the check. Returns its problems. */
+  /** Call it when the daemons have ended. Waits until every line is checked, and returns the problems of the check. */
   async end(): Promise<readonly string[]> {
-    await eventually(() => this.#hasEnded || this.#last.behindMs < mostBehindMs, 60_000, "the live check keeps up");
+    // The third state from now on is a second younger than the last line, even if the first is already in the pipe.
+    const least = this.#states.length + 3;
+    const isDone = (): boolean => this.#states.length >= least && this.#last.behindMs < mostBehindMs;
+    await eventually(() => this.#hasEnded || isDone(), 300_000, "the live check has checked all lines");
     this.#child.kill("SIGINT");
     const status = await this.#ended;
     return status === 0 ? [] : [`verify --follow ended with ${status}: ${JSON.stringify(this.#last)}\n${this.#errors}`];
@@ -44,8 +47,11 @@ export class LiveCheck {
     return this.#child.exitCode !== null;
   }
 
+  get #states(): readonly string[] {
+    return this.#output.split("\n").slice(0, -1);
+  }
+
   get #last(): State {
-    const lines = this.#output.split("\n");
-    return JSON.parse(lines.at(-2) ?? "{}") as State;
+    return JSON.parse(this.#states.at(-1) ?? "{}") as State;
   }
 }

@@ -88,6 +88,9 @@ test("the keys move to one shard while programs write, read and watch at every d
   const answer = await put(node, "/once", "1", id);
   const before = await listAll(node, "/old");
   const watchers = cluster.nodes.map((first) => new KeyWatcher(cluster.nodes, first, "/", answer.index));
+  // The founder is busy for seconds on a slow machine, which is too long for a new connection.
+  const begin = await put(node, "/count/begin", "");
+  for (const watcher of watchers) await watcher.until(begin.index);
   const stop = countEverywhere("/count/");
 
   const [shard] = await setShards(cluster, 1);
@@ -103,7 +106,7 @@ test("the keys move to one shard while programs write, read and watch at every d
     expect(watcher.moves).toEqual([]);
     await watcher.stop();
     expect(watcher.seen).toEqual(watchers[0]!.seen);
-    expect(watcher.seen).toHaveLength(counts.reduce((sum, count) => sum + count, 1));
+    expect(watcher.seen).toHaveLength(counts.reduce((sum, count) => sum + count, 2));
   }
   for (const one of cluster.nodes) {
     expect(await put(one, "/once", "1", id)).toEqual(answer);
@@ -135,13 +138,14 @@ test("a watch of all keys follows two splits by its position, and listings stay 
   const { position: first, freshness } = await node.ask(({ kv }) => kv.list({ prefix: "/", limit: 1, read }));
   const directory = `${directoryIn(3, 3, "count")}/`;
   const narrow = new KeyWatcher(cluster.nodes, node, directory, freshness!.appliedIndex);
+  await narrow.until((await put(node, `${directory}begin`, "")).index);
   const stops = [1, 2, 3].map((shard) => countEverywhere(`${directoryIn(shard, 3, "count")}/`));
   await setShards(cluster, 3);
   const counts = await Promise.all(stops.map((stop) => stop()));
   const sum = (all: readonly number[]): number => all.reduce((one, other) => one + other, 0);
 
   await narrow.until((await put(node, `${directory}end`, "")).index);
-  expect([narrow.seen.length, narrow.moves]).toEqual([sum(counts[2]!) + 1, []]);
+  expect([narrow.seen.length, narrow.moves]).toEqual([sum(counts[2]!) + 2, []]);
   await narrow.stop();
 
   // Each stream is left after a few messages, and the next daemon continues.
@@ -161,7 +165,7 @@ test("a watch of all keys follows two splits by its position, and listings stay 
       return true;
     });
   }
-  expect(sum([...versions.values()])).toBe(sum(counts.flat()) + 1);
+  expect(sum([...versions.values()])).toBe(sum(counts.flat()) + 2);
 
   const byIndex = node.ask(async ({ kv }) => {
     for await (const message of kv.watch({ prefix: "/", since: freshness!.appliedIndex })) return message;
