@@ -5,7 +5,7 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { makeEntry } from "../src/entry.ts";
+import { makeEntry } from "../src/base/entry.ts";
 import { encodeEnvelope } from "../src/machine/envelope.ts";
 import { newestLevel } from "../src/machine/model/level.ts";
 import { timers } from "../src/node/host/timers.ts";

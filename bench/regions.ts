@@ -13,10 +13,10 @@ import { parseArgs } from "node:util";
 
 import { parseAddress } from "../src/transport/address.ts";
 import type { Connection } from "../src/transport/client.ts";
-import { Cluster } from "../test/e2e/cluster.ts";
-import { newId } from "../test/e2e/every-call.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/e2e/own-processes.ts";
-import type { TestNode } from "../test/e2e/test-node.ts";
+import { Cluster } from "../test/system/cluster.ts";
+import { newId } from "../test/system/every-call.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
+import type { TestNode } from "../test/system/test-node.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { minutes: { type: "string", default: "1" } } });

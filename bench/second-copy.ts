@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { Cluster } from "../test/e2e/cluster.ts";
-import { eventually } from "../test/e2e/eventually.ts";
-import { endProcessesIn, guardProcessesIn, killIfThere, processesIn } from "../test/e2e/own-processes.ts";
-import { succeeded } from "../test/e2e/program.ts";
+import { Cluster } from "../test/system/cluster.ts";
+import { eventually } from "../test/system/eventually.ts";
+import { endProcessesIn, guardProcessesIn, killIfThere, processesIn } from "../test/system/own-processes.ts";
+import { succeeded } from "../test/system/program.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "5" } } });

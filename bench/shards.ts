@@ -11,12 +11,12 @@ import { parseArgs } from "node:util";
 
 import { shardOf } from "../src/machine/model/shard-layout.ts";
 import { openSession } from "../src/transport/session.ts";
-import { Cluster } from "../test/e2e/cluster.ts";
-import { eventually } from "../test/e2e/eventually.ts";
-import { newId } from "../test/e2e/every-call.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/e2e/own-processes.ts";
-import { setShards, shardLeader, shardsOf, votersOf } from "../test/e2e/sharded-cluster.ts";
-import type { TestNode } from "../test/e2e/test-node.ts";
+import { Cluster } from "../test/system/cluster.ts";
+import { eventually } from "../test/system/eventually.ts";
+import { newId } from "../test/system/every-call.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
+import { setShards, shardLeader, shardsOf, votersOf } from "../test/system/sharded-cluster.ts";
+import type { TestNode } from "../test/system/test-node.ts";
 import { usageOf } from "./children.ts";
 import { median } from "./medians.ts";
 

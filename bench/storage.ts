@@ -6,7 +6,7 @@ import { closeSync, fdatasyncSync, fsyncSync, mkdtempSync, openSync, rmSync, wri
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { makeEntry, type Entry } from "../src/entry.ts";
+import { makeEntry, type Entry } from "../src/base/entry.ts";
 import { openSqliteStorage } from "../src/storage/sqlite.ts";
 import type { RowWrite, Storage } from "../src/storage/storage.ts";
 

@@ -9,7 +9,7 @@
 // - The heap of malloc uses huge pages, which a large state fills. On a virtual machine, the first access to a page
 //   costs more than all other work with its 4 KiB.
 // - Allocations of 2 MB or more have their own mapping. It is returned to the system as a whole and begins at a huge
-//   page (src/entry-memory.ts).
+//   page (src/base/entry-memory.ts).
 //
 // The program is one bundle. V8's code cache is used if this version of Node made it. Both reduce the time that a
 // command or the start of a daemon takes: see bin/bundle.js.

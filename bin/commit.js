@@ -1,4 +1,4 @@
-// Writes the commit id of a build, for `blixard --version`, `node status` and traces (src/build-info.ts), because an
+// Writes the commit id of a build, for `blixard --version`, `node status` and traces (src/system/build-info.ts), because an
 // installed package has no `.git`.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";

@@ -1,9 +1,11 @@
 /** Checks the rules of the architecture (see "Folders" in docs/architecture.md). */
 
+import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
+import { slowTests, tiers } from "./tiers.ts";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const src = join(root, "src");
@@ -21,41 +23,18 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 }));
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
-/**
- * The allowed dependencies of each folder: `uses` for any import, `types` for imports of types only. Every folder may
- * also use its own files and the shared ones.
- */
-const sharedFiles = [
-  "assert.ts",
-  "build-info.ts",
-  "errors.ts",
-  "entry.ts",
-  "entry-memory.ts",
-  "hidden-secret.ts",
-  "holes.ts",
-  "interval-map.ts",
-  "ip-address.ts",
-  "lane-drawing.ts",
-  "loopback-address.ts",
-  "nic.ts",
-  "own-directory.ts",
-  "session-window.ts",
-  "start-thread.ts",
-  "text-file.ts",
-  "user-account.ts",
-  "no-deadline.ts",
-  "vm-settings.ts",
-  "volume-layout.ts",
-  "workload-name.ts",
-  "chunk-memory.ts",
-  "write-all.ts",
-];
+/** Every folder may use `base`, `system`, and the files of the model that describe a VM. */
+const vmDescription = ["nic", "vm-settings", "volume-layout"].map((name) => `machine/model/${name}.ts`);
+
+/** The allowed dependencies of each folder: `uses` for any import, `types` for imports of types only. */
 const folderRules: Readonly<Record<string, { uses: readonly string[]; types: readonly string[] }>> = {
+  base: { uses: [], types: [] },
+  system: { uses: [], types: [] },
   metrics: { uses: [], types: [] },
   raft: { uses: [], types: [] },
   machine: { uses: [], types: ["raft"] },
   tla: { uses: [], types: [] },
-  backup: { uses: [], types: ["machine"] },
+  schedule: { uses: [], types: ["machine"] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
   replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
   shell: { uses: ["raft", "machine", "worker", "replica"], types: ["storage", "trace", "transport"] },
@@ -66,13 +45,30 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   verify: { uses: ["tla", "trace"], types: [] },
   sim: { uses: ["raft", "machine", "worker", "replica", "shell", "trace", "storage"], types: ["transport"] },
   node: {
-    uses: ["raft", "machine", "worker", "replica", "shell", "storage", "transport", "vm", "trace", "metrics", "backup"],
+    uses: [
+      "raft",
+      "machine",
+      "worker",
+      "replica",
+      "shell",
+      "storage",
+      "transport",
+      "vm",
+      "trace",
+      "metrics",
+      "schedule",
+    ],
     types: [],
   },
-  cli: { uses: ["transport", "metrics", "backup"], types: ["machine", "node"] },
+  cli: { uses: ["transport", "metrics", "schedule"], types: ["machine", "node"] },
+  backup: { uses: ["cli", "schedule", "transport"], types: ["machine", "node"] },
+  importers: { uses: ["cli", "backup"], types: ["machine", "transport"] },
   checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
   web: { uses: ["cli", "trace"], types: ["machine", "node", "transport"] },
-  commands: { uses: ["cli", "checks", "web", "verify", "sim", "node", "trace", "transport"], types: ["machine"] },
+  commands: {
+    uses: ["cli", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
+    types: ["machine"],
+  },
   program: { uses: ["cli", "commands"], types: [] },
 };
 
@@ -98,6 +94,10 @@ const layers: Readonly<Record<string, readonly string[]>> = {
  * the others, parts name the type of what owns them; the linter refuses cycles of values there.
  */
 const areasWithCycles = ["tla/parse/", "tla/compile/", "machine/state/", "node/", "sim/"];
+
+/** Files from which a process, a thread, a web page or a generator starts, and the client for programs. */
+const entryPoint =
+  /(?:program|-thread|process-guest|program-runner|generate|transport\/session|page\/(?:page|console|screen)|\.d)\.tsx?$/;
 
 interface Import {
   readonly from: string;
@@ -132,18 +132,18 @@ describe("folders", () => {
     expect(folders.filter((folder) => folderRules[folder] === undefined)).toEqual([]);
   });
 
-  test("only shared files are directly in src", () => {
-    const outside = sources.map(({ path }) => path).filter((path) => folderOf(path) === "");
-    expect(outside.sort()).toEqual([...sharedFiles].sort());
+  test("no file is directly in src", () => {
+    expect(sources.map(({ path }) => path).filter((path) => folderOf(path) === "")).toEqual([]);
   });
 
   test("a folder imports only what its rules allow", () => {
     const wrong = imports.filter(({ from, to, typeOnly }) => {
       const [here, there] = [folderOf(from), folderOf(to)];
-      if (here === there || sharedFiles.includes(to)) return false;
+      if (here === there || there === "base") return false;
+      if (here === "system" || here === "base") return true;
+      if (there === "system" || vmDescription.includes(to)) return false;
       const rule = folderRules[here];
-      if (rule === undefined) return !sharedFiles.includes(from);
-      return !(rule.uses.includes(there) || (typeOnly && rule.types.includes(there)));
+      return !(rule?.uses.includes(there) || (typeOnly && rule?.types.includes(there)));
     });
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
@@ -177,6 +177,17 @@ describe("folders", () => {
       ({ from, to }) => ["verify", "tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
     );
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  });
+
+  test("the description of a VM loads no other code of the state machine", () => {
+    const loaded = imports.filter(({ from, typeOnly }) => vmDescription.includes(from) && !typeOnly);
+    expect(loaded.filter(({ to }) => folderOf(to) !== "base" && !vmDescription.includes(to))).toEqual([]);
+  });
+
+  test("every file of src is used by the program, not only by tests", () => {
+    const reached = new Set(sources.map(({ path }) => path).filter((path) => entryPoint.test(path)));
+    for (const path of reached) for (const { to } of imports.filter(({ from }) => from === path)) reached.add(to);
+    expect(sources.map(({ path }) => path).filter((path) => !reached.has(path))).toEqual([]);
   });
 
   test("only node/host/concrete.ts imports storage, network, drivers and traces", () => {
@@ -217,7 +228,7 @@ describe("folders", () => {
 
 describe("pure folders", () => {
   const pure = handwritten.filter(({ path }) =>
-    ["raft", "machine", "worker", "tla", "replica", "shell", "backup"].includes(folderOf(path)),
+    ["raft", "machine", "worker", "tla", "replica", "shell", "schedule"].includes(folderOf(path)),
   );
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],
@@ -233,8 +244,9 @@ describe("pure folders", () => {
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
-  test("create no directories", () => {
-    expect(pure.filter(({ text }) => text.includes("own-directory")).map(({ path }) => path)).toEqual([]);
+  test("import nothing from src/system", () => {
+    const paths = new Set(pure.map(({ path }) => path));
+    expect(imports.filter(({ from, to }) => paths.has(from) && folderOf(to) === "system")).toEqual([]);
   });
 
   test("the simulator uses no clock and no unseeded random numbers", () => {
@@ -313,6 +325,21 @@ describe("files", () => {
         .map(([, name]) => `${path}: ${name}`),
     );
     expect(unused).toEqual([]);
+  });
+
+  test("each test file is in exactly one tier, and package.json has the command of each tier", () => {
+    const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+    const list = ["--no-install", "vitest", "list", "--filesOnly", "--json"];
+    const found: { file: string; projectName: string }[] = JSON.parse(
+      execFileSync("npx", list, { cwd: root }).toString(),
+    );
+    const listed = Object.values({ ...tiers, slowTests }).flatMap(({ command }) => {
+      const [, project, star] = / vitest run --project=(\w+)(\*?)$/.exec(scripts[command.split(" ").at(-1)!])!;
+      const isRun = (name: string) => (star ? name.startsWith(project!) : name === project);
+      return found.filter(({ projectName }) => isRun(projectName)).map(({ file }) => file);
+    });
+    const everywhere = ["src", "test", "bench", "bin"].flatMap((folder) => filesBelow(join(root, folder), ""));
+    expect(listed.sort()).toEqual(everywhere.filter((path) => /\.(?:test|spec)\.[cm]?[jt]sx?$/.test(path)).sort());
   });
 
   test("no test has a permanent skip, todo or only", () => {

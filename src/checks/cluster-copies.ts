@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { TraceCopy } from "../trace/trace-copy.ts";
 import { copiesMark } from "../trace/trace-files.ts";
 import type { MemberCopy, TraceSource } from "../verify/follow/trace-source.ts";

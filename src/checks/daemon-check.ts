@@ -1,7 +1,7 @@
 /** What a check does differently when a daemon has started it: it is modest, and ends with the daemon. */
 
 import { writeFileSync } from "node:fs";
-import { exitStatus } from "../errors.ts";
+import { exitStatus } from "../base/errors.ts";
 import type { Checkpoint } from "../verify/checkpoint.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 

@@ -3,7 +3,7 @@
 import { formatDuration } from "../cli/flags/duration.ts";
 import { detailOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
-import { exitStatus } from "../errors.ts";
+import { exitStatus } from "../base/errors.ts";
 import { modelError, modelJson, modelText } from "../verify/model/model-report.ts";
 import { runModelApart } from "../verify/model/model-apart.ts";
 import type { ModelProgress, ModelRunOptions } from "../verify/model/model-run.ts";

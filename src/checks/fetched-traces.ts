@@ -1,7 +1,7 @@
 /** Gives `trace show` and `trace export` the traces of a running cluster as files. */
 
 import { notify } from "../cli/terminal/output.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { lastClocks } from "../trace/trace-ends.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 import { ClusterCopies, type CopyOptions } from "./cluster-copies.ts";

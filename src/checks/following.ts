@@ -7,7 +7,7 @@ import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { detailOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { CheckMetrics } from "../cli/work/check-metrics.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";

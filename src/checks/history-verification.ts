@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { printable } from "../cli/terminal/printable.ts";
 import { detailOf } from "../cli/session/failure.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import { checkObjects, type ObjectVerdict } from "../verify/objects/object-check.ts";
 import { readObjectHistory } from "../verify/objects/object-history.ts";
 import type { ModelName } from "../verify/objects/object-models.ts";

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { formatDuration } from "../cli/flags/duration.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 
 /** Stops long work at Ctrl-C, at SIGTERM, or when `--timeout` has passed. A second signal ends the program. */
 export class Interruption {

@@ -1,6 +1,6 @@
 /** Converts the requests of simulated clients to a history for the linearizability checker. */
 
-import { assert, present } from "../assert.ts";
+import { assert, present } from "../base/assert.ts";
 import type { KvWritten } from "../machine/model/commands.ts";
 import type { ClientRequest } from "../sim/clients/history.ts";
 import type { HistoryOperation, Operation, OperationResult } from "../verify/history/history-operation.ts";

@@ -6,7 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { notify, writeLine } from "../cli/terminal/output.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import { faultKinds } from "../sim/faults/fault-kinds.ts";
 import type { FaultKind } from "../sim/faults/fault-kinds.ts";
 import type { PlantedBug } from "../sim/planted/planted-bug.ts";
@@ -16,7 +16,7 @@ import type { Scenario, StorageMode } from "../sim/scenario.ts";
 import { shardFaultKinds } from "../sim/shards/shard-faults.ts";
 import type { SimulationOptions } from "../sim/simulation.ts";
 import { writeTraces } from "../sim/write-traces.ts";
-import { readTextFileSync } from "../text-file.ts";
+import { readTextFileSync } from "../system/text-file.ts";
 import { checkedScenario, smallestScenario, writeScenario } from "./simulated-failure.ts";
 import { RunsCount, runText, summaryText } from "./simulated-report.ts";
 import { checkedRun, checkedShardRun, failureOf } from "./simulated-run.ts";

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import type { Answer } from "../cli/terminal/answer.ts";
 import { notify } from "../cli/terminal/output.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { checkEvidence, type Evidence, writeEvidence } from "../trace/evidence.ts";
 import { openRun } from "../trace/merge.ts";
 import { findRuns } from "../trace/trace-files.ts";

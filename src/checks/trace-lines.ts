@@ -1,6 +1,6 @@
 /** Runs `trace show`. It reads and prints one line at a time, so a trace may have any length. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { isSelected } from "../trace/group-names.ts";

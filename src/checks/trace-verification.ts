@@ -8,7 +8,7 @@ import { detailOf, userErrorOf } from "../cli/session/failure.ts";
 import { formatDuration } from "../cli/flags/duration.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { printable } from "../cli/terminal/printable.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import { openRun } from "../trace/merge.ts";
 import { plainName } from "../trace/trace-bytes.ts";
 import { findRuns, runBytes } from "../trace/trace-files.ts";

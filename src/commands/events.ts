@@ -3,7 +3,7 @@ import { indexFlag, positionFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { parseName } from "../cli/flags/name.ts";
 import { writeEvents } from "../cli/views/follow-view.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 const kinds = [
   "access",

@@ -1,6 +1,6 @@
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { hidden, secretsIn } from "../hidden-secret.ts";
+import { hidden, secretsIn } from "../base/hidden-secret.ts";
 import { clusterYaml, exportCluster, omissionsOf } from "../cli/work/cluster-export.ts";
 
 export default class Export extends DaemonCommand {

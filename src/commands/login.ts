@@ -3,7 +3,7 @@ import { LocalCommand, readAddress } from "../cli/session/command.ts";
 import { defaultRequestMs } from "../cli/session/daemon-session.ts";
 import { loggedIn } from "../cli/views/user-view.ts";
 import { login } from "../cli/work/login.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 export default class Login extends LocalCommand {
   static override summary = "Log in to a cluster, and store your key in a context.";

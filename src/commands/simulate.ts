@@ -13,7 +13,7 @@ export default class Simulate extends LocalCommand {
     "<%= config.bin %> simulate --seed 7 --nodes 5 --hours 24 --faults crash,partition,bit-flip",
     "<%= config.bin %> simulate --seeds 20 --seconds 20 --storage sqlite",
     "<%= config.bin %> simulate --shards --seconds 5",
-    "<%= config.bin %> simulate --scenario test/simulation/scenarios/figure-8.json --out ./traces",
+    "<%= config.bin %> simulate --scenario test/proofs/simulation/scenarios/figure-8.json --out ./traces",
   ];
   static override flags = {
     seed: Flags.integer({ description: "Seed of the first run.", default: 1, min: 0 }),

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { Args, Flags } from "@oclif/core";
 import { parseDuration } from "../cli/flags/duration.ts";
 import { TraceCommand } from "../cli/session/command.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { metricsAddress } from "../transport/address.ts";
 import { modelNames } from "../verify/objects/object-models.ts";
 

@@ -5,8 +5,8 @@
  * violated, or if an entry raises the cluster to a level that this program does not support.
  */
 
-import { assert, present } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert, present } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import { commandProblem } from "./check-command.ts";
 import { advance, momentOf } from "./state/clock.ts";
 import { decideCluster, decideVoters } from "./decisions/cluster.ts";

@@ -5,8 +5,8 @@
  * unknown as well, so older and newer programs refuse them with the same message.
  */
 
-import { present } from "../assert.ts";
-import { kindOf } from "../workload-name.ts";
+import { present } from "../base/assert.ts";
+import { kindOf } from "../base/workload-name.ts";
 import type { Command, Envelope } from "./model/commands.ts";
 import {
   isBoolean,

@@ -4,7 +4,7 @@
  * which `test/unit/machine/draft-put.test.ts` checks.
  */
 
-import { type Draft, draftEntry } from "../entry.ts";
+import { type Draft, draftEntry } from "../base/entry.ts";
 import { packedPutHead } from "./envelope.ts";
 import { LastView, putNumber } from "./tables/packed-bytes.ts";
 

@@ -11,7 +11,7 @@
  * Compared with JSON text, a write on three nodes takes 8 µs less processor time and 60 bytes less.
  */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import { envelopeProblem } from "./check-command.ts";
 import { isIdentifier, isKey, isValue } from "./model/check-value.ts";
 import type { Envelope, KvOperation } from "./model/commands.ts";

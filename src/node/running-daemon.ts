@@ -1,6 +1,6 @@
 /** Runs the parts of the daemon: starts them, carries out the outputs of the replica, and stops everything in order. */
 
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { members } from "../raft/configuration.ts";
 import type { GroupId } from "../raft/message.ts";

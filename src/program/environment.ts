@@ -3,7 +3,7 @@
  * So this module is imported first.
  */
 
-import { findHomeDirectory, noHome } from "../user-account.ts";
+import { findHomeDirectory, noHome } from "../system/user-account.ts";
 
 process.env["SHELL"] ??= "/bin/sh";
 if (findHomeDirectory() === undefined) process.env["HOME"] = noHome;

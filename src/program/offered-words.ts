@@ -4,7 +4,7 @@ import { bashWords } from "../cli/terminal/bash-words.ts";
 import { type CompletedCommand, complete } from "../cli/terminal/completion.ts";
 import { namesFrom } from "../cli/work/completion-names.ts";
 import { writeLine } from "../cli/terminal/output.ts";
-import { exitStatus } from "../errors.ts";
+import { exitStatus } from "../base/errors.ts";
 import { registry } from "./registry.ts";
 
 /** Words that every shell reads as they are. */

@@ -4,13 +4,13 @@ import "./environment.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, Config, type Interfaces, run } from "@oclif/core";
-import { readBuildInfo } from "../build-info.ts";
+import { readBuildInfo } from "../system/build-info.ts";
 import { refuseDamagedWords } from "../cli/terminal/damaged-words.ts";
 import { failureOf } from "../cli/session/failure.ts";
 import { nearest } from "../cli/terminal/nearest.ts";
 import { printError, writeLine } from "../cli/terminal/output.ts";
 import { exitOfService } from "../cli/terminal/service-manager.ts";
-import { UserError, exitStatus } from "../errors.ts";
+import { UserError, exitStatus } from "../base/errors.ts";
 import { registry, topics } from "./registry.ts";
 
 /**

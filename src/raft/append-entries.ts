@@ -1,7 +1,7 @@
 /** AppendEntries RPC (Raft paper, figure 2). */
 
-import { assert, present } from "../assert.ts";
-import type { Entry } from "../entry.ts";
+import { assert, present } from "../base/assert.ts";
+import type { Entry } from "../base/entry.ts";
 import { advanceCommitIndex, commitTo, sendRemovedNotice } from "./commit.ts";
 import { configurationOf } from "./configuration.ts";
 import type { AppendEntriesRequest, AppendEntriesResponse } from "./message.ts";

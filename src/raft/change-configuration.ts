@@ -4,7 +4,7 @@
  * The leader appends the final one when the joint one is committed, even if an earlier leader began the change.
  */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import { advanceCommitIndex } from "./commit.ts";
 import type { Configuration, Member } from "./configuration.ts";
 import { isJoint } from "./configuration.ts";

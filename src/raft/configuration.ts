@@ -4,7 +4,7 @@
  * each (Raft paper, section 6; dissertation, 4.3).
  */
 
-import { payloadOf, type Entry } from "../entry.ts";
+import { payloadOf, type Entry } from "../base/entry.ts";
 import type { NodeId } from "./message.ts";
 
 /**

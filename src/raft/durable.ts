@@ -1,6 +1,6 @@
 /** What happens when a write has reached the disk, and when entries leave memory and disk. */
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 import { advanceCommitIndex } from "./commit.ts";
 import { countVote } from "./role.ts";
 import { send, trace } from "./state.ts";

@@ -1,7 +1,7 @@
 /** Input and output of the consensus core: events and effects. */
 
-import type { ErrorCode } from "../errors.ts";
-import type { Entry, Payload } from "../entry.ts";
+import type { ErrorCode } from "../base/errors.ts";
+import type { Entry, Payload } from "../base/entry.ts";
 import type { Configuration, Member } from "./configuration.ts";
 import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";

@@ -6,9 +6,9 @@
  * here for seconds; as objects they were a third of the garbage collector's work.
  */
 
-import { assert, present } from "../assert.ts";
-import { Entry, kindOf } from "../entry.ts";
-import { IntervalMap } from "../interval-map.ts";
+import { assert, present } from "../base/assert.ts";
+import { Entry, kindOf } from "../base/entry.ts";
+import { IntervalMap } from "../base/interval-map.ts";
 
 export class RaftLog {
   #startIndex: number;

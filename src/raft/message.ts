@@ -1,6 +1,6 @@
 /** Messages of Raft (Raft paper, figure 2; the extensions are in sections 3.10, 4.2.3 and 9.6 of the dissertation). */
 
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../base/entry.ts";
 
 /** UUID of a node; never used again. */
 export type NodeId = string;

@@ -1,6 +1,6 @@
 /** Computes the configuration that results from a membership change, or the reason to refuse the change. */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import type { Configuration, Member } from "./configuration.ts";
 import { isMember, isVoter, members, staysVoter } from "./configuration.ts";
 import type { ConfigurationChange } from "./event.ts";

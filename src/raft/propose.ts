@@ -1,6 +1,6 @@
 /** Proposals: commands that clients want to add to the log. */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import type { Proposal } from "./event.ts";
 import { appendAsLeader } from "./replicate.ts";
 import { persist, trace } from "./state.ts";

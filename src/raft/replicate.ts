@@ -1,8 +1,8 @@
 /** Log replication by the leader (5.3), with batching, pipelining, and a window for each follower. */
 
-import { makeEntries } from "../entry.ts";
-import type { Entry, EntryKind, Payload } from "../entry.ts";
-import { present } from "../assert.ts";
+import { makeEntries } from "../base/entry.ts";
+import type { Entry, EntryKind, Payload } from "../base/entry.ts";
+import { present } from "../base/assert.ts";
 import type { NodeId } from "./message.ts";
 import { relayRequest } from "./relay.ts";
 import { membersWithoutTurns, send, trace } from "./state.ts";

@@ -1,7 +1,7 @@
 /** State of one member of a Raft group, and the operations that all handlers use to change it. */
 
-import type { Entry } from "../entry.ts";
-import { present } from "../assert.ts";
+import type { Entry } from "../base/entry.ts";
+import { present } from "../base/assert.ts";
 import type { Configuration, Member } from "./configuration.ts";
 import { allVoters, configurationOf, isVoter, members } from "./configuration.ts";
 import type { Effect, Snapshot } from "./event.ts";

@@ -4,7 +4,7 @@
  * events give the same effects.
  */
 
-import { unreachable } from "../assert.ts";
+import { unreachable } from "../base/assert.ts";
 import { bootstrap, changeConfiguration, leaveJoint } from "./change-configuration.ts";
 import { handleAppendEntriesRequest, handleAppendEntriesResponse } from "./append-entries.ts";
 import { noteRemoval, sendRemovedNotice } from "./commit.ts";

@@ -3,7 +3,7 @@
  * node, incarnation, sequence number and logical clock.
  */
 
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../base/entry.ts";
 import type { Configuration } from "./configuration.ts";
 import type { NodeId, Role } from "./message.ts";
 

@@ -4,7 +4,7 @@
  * So a value is encoded when it is written, or just before its row changes again.
  */
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 import type { Hold, RowChange, RowHolder, RowText } from "../machine/tables/row-change.ts";
 import type { RowsToWrite } from "../storage/storage.ts";
 

@@ -3,7 +3,7 @@
  * understand.
  */
 
-import { payloadOf, type Entry } from "../entry.ts";
+import { payloadOf, type Entry } from "../base/entry.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import { relayLevel } from "../machine/model/level.ts";
 import type { RaftMessage } from "../raft/message.ts";

@@ -1,7 +1,7 @@
 /** Converts the entries of consensus (configurations, first entries of a term) for the replicated state. */
 
-import { payloadOf } from "../entry.ts";
-import type { Entry } from "../entry.ts";
+import { payloadOf } from "../base/entry.ts";
+import type { Entry } from "../base/entry.ts";
 import type { PlacedMember } from "../machine/state/group-events.ts";
 import { allVoters } from "../raft/configuration.ts";
 import type { Configuration } from "../raft/configuration.ts";

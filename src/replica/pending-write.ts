@@ -3,8 +3,8 @@
  * written separately, beside the log; only the rows of a snapshot go with the log.
  */
 
-import { assert } from "../assert.ts";
-import type { Entry } from "../entry.ts";
+import { assert } from "../base/assert.ts";
+import type { Entry } from "../base/entry.ts";
 import type { RowChange } from "../machine/tables/row-change.ts";
 import type { PersistEffect } from "../raft/event.ts";
 import type { AppliedState, GroupWrite, HardState } from "../storage/storage.ts";

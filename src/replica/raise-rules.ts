@@ -9,7 +9,7 @@
  * If a step fails or the leader changes, the level stays as it was, and the next attempt begins with the first step.
  */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import type { Command } from "../machine/model/commands.ts";
 import { isJoint, members, type Configuration, type Member } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/message.ts";

@@ -3,9 +3,9 @@
  * it.
  */
 
-import { assert } from "../assert.ts";
-import type { Entry } from "../entry.ts";
-import { payloadOf } from "../entry.ts";
+import { assert } from "../base/assert.ts";
+import type { Entry } from "../base/entry.ts";
+import { payloadOf } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
 import { applyLeader, applyMembers, applyRecovery, type PlacedMember } from "../machine/state/group-events.ts";
 import { digest, rowsOf, stateFromRows, type MachineState } from "../machine/state/state.ts";

@@ -4,8 +4,8 @@
  * simulator both run it.
  */
 
-import { assert, present, unreachable } from "../assert.ts";
-import type { Entry } from "../entry.ts";
+import { assert, present, unreachable } from "../base/assert.ts";
+import type { Entry } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
 import { applyLeader, applyMembers } from "../machine/state/group-events.ts";
 import { KeyHistory, defaultHistoryLimits } from "../machine/state/history.ts";

@@ -1,6 +1,6 @@
 /** Builds the trace lines about shards. They follow from the rows that an entry has changed, so refusals have none. */
 
-import { payloadOf, type Entry } from "../entry.ts";
+import { payloadOf, type Entry } from "../base/entry.ts";
 import type { Applied } from "../machine/apply.ts";
 import { getBatch } from "../machine/batch-steps.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";

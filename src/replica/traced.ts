@@ -1,7 +1,7 @@
 /** Converts steps, entries and states into the fields of trace lines. */
 
-import type { Entry } from "../entry.ts";
-import { payloadOf } from "../entry.ts";
+import type { Entry } from "../base/entry.ts";
+import { payloadOf } from "../base/entry.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";

@@ -3,7 +3,7 @@
  * each batch is sufficient.
  */
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 
 /** `proposals[0]` is at `index`, the others directly after it. */
 export interface AcceptedBatch {

@@ -1,6 +1,6 @@
 /** Pending requests of this node to its own Raft core, collected into batches. */
 
-import type { Payload } from "../entry.ts";
+import type { Payload } from "../base/entry.ts";
 import type { Reply } from "../machine/model/commands.ts";
 import type { ConfigurationChange, Proposal, Refusal } from "../raft/event.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";

@@ -3,7 +3,7 @@
  * `meta`, and each command may be repeated or come late. So the next leader simply continues.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { batchesBefore, finishOf, getBatch } from "../machine/batch-steps.ts";
 import { batchKey } from "../machine/model/batch-record.ts";
 import type { BatchRecord, BatchVote, Reply, SpanningCommand } from "../machine/model/commands.ts";

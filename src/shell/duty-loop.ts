@@ -3,8 +3,8 @@
  * answers to it as events.
  */
 
-import { unreachable } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { unreachable } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";

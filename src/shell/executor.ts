@@ -3,7 +3,7 @@
  * as an event.
  */
 
-import { withAdvice } from "../errors.ts";
+import { withAdvice } from "../base/errors.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";

@@ -3,8 +3,8 @@
  * events.
  */
 
-import { unreachable } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { unreachable } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { Reply } from "../machine/model/commands.ts";
 import type { LeaseTerms } from "../worker/lease/lease-keeper.ts";
 import type { NodeId } from "../machine/model/records.ts";

@@ -3,7 +3,7 @@
  * meanwhile.
  */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import type { Command, Envelope } from "../machine/model/commands.ts";
 import { levelOf } from "../machine/model/level.ts";
 import { members } from "../raft/configuration.ts";

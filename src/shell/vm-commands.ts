@@ -1,6 +1,6 @@
 /** Submits the commands of this worker about its VMs. Each is repeated until there is an answer, which is final. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { Command, Reply } from "../machine/model/commands.ts";
 import { clientOfNode } from "../machine/model/requester.ts";
 import type { LogRequests } from "./log-requests.ts";

@@ -3,7 +3,7 @@
  * knowledge of Raft, without TypeScript.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { isScenarioStep } from "./faults/scenario-step.ts";
 import type { ScenarioStep } from "./faults/scenario-step.ts";
 import { newStage, playStep } from "./faults/scenario-play.ts";
@@ -52,7 +52,7 @@ export interface Expectation {
 export function parseScenario(text: string, source: string): Scenario {
   const refuse = (what: string): never => {
     throw new UserError("INVALID_ARGUMENT", `the scenario ${source} ${what}`, {
-      next: "See test/simulation/scenarios for examples.",
+      next: "See test/proofs/simulation/scenarios for examples.",
     });
   };
   let document: unknown;

@@ -3,7 +3,7 @@
  * and disk. The result depends only on the options: the same seed gives the same trace, byte for byte.
  */
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 import { newestLevel } from "../machine/model/level.ts";
 import { defaultRaftOptions } from "../raft/state.ts";
 import type { RaftOptions } from "../raft/state.ts";

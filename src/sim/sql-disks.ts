@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { Chance } from "./world/chance.ts";
 import { simulateOnDisks } from "./simulate.ts";
 import type { SimulationOptions, SimulationResult } from "./simulation.ts";

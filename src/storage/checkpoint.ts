@@ -8,7 +8,7 @@
 import { open, type FileHandle } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { present } from "../assert.ts";
+import { present } from "../base/assert.ts";
 import type { Connection } from "./disk/connection.ts";
 
 const pageBytes = 4096;

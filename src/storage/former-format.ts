@@ -6,8 +6,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { present } from "../assert.ts";
-import { unpackEntries } from "../entry.ts";
+import { present } from "../base/assert.ts";
+import { unpackEntries } from "../base/entry.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { GroupId } from "../raft/message.ts";
 import { recordChecksum, runChecksum } from "./disk/checksum.ts";

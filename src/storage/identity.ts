@@ -1,7 +1,7 @@
 /** Checks that a data directory belongs to this node. */
 
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { StoredIdentity } from "./storage.ts";
 
 /** The node that the caller wants to start. */

@@ -1,6 +1,6 @@
 /** Prepares the database before it is used. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { journalBytes } from "./checkpoint.ts";
 import type { Connection } from "./disk/connection.ts";
 import { fromDisk } from "./disk/disk-error.ts";

@@ -3,7 +3,7 @@
  * not overlap calls; only snapshots are read, and rows moved to files, at the same time.
  */
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 import type { GroupId } from "../raft/message.ts";
 import { Checkpointer } from "./checkpoint.ts";
 import type { Connection } from "./disk/connection.ts";

@@ -7,11 +7,11 @@
  * never runs an old trigger.
  */
 
-import { present } from "../assert.ts";
+import { present } from "../base/assert.ts";
 import { rowSumModulus } from "./disk/checksum.ts";
 import type { Connection } from "./disk/connection.ts";
 import { damaged } from "./disk/disk-error.ts";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 /** "blxd" in the header of the file identifies databases of blixard. */
 export const applicationId = 0x626c7864;

@@ -1,6 +1,6 @@
 /** Reads a consistent snapshot of a group's stored rows, for a follower that is behind. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { GroupId } from "../raft/message.ts";
 import { Connection } from "./disk/connection.ts";
 import { fromDisk } from "./disk/disk-error.ts";

@@ -8,8 +8,8 @@ import { stat } from "node:fs/promises";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { GroupId } from "../raft/message.ts";
 import { journalBytes } from "./checkpoint.ts";
 import { Connection } from "./disk/connection.ts";

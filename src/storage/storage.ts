@@ -4,7 +4,7 @@
  * it rejects, the node must stop and write nothing more.
  */
 
-import type { Entry } from "../entry.ts";
+import type { Entry } from "../base/entry.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";
 

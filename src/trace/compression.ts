@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../start-thread.ts";
+import { uninterrupted } from "../system/start-thread.ts";
 import { compressedSuffix, TraceBytes } from "./trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "./trace-file-name.ts";
 import { fullerForm } from "./trace-forms.ts";

@@ -1,4 +1,4 @@
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 /** Errors in the files of a trace, which are found before the specification is checked. */
 export type TraceFaultCode = "TRACE_INVALID" | "TRACE_TORN_TAIL" | "TRACE_EMPTY" | "TRACE_GAP";

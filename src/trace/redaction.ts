@@ -1,4 +1,4 @@
-import { assert, present } from "../assert.ts";
+import { assert, present } from "../base/assert.ts";
 import type { TraceLine } from "./event.ts";
 import { readSchema } from "./schema-file.ts";
 

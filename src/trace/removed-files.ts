@@ -6,7 +6,7 @@
 
 import { appendFileSync, closeSync, existsSync, fsyncSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { syncDirectorySync } from "../own-directory.ts";
+import { syncDirectorySync } from "../system/own-directory.ts";
 
 /** The name does not end in `.jsonl`, so that no reader takes the file for a trace. */
 const recordName = "removed.ndjson";

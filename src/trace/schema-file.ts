@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 
 /** Reads the schema. It is in the directory of this file, or in `src/` if the build does not contain it. */
 export function readSchema(): object {

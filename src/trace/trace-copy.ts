@@ -6,8 +6,8 @@
 import { appendFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../start-thread.ts";
-import { UserError } from "../errors.ts";
+import { uninterrupted } from "../system/start-thread.ts";
+import { UserError } from "../base/errors.ts";
 import { TraceFault } from "./fault.ts";
 import { removeOldFiles } from "./removal.ts";
 import { lastRemoved, recordRemoval } from "./removed-files.ts";

@@ -2,7 +2,7 @@
 
 import { readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { TraceHeader, TraceLine } from "./event.ts";
 import { TraceFault } from "./fault.ts";
 import { LineFile } from "./line-file.ts";

@@ -3,7 +3,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../start-thread.ts";
+import { uninterrupted } from "../system/start-thread.ts";
 import { lineBreakBefore } from "./last-line.ts";
 import { LineFile } from "./line-file.ts";
 import { lastRemoved } from "./removed-files.ts";

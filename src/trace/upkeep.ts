@@ -8,7 +8,7 @@ import { statSync } from "node:fs";
 import type { Worker } from "node:worker_threads";
 import { uncompressedFiles } from "./compression.ts";
 import { type Removal, type RemovalRules, storedBytes } from "./removal.ts";
-import { startThreadBeside } from "../start-thread.ts";
+import { startThreadBeside } from "../system/start-thread.ts";
 import type { TraceFileName } from "./trace-file-name.ts";
 
 /** Delay before the upkeep, because a daemon that starts or has just filled a file has more urgent work. */

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { syncDirectorySync } from "../own-directory.ts";
+import { syncDirectorySync } from "../system/own-directory.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 
 /**

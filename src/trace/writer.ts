@@ -1,7 +1,7 @@
 import { closeSync, mkdirSync, openSync, renameSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { TraceEvent, TraceSchema } from "./event.ts";
 import { JsonBytes } from "./json-bytes.ts";
 import { type TraceFileName, traceFileName, unfinishedSuffix } from "./trace-file-name.ts";

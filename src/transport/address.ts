@@ -3,8 +3,8 @@
  */
 
 import { isIPv4, isIPv6 } from "node:net";
-import { UserError } from "../errors.ts";
-import { isLoopback } from "../loopback-address.ts";
+import { UserError } from "../base/errors.ts";
+import { isLoopback } from "../base/loopback-address.ts";
 
 export interface Address {
   readonly host: string;

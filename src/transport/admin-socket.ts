@@ -5,10 +5,10 @@
 
 import { type Stats, lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { UserError } from "../errors.ts";
-import { isUnspecified } from "../loopback-address.ts";
-import { makeOwnDirectory } from "../own-directory.ts";
-import { findHomeDirectory, homeDirectory } from "../user-account.ts";
+import { UserError } from "../base/errors.ts";
+import { isUnspecified } from "../base/loopback-address.ts";
+import { makeOwnDirectory } from "../system/own-directory.ts";
+import { findHomeDirectory, homeDirectory } from "../system/user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
 import { insecure } from "./credentials.ts";

@@ -5,8 +5,8 @@
 
 import type { Duplex } from "node:stream";
 import { type Client, Metadata, type ServiceError, connectivityState, status } from "@grpc/grpc-js";
-import { present } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { present } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, writeCaller } from "./caller.ts";
 import { connectTimeoutMs, openChannel } from "./channel.ts";

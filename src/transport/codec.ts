@@ -3,8 +3,8 @@
  * fields each kind uses, and rejects invalid frames.
  */
 
-import { unreachable } from "../assert.ts";
-import { type Entry, packEntries, unpackEntries } from "../entry.ts";
+import { unreachable } from "../base/assert.ts";
+import { type Entry, packEntries, unpackEntries } from "../base/entry.ts";
 import type { AppendEntriesRequest, RaftMessage, RelayRequest } from "../raft/message.ts";
 import type { RaftFrame, RaftKind } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";

@@ -2,7 +2,7 @@
 
 import { type OnReadOpts, type Server, type Socket, connect, createServer } from "node:net";
 import { ChannelCredentials, credentials } from "@grpc/grpc-js";
-import { unreachable } from "../assert.ts";
+import { unreachable } from "../base/assert.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, local } from "./caller.ts";
 import type { Limits } from "./limits.ts";

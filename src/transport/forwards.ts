@@ -1,6 +1,6 @@
 /** Requests that this node has forwarded to a peer and that await a response. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";
 import type { ForwardRequest, ForwardResponse } from "./messages.generated.ts";
 import type { Outgoing } from "./outbox.ts";

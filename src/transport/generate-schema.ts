@@ -6,7 +6,7 @@
 
 import { readFileSync } from "node:fs";
 import { loadSync } from "@grpc/proto-loader";
-import { assert, present } from "../assert.ts";
+import { assert, present } from "../base/assert.ts";
 import { type Requirement, parseRequirements } from "./permissions.ts";
 import { Reader } from "./wire-buffer.ts";
 import { protoPath } from "./wire.ts";

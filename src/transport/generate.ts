@@ -6,7 +6,7 @@
 
 import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { present } from "../assert.ts";
+import { present } from "../base/assert.ts";
 import { type Field, type MessageType, type Schema, readSchema } from "./generate-schema.ts";
 
 interface Scalar {

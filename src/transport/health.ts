@@ -4,7 +4,7 @@
  */
 
 import { EventEmitter, once } from "node:events";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { CallContext, StreamHandlers, UnaryHandlers } from "./service.ts";
 import { type Init, type ReadMessage, type WriteMessage, method } from "./wire.ts";
 

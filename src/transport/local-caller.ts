@@ -1,7 +1,7 @@
 /** Identifies callers whose connections are not encrypted: they must come from this machine. */
 
 import type { Socket } from "node:net";
-import { isLoopback } from "../loopback-address.ts";
+import { isLoopback } from "../base/loopback-address.ts";
 import { type Caller, local } from "./caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";
 

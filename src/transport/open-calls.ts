@@ -1,4 +1,4 @@
-import type { UserError } from "../errors.ts";
+import type { UserError } from "../base/errors.ts";
 
 /**
  * Calls in progress. When the daemon stops, it ends each of them with an error that says so. With grpc-js alone,

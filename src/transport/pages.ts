@@ -4,7 +4,7 @@
  */
 
 import { type AddressInfo, type Socket, createServer } from "node:net";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { http1Answer } from "./http2/http1-answer.ts";
 import type { PageAnswer, Requirement } from "./permissions.ts";

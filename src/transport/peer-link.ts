@@ -8,7 +8,7 @@
  */
 
 import { status } from "@grpc/grpc-js";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { type EntryPacker, fromFrame, maxEntryBytes, toFrame } from "./codec.ts";

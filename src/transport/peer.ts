@@ -1,7 +1,7 @@
 /** Transport between daemons: one bidirectional stream for each pair carries the messages of all groups. */
 
 import { status } from "@grpc/grpc-js";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { Member } from "../raft/configuration.ts";
 import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import { AnswerSender } from "./answers.ts";

@@ -1,6 +1,6 @@
 /** Decides which callers may call a method. `blixard.proto` names the roles beside each method. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { Role } from "../machine/model/role.ts";
 import type { Caller } from "./caller.ts";
 

@@ -6,7 +6,7 @@ import { parentPort } from "node:worker_threads";
 import type { MethodDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { ReflectionService } from "@grpc/reflection";
-import { present } from "../assert.ts";
+import { present } from "../base/assert.ts";
 import type { Reflected } from "./reflection.ts";
 import { protoPath } from "./wire.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { Worker } from "node:worker_threads";
-import { UserError } from "../errors.ts";
-import { startThreadBeside } from "../start-thread.ts";
+import { UserError } from "../base/errors.ts";
+import { startThreadBeside } from "../system/start-thread.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import type { Requirement } from "./permissions.ts";
 

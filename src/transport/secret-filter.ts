@@ -3,8 +3,8 @@
  * asks.
  */
 
-import { UserError } from "../errors.ts";
-import { hidden, secretsIn, withoutSecrets } from "../hidden-secret.ts";
+import { UserError } from "../base/errors.ts";
+import { hidden, secretsIn, withoutSecrets } from "../base/hidden-secret.ts";
 import type { Caller } from "./caller.ts";
 import {
   type VmCreateRequest,

@@ -3,7 +3,7 @@
  * unanswered or too many bytes of responses wait for the client.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import {
   type SessionRequest,
   type SessionResponse,

@@ -1,7 +1,7 @@
 /** Server side of a streaming response on grpc-js, with backpressure and a time limit for slow readers. */
 
 import type { ServerWritableStream } from "@grpc/grpc-js";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 export interface StreamParts<Message> {
   readonly messages: AsyncIterable<Message>;

@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { connectTimeoutMs } from "./channel.ts";
 import { isFromHere } from "./local-caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";

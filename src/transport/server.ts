@@ -9,8 +9,8 @@ import {
   logVerbosity,
   setLogVerbosity,
 } from "@grpc/grpc-js";
-import { present } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { present } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { findGroup, prepareSocketPath } from "./admin-socket.ts";
 import { type CallObserver, countNames, measured, methodName } from "./call-observer.ts";

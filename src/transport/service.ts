@@ -14,7 +14,7 @@ import type {
   vmMethods,
   workerMethods,
 } from "./messages.generated.ts";
-import type { UserError } from "../errors.ts";
+import type { UserError } from "../base/errors.ts";
 import type { Caller } from "./caller.ts";
 import type { PutInFrame } from "./put-frame.ts";
 import type { Init, Method } from "./wire.ts";

@@ -3,7 +3,7 @@
  * stream breaks.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { parseAddress } from "./address.ts";
 import { connectTimeoutMs, peerSilenceMs } from "./channel.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";

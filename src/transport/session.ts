@@ -5,8 +5,8 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../errors.ts";
-import { sessionWindow } from "../session-window.ts";
+import { UserError } from "../base/errors.ts";
+import { sessionWindow } from "../base/session-window.ts";
 import { parseAddress } from "./address.ts";
 import { largestBodyBytes } from "./channel.ts";
 import { insecure } from "./credentials.ts";

@@ -5,7 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import { status } from "@grpc/grpc-js";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { Configuration, Member } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/message.ts";
 import type { AppliedState, Row } from "../storage/storage.ts";

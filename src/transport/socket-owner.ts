@@ -10,7 +10,7 @@ import { open, read } from "node:fs";
 import { endianness } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { parseIp } from "../ip-address.ts";
+import { parseIp } from "../base/ip-address.ts";
 
 const files = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Root needs two readings, see `acceptOwner`. A connection can be missed if the list changes while it is read. */

@@ -4,7 +4,7 @@
  */
 
 import { Metadata, status } from "@grpc/grpc-js";
-import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../errors.ts";
+import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../base/errors.ts";
 import type { ErrorDetail } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";
 

@@ -3,8 +3,8 @@
  * directly on HTTP/2 frames. With grpc-js, most of the time of a move would be spent on copies of the data.
  */
 
-import { returnMemory } from "../chunk-memory.ts";
-import { UserError } from "../errors.ts";
+import { returnMemory } from "../base/chunk-memory.ts";
+import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { AnswerReader, AnswerSender } from "./answers.ts";

@@ -5,7 +5,7 @@
 
 import { Duplex } from "node:stream";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { daemonSilenceMs } from "./channel.ts";

@@ -4,7 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 
 /** The bytes are not a valid message. The stream on which they arrived is closed. */
 export class WireError extends Error {

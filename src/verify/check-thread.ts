@@ -1,7 +1,7 @@
 /** Thread that checks runs for `threads.ts`. */
 
 import { parentPort } from "node:worker_threads";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { checkFiles } from "./check.ts";
 import { keepHeapSmall } from "./small-heap.ts";
 import type { ThreadAnswer, ThreadTask } from "./threads.ts";

@@ -1,6 +1,6 @@
 /** Entry point of the checker: verifies traces against the specification and returns a verdict. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { MemoryLines } from "../trace/memory-lines.ts";

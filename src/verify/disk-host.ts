@@ -1,11 +1,11 @@
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
-import { uninterrupted } from "../start-thread.ts";
+import { uninterrupted } from "../system/start-thread.ts";
 import { Fault } from "../tla/values/fault.ts";
 import type { Host } from "../tla/values/host.ts";
 import { fromJson, record, sequenceOf, type Value } from "../tla/values/values.ts";
 import { isGzip } from "../trace/gunzip.ts";
-import { decodeText } from "../text-file.ts";
+import { decodeText } from "../system/text-file.ts";
 import { inEitherForm } from "../trace/trace-bytes.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { UserError } from "../errors.ts";
-import { readTextFileSync } from "../text-file.ts";
+import { UserError } from "../base/errors.ts";
+import { readTextFileSync } from "../system/text-file.ts";
 import { type Configuration, ConfigurationError, parseConfiguration } from "../tla/parse/configuration.ts";
 import {
   loadSpecification,

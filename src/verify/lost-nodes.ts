@@ -3,7 +3,7 @@
  * them, so that the other traces can be checked.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import type { TracedNode } from "./traced-node.ts";
 

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { UserError } from "../errors.ts";
-import { readTextFileSync } from "../text-file.ts";
+import { UserError } from "../base/errors.ts";
+import { readTextFileSync } from "../system/text-file.ts";
 import { type Configuration, ConfigurationError, parseConfiguration } from "../tla/parse/configuration.ts";
 import { loadSpecification, type Specification, TlaError } from "../tla/specification.ts";
 import { diskHost } from "./disk-host.ts";

@@ -1,5 +1,5 @@
 import type { Worker } from "node:worker_threads";
-import { startThreadBeside } from "../start-thread.ts";
+import { startThreadBeside } from "../system/start-thread.ts";
 
 /**
  * Nearly all objects that the evaluation creates become garbage immediately. Some live for a few thousand lines, and a

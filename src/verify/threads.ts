@@ -1,7 +1,7 @@
 /** Checks runs, and groups of one run, in several threads. */
 
 import type { Worker } from "node:worker_threads";
-import { type ErrorCode, type ErrorPlace, UserError } from "../errors.ts";
+import { type ErrorCode, type ErrorPlace, UserError } from "../base/errors.ts";
 import { groupsAhead, type TraceRun } from "../trace/trace-files.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";

@@ -1,6 +1,6 @@
 /** Texts of the files of an exported trace. */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 /**
  * Number of trace lines in one definition, so that a parser need not process a sequence of a million records at once.

@@ -18,7 +18,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { groupInEpoch } from "../trace/epoch-trace.ts";
 import { epochOf, isSelected, withoutEpoch } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";

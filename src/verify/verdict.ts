@@ -1,6 +1,6 @@
 /** The verdict of the checker, as data. `report.ts` formats it for people. */
 
-import type { ErrorCode } from "../errors.ts";
+import type { ErrorCode } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
 
 export type Verdict = AcceptedVerdict | RejectedVerdict | UndecidedVerdict;

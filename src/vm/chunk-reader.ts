@@ -6,7 +6,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 
-import { holesOfFile } from "../holes.ts";
+import { holesOfFile } from "../system/holes.ts";
 
 export const chunkBytes = 1024 * 1024;
 /** The content of a hole. Nobody writes to it. */

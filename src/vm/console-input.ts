@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { RunDir } from "./driver.ts";
 import { connectIn } from "./run-directory.ts";
 

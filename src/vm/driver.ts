@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
-import type { Volume } from "../volume-layout.ts";
+import type { Volume } from "../machine/model/volume-layout.ts";
 import type { Freeze } from "./freeze-result.ts";
 import type { HeldVolume } from "./held-volume.ts";
 

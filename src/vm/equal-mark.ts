@@ -6,7 +6,7 @@
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { syncDirectory } from "../own-directory.ts";
+import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { readJson, writeJson } from "./run-directory.ts";
 import { volumePath } from "./volume-file.ts";

@@ -13,13 +13,13 @@ import type { Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { RunDir } from "./driver.ts";
 import type { VmCommand } from "./mechanism.ts";
 import { uuidOf } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { commandLine, parseStat, processState } from "./vm-process.ts";
-import { titleOf } from "../workload-name.ts";
+import { titleOf } from "../base/workload-name.ts";
 
 /**
  * A started VM: its process, and the child process of the daemon that ends with it. The child is either the VM itself

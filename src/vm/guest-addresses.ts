@@ -1,8 +1,8 @@
 /** Selects the addresses of a guest that others can use. */
 
 import type { VmSpec } from "../machine/model/records.ts";
-import { isLocalOnly, parseIp } from "../ip-address.ts";
-import { macOf, nicsOf } from "../nic.ts";
+import { isLocalOnly, parseIp } from "../base/ip-address.ts";
+import { macOf, nicsOf } from "../machine/model/nic.ts";
 
 /** Maximum number of addresses in a report. */
 const addressLimit = 16;

@@ -17,7 +17,7 @@ import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { GuestInput, GuestOutput, RunDir } from "./driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
 import type { Freeze } from "./freeze-result.ts";

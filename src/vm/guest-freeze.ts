@@ -5,7 +5,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { type Freeze, freezeResult } from "./freeze-result.ts";
 import type { GuestInput, GuestOutput } from "./driver.ts";
 

@@ -5,7 +5,7 @@
 
 import { open } from "node:fs/promises";
 
-import { writeAll } from "../write-all.ts";
+import { writeAll } from "../system/write-all.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import { isZero, readChunk } from "./volume-transfer.ts";
 import type { HeldVolume } from "./held-volume.ts";

@@ -7,7 +7,7 @@
 import { open, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { type ChunkSource, syncVolume } from "./volume-transfer.ts";
 import { canShare, shareFile } from "./shared-file.ts";

@@ -9,9 +9,9 @@
 import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { UserError } from "../errors.ts";
-import { syncDirectory } from "../own-directory.ts";
-import { writeAll } from "../write-all.ts";
+import { UserError } from "../base/errors.ts";
+import { syncDirectory } from "../system/own-directory.ts";
+import { writeAll } from "../system/write-all.ts";
 import { chunkBytes, lengthOf } from "./chunk-reader.ts";
 import {
   freeAt,

@@ -5,8 +5,8 @@ import { closeSync, openSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import { ensureVolume, makeArrivingVolume, requireVolume } from "./volume-file.ts";
@@ -31,7 +31,7 @@ import { spawned, SupervisedVm } from "./supervised-vm.ts";
 import { checkSpec } from "./vm-name.ts";
 import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, processState, recognize, signalVm } from "./vm-process.ts";
-import { kindOf, titleOf } from "../workload-name.ts";
+import { kindOf, titleOf } from "../base/workload-name.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between

@@ -3,7 +3,7 @@
 import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
-import type { Volume } from "../volume-layout.ts";
+import type { Volume } from "../machine/model/volume-layout.ts";
 import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisks } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
 import type { HeldVolume } from "./held-volume.ts";

@@ -9,7 +9,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { Program } from "../machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { guardSupport } from "./guard.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 
 export interface ProgramUser {
   readonly name: string;

@@ -32,9 +32,9 @@ import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 
-import { assert } from "../assert.ts";
+import { assert } from "../base/assert.ts";
 import type { VmExit } from "../machine/model/records.ts";
-import { syncDirectory } from "../own-directory.ts";
+import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
 

@@ -14,7 +14,7 @@ import { constants } from "node:fs";
 import { access, readFile, readdir, realpath, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { localDriver } from "./local-driver.ts";

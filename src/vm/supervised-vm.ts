@@ -6,8 +6,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { ConsoleInput } from "./console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
@@ -34,7 +34,7 @@ import { writeJson } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { recognize, signalVm } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
-import { kindOf, shortName, titleOf } from "../workload-name.ts";
+import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 
 /** Time limits of a forced stop: `quit`, then SIGTERM, then SIGKILL. A kill budget must allow for their sum. */
 export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as const;

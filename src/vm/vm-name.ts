@@ -2,9 +2,9 @@
  * Validates names, uuids and sizes directly before they become part of a command line, independent of earlier checks.
  */
 
-import { UserError } from "../errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import { shortName, titleOf } from "../workload-name.ts";
+import { shortName, titleOf } from "../base/workload-name.ts";
 
 const namePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const uuidPattern = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

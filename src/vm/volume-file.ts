@@ -7,10 +7,10 @@ import { constants, existsSync, readdirSync } from "node:fs";
 import { open, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { UserError } from "../errors.ts";
-import { syncDirectory } from "../own-directory.ts";
+import { UserError } from "../base/errors.ts";
+import { syncDirectory } from "../system/own-directory.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { Volume } from "../volume-layout.ts";
+import type { Volume } from "../machine/model/volume-layout.ts";
 import type { RunDir } from "./driver.ts";
 import { isRunFile, readIdentity } from "./run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";

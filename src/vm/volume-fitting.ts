@@ -4,9 +4,9 @@ import { execFile } from "node:child_process";
 import { type FileHandle, open } from "node:fs/promises";
 import { promisify } from "node:util";
 
-import { holesOfFile } from "../holes.ts";
-import { gapsOf, type Relocation, relocationsOf, type Volume } from "../volume-layout.ts";
-import { writeAll } from "../write-all.ts";
+import { holesOfFile } from "../system/holes.ts";
+import { gapsOf, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
+import { writeAll } from "../system/write-all.ts";
 import { isZero } from "./volume-transfer.ts";
 
 const mebibyte = 1024 * 1024;

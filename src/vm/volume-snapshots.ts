@@ -9,8 +9,8 @@
 import { link, mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { UserError } from "../errors.ts";
-import { syncDirectory } from "../own-directory.ts";
+import { UserError } from "../base/errors.ts";
+import { syncDirectory } from "../system/own-directory.ts";
 import { freeAt, isDiskFull, isFileError, sparedBytes, unwritable } from "./volume-transfer.ts";
 import { volumePath } from "./volume-file.ts";
 import type { RunDir } from "./driver.ts";

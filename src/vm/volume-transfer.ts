@@ -12,10 +12,10 @@ import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 
-import { returnMemory, takeMemory } from "../chunk-memory.ts";
-import { UserError } from "../errors.ts";
-import { syncDirectory } from "../own-directory.ts";
-import { writeAll } from "../write-all.ts";
+import { returnMemory, takeMemory } from "../base/chunk-memory.ts";
+import { UserError } from "../base/errors.ts";
+import { syncDirectory } from "../system/own-directory.ts";
+import { writeAll } from "../system/write-all.ts";
 import { chunkBytes, ChunkReader, lengthOf, zeros } from "./chunk-reader.ts";
 
 const hashBytes = 32;

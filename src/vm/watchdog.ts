@@ -9,9 +9,9 @@ import { open, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { assert } from "../assert.ts";
-import { UserError } from "../errors.ts";
-import { noDeadlineMs } from "../no-deadline.ts";
+import { assert } from "../base/assert.ts";
+import { UserError } from "../base/errors.ts";
+import { noDeadlineMs } from "../base/no-deadline.ts";
 import type { RunDir } from "./driver.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";

@@ -1,7 +1,7 @@
 /** Names the likely cause when the probes between two workers of a network fail. */
 
 import type { NetworkMember, PeerProbe } from "../machine/model/network-plan.ts";
-import { overlayMtu } from "../nic.ts";
+import { overlayMtu } from "../machine/model/nic.ts";
 
 export interface NetworkFinding {
   readonly kind:

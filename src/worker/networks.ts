@@ -3,14 +3,23 @@
  * never tells a kernel where a VM is: kernels learn that, so a worker that is late cannot write an old place.
  */
 
-import { ipv4Text, rangeOf } from "../ip-address.ts";
+import { ipv4Text, rangeOf } from "../base/ip-address.ts";
 import type { LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
 import { type NetworkRecord, overlayProblem, serviceAddress, workerAddress } from "../machine/model/network-record.ts";
 import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts";
 import { reservedSpecs } from "../machine/model/vm-size.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { holders } from "../machine/state/views.ts";
-import { encryptedPort, isOnUserNetwork, isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../nic.ts";
+import {
+  encryptedPort,
+  isOnUserNetwork,
+  isOverlay,
+  macOf,
+  nicsOf,
+  overlayAddress,
+  portNic,
+  tapOf,
+} from "../machine/model/nic.ts";
 
 /** Hypervisors drop packets on the usual ports of VXLAN. Policies of ESP select by port, so encryption has its own. */
 export function tunnelPort({ encrypted }: NetworkRecord): number {

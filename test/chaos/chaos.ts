@@ -12,13 +12,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { endProcessesIn, guardProcessesIn } from "../e2e/own-processes.ts";
+import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
 import { ChaosNode, canSkewClocks } from "./chaos-node.ts";
 import { type ChaosReport, ChaosRun } from "./chaos-run.ts";
 import { Hosts, clientHost, whyNoHosts } from "./hosts.ts";
 import { type FaultKind, faultKinds } from "./schedule.ts";
 import { runVolumes } from "./volumes.ts";
-import { missingForQemu } from "../e2e/qemu-here.ts";
+import { missingForQemu } from "../system/qemu-here.ts";
 
 const { values } = parseArgs({
   options: {

@@ -7,11 +7,11 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
-import type { Cluster } from "../e2e/cluster.ts";
-import { eventually } from "../e2e/eventually.ts";
-import { guestsIn } from "../e2e/evidence.ts";
-import { endProcessesIn, killIfThere, processesIn, isAlive } from "../e2e/own-processes.ts";
-import type { TestNode } from "../e2e/test-node.ts";
+import type { Cluster } from "../system/cluster.ts";
+import { eventually } from "../system/eventually.ts";
+import { guestsIn } from "../system/evidence.ts";
+import { endProcessesIn, killIfThere, processesIn, isAlive } from "../system/own-processes.ts";
+import type { TestNode } from "../system/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import { areasMib } from "./flushed-blocks.ts";
 import { WritingVm } from "./writing-vm.ts";

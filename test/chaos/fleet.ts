@@ -1,8 +1,8 @@
 /** The nodes of a run: the members of the cluster, and spare nodes that replace removed ones. */
 
-import { blixard, succeeded } from "../e2e/program.ts";
-import type { Json, Outcome } from "../e2e/program.ts";
-import { eventually } from "../e2e/eventually.ts";
+import { blixard, succeeded } from "../system/program.ts";
+import type { Json, Outcome } from "../system/program.ts";
+import { eventually } from "../system/eventually.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import type { ChaosNode } from "./chaos-node.ts";
 

@@ -2,8 +2,8 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { setPriority } from "node:os";
-import { eventually } from "../e2e/eventually.ts";
-import { programFile } from "../e2e/program.ts";
+import { eventually } from "../system/eventually.ts";
+import { programFile } from "../system/program.ts";
 
 interface State {
   readonly kind: string;

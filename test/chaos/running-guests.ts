@@ -6,8 +6,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { guestsIn } from "../e2e/evidence.ts";
-import type { OwnProcess } from "../e2e/own-processes.ts";
+import { guestsIn } from "../system/evidence.ts";
+import type { OwnProcess } from "../system/own-processes.ts";
 
 /** Returns the processes in `directory` in which the guest of the VM `uuid` runs. More than one is an error. */
 export function runningGuests(directory: string, uuid: string): readonly OwnProcess[] {

@@ -8,11 +8,11 @@ import { closeSync, existsSync, openSync, readFileSync, readSync } from "node:fs
 import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
-import type { Cluster } from "../e2e/cluster.ts";
-import { eventually } from "../e2e/eventually.ts";
-import { guestsIn } from "../e2e/evidence.ts";
-import { killIfThere, processesIn } from "../e2e/own-processes.ts";
-import type { TestNode } from "../e2e/test-node.ts";
+import type { Cluster } from "../system/cluster.ts";
+import { eventually } from "../system/eventually.ts";
+import { guestsIn } from "../system/evidence.ts";
+import { killIfThere, processesIn } from "../system/own-processes.ts";
+import type { TestNode } from "../system/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import type { DeathKind, PlannedDeath } from "./death-plan.ts";
 import { areasMib, bytesBefore } from "./flushed-blocks.ts";

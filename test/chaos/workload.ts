@@ -1,6 +1,6 @@
 /** Clients that read and write continuously and record the results. */
 
-import type { UserError } from "../../src/errors.ts";
+import type { UserError } from "../../src/base/errors.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { KvGetResponse, KvWriteResponse } from "../../src/transport/messages.generated.ts";
 import { type Session, openSession } from "../../src/transport/session.ts";

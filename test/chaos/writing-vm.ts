@@ -1,9 +1,9 @@
 /** A VM with a disk, and the writer in its guest. Each new writer first shows what it finds on the disk. */
 
 import { connectClient } from "../../src/transport/client.ts";
-import type { UserError } from "../../src/errors.ts";
+import type { UserError } from "../../src/base/errors.ts";
 import type { VmExecChunk } from "../../src/transport/messages.generated.ts";
-import { within } from "../e2e/eventually.ts";
+import { within } from "../system/eventually.ts";
 import { pass } from "./chaos-node.ts";
 import { FlushedBlocks, foundAll, writerScript } from "./flushed-blocks.ts";
 

@@ -7,7 +7,7 @@
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
-import { BondOperator, type Steps } from "../simulation/bound-vms.ts";
+import { BondOperator, type Steps } from "../proofs/simulation/bound-vms.ts";
 import { damage, keep } from "./make-samples.ts";
 import { find, type Line } from "./sample-files.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Makes the samples of traces/rejected about leases from samples/worker-paused, each with one false statement. Run it
+ * Makes the samples of test/samples/rejected about leases from test/samples/worker-paused, each with one false statement. Run it
  * when the format of trace lines changes: `npx tsx test/conformance/damaged-leases.ts`, and check its output.
  */
 
@@ -8,7 +8,7 @@ import { type Damage, damage } from "./make-samples.ts";
 import { type Files, find, isEvent, renumber } from "./sample-files.ts";
 
 /** A run of real daemons. `lease-sample.test.ts` checks that it is accepted. */
-const leaseSample = join(import.meta.dirname, "samples/worker-paused");
+const leaseSample = join(import.meta.dirname, "../samples/worker-paused");
 
 /** Returns the directory of the worker on which the VM ran first. */
 const firstOwner = (files: Files): string =>

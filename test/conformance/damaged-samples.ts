@@ -1,5 +1,5 @@
 /**
- * Makes traces/rejected from traces/accepted/leader-killed. Each sample has one false statement and correct sequence
+ * Makes test/samples/rejected from traces/accepted/leader-killed. Each sample has one false statement and correct sequence
  * numbers, so that only the specification can detect it. Run it when the format of trace lines changes: `npx tsx
  * test/conformance/damaged-samples.ts`. It prints all verdicts; check them before you commit.
  */
@@ -7,9 +7,10 @@
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Damage, damage, writeVerdict } from "./make-samples.ts";
-import { type Line, find, insertAfter, isEvent, renumber, root } from "./sample-files.ts";
+import { type Line, find, insertAfter, isEvent, renumber } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
-const source = join(root, "accepted/leader-killed");
+const source = samplePath("accepted/leader-killed");
 
 const hasVmChange = (line: Line) => line.event === "Apply" && (line["vmChanges"] as unknown[]).length > 0;
 
@@ -192,7 +193,7 @@ const damages: readonly Damage[] = [
 
 await damage(source, damages);
 
-const torn = join(root, "rejected/torn-tail");
+const torn = samplePath("rejected/torn-tail");
 rmSync(torn, { recursive: true, force: true });
 cpSync(source, torn, { recursive: true });
 const [last] = readdirSync(join(torn, "n3")).sort().slice(-1);

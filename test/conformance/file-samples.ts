@@ -1,16 +1,16 @@
 /**
- * Makes the samples of traces/rejected with errors that affect whole files: `npx tsx test/conformance/file-samples.ts`.
+ * Makes the samples of test/samples/rejected with errors that affect whole files: `npx tsx test/conformance/file-samples.ts`.
  * It prints all verdicts; check them before you commit.
  */
 
-import { join } from "node:path";
 import { damage } from "./make-samples.ts";
-import { root, type Files } from "./sample-files.ts";
+import { type Files } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
 const headersOf = (files: Files, node: string) =>
   [...files].flatMap(([path, lines]) => (path.startsWith(`${node}/`) ? lines.slice(0, 1) : []));
 
-await damage(join(root, "accepted/leader-killed"), [
+await damage(samplePath("accepted/leader-killed"), [
   {
     name: "traces-of-a-node-missing",
     about: "the traces of a member are missing, so the others seem to answer messages that were never sent",

@@ -1,5 +1,5 @@
 /**
- * Makes the samples of traces/rejected in which a worker runs the VM of another node, from samples/worker-paused. The
+ * Makes the samples of test/samples/rejected in which a worker runs the VM of another node, from test/samples/worker-paused. The
  * lease of the worker has expired, and an entry has reassigned the VM. The worker has applied this entry, but then
  * writes a line that shows the VM still running there. Run it when the format of trace lines changes: `npx tsx
  * test/conformance/foreign-vm-samples.ts`, and check its output.
@@ -10,7 +10,7 @@ import { type Damage, damage } from "./make-samples.ts";
 import { append, type Files, find, type Line, type NewLine, type Place, restartFrom } from "./sample-files.ts";
 
 /** A run of real daemons. `lease-sample.test.ts` checks that it is accepted. */
-const leaseSample = join(import.meta.dirname, "samples/worker-paused");
+const leaseSample = join(import.meta.dirname, "../samples/worker-paused");
 
 const changeOf = (line: Line, field: string): Record<string, unknown> | undefined =>
   (line[field] as Record<string, unknown>[] | undefined)?.[0];

@@ -4,11 +4,11 @@
  * test/conformance/joint-samples.ts`. It prints all verdicts; check them before you commit.
  */
 
-import { join } from "node:path";
 import { type Damage, damage } from "./make-samples.ts";
-import { type Files, type Line, find, insertAfter, isEvent, renumber, root } from "./sample-files.ts";
+import { type Files, type Line, find, insertAfter, isEvent, renumber } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
-const source = join(root, "accepted/joint-change");
+const source = samplePath("accepted/joint-change");
 
 /** Returns the place at which the leader that completes the change was elected. */
 function election(files: Files): { readonly lines: Line[]; readonly at: number; readonly line: Line } {

@@ -5,7 +5,7 @@ import { verifyLines, verifyTraces } from "../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
 import { type Files, find, load, restartFrom } from "./sample-files.ts";
 
-const sample = join(import.meta.dirname, "samples/worker-paused");
+const sample = join(import.meta.dirname, "../samples/worker-paused");
 
 /** Returns the lines of each node in order. */
 function byNode(files: Files): TraceLine[][] {

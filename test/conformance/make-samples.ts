@@ -4,12 +4,13 @@
  */
 
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import type { SimulationResult } from "../../src/sim/simulation.ts";
 import { writeTraces } from "../../src/sim/write-traces.ts";
 import { verifyTraces } from "../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
-import { type Files, load, root } from "./sample-files.ts";
+import { type Files, load } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
 /** A change of a correct run that only the specification can detect, with the name and description of the sample. */
 export interface Damage {
@@ -19,14 +20,14 @@ export interface Damage {
 }
 
 /**
- * Applies each damage to the run in `source` and writes a sample of `traces/rejected`. Prints all verdicts. Throws if a
+ * Applies each damage to the run in `source` and writes a sample of `test/samples/rejected`. Prints all verdicts. Throws if a
  * sample is not rejected.
  */
 export async function damage(source: string, damages: readonly Damage[]): Promise<void> {
   for (const { name, about, change } of damages) {
     const files = load(source);
     change(files);
-    const directory = join(root, "rejected", name);
+    const directory = samplePath("rejected", name);
     write(directory, files);
     await writeVerdict(directory, about);
   }
@@ -38,7 +39,7 @@ export async function damage(source: string, damages: readonly Damage[]): Promis
  */
 export function keep(name: string, result: SimulationResult, about: string): string {
   if (result.problems.length > 0) throw new Error(result.problems.join("\n"));
-  const directory = join(root, "accepted", name);
+  const directory = samplePath("accepted", name);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   writeTraces(result, directory);
@@ -70,6 +71,6 @@ export async function writeVerdict(directory: string, about: string): Promise<vo
   };
   writeFileSync(join(directory, "verdict.json"), `${JSON.stringify(expected, null, 2)}\n`);
   console.log(
-    `${relative(root, directory)}\n  ${about}\n  ${code} ${expected.at} ${expected.event ?? ""} ${law ?? ""}: ${what}\n  ${verdict.differences[0]?.conjunct ?? ""}`,
+    `${basename(directory)}\n  ${about}\n  ${code} ${expected.at} ${expected.event ?? ""} ${law ?? ""}: ${what}\n  ${verdict.differences[0]?.conjunct ?? ""}`,
   );
 }

@@ -11,7 +11,8 @@ import { simulate } from "../../src/sim/simulate.ts";
 import { removeOldFiles } from "../../src/trace/removal.ts";
 import { parseTraceFileName } from "../../src/trace/trace-file-name.ts";
 import { type Damage, damage, writeVerdict, keep, write } from "./make-samples.ts";
-import { type Files, type Line, find, load, root } from "./sample-files.ts";
+import { type Files, type Line, find, load } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
 const isWholeState = (line: Line): boolean => line.event === "Resume" && (line["vms"] as unknown[]).length > 0;
 
@@ -82,7 +83,7 @@ await damage(source, falseStates);
 for (const { name, about, change } of mistakesAfterRemoval) {
   const files = load(source);
   change(files);
-  const directory = join(root, "rejected", name);
+  const directory = samplePath("rejected", name);
   write(directory, files);
   for (const node of readdirSync(directory)) {
     const [, second = ""] = readdirSync(join(directory, node)).sort();

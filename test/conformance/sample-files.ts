@@ -1,12 +1,10 @@
 /** Reads and changes the lines of sample traces. */
 
 import { readFileSync, readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 
 export type Line = Record<string, unknown> & { node: string; seq: number; clock: number; event: string };
 export type Files = Map<string, Line[]>;
-
-export const root = resolve(import.meta.dirname, "../../traces");
 
 /** Reads the lines of a run by file. */
 export function load(source: string): Files {

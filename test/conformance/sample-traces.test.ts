@@ -1,15 +1,13 @@
 /**
  * Checks the verdict of every sample trace. `traces/accepted` has runs of real daemons and of the simulator;
- * `traces/rejected` has damaged versions of them, and runs of an implementation with a bug.
+ * `test/samples/rejected` has damaged versions of them, and runs of an implementation with a bug.
  */
 
 import { readFileSync, readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
 import { describe, expect, test } from "vitest";
 import { verifyTraces } from "../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
-
-const root = resolve(import.meta.dirname, "../../traces");
+import { samplePath } from "../samples/sample-path.ts";
 
 /** The content of `verdict.json` in a sample. For a rejected one, it has everything that the verdict must name. */
 interface Expected {
@@ -24,10 +22,10 @@ interface Expected {
 }
 
 function samples(kind: string): readonly (readonly [string, Expected])[] {
-  return readdirSync(join(root, kind))
+  return readdirSync(samplePath(kind))
     .sort()
     .map((name) => {
-      const expected = JSON.parse(readFileSync(join(root, kind, name, "verdict.json"), "utf8")) as Expected;
+      const expected = JSON.parse(readFileSync(samplePath(kind, name, "verdict.json"), "utf8")) as Expected;
       return [name, expected] as const;
     });
 }
@@ -35,7 +33,7 @@ function samples(kind: string): readonly (readonly [string, Expected])[] {
 describe("accepted", () => {
   test.each(samples("accepted"))("%s", async (name, expected) => {
     expect(expected.verdict).toBe("accepted");
-    const verdict = await verifyTraces({ paths: [join(root, "accepted", name)], specDirectory: ownSpecDirectory() });
+    const verdict = await verifyTraces({ paths: [samplePath("accepted", name)], specDirectory: ownSpecDirectory() });
     expect(verdict).toMatchObject({ kind: "accepted", warnings: [] });
     expect(verdict.steps).toBeGreaterThan(50);
   });
@@ -47,7 +45,7 @@ describe("rejected", () => {
   });
 
   test.each(samples("rejected"))("%s", async (name, expected) => {
-    const directory = join(root, "rejected", name);
+    const directory = samplePath("rejected", name);
     const verdict = await verifyTraces({ paths: [directory], specDirectory: ownSpecDirectory() });
     if (verdict.kind !== "rejected")
       throw new Error(`the verdict is ${verdict.kind}, and should be ${expected.code}: ${expected.about}`);

@@ -9,14 +9,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { shardOf } from "../../src/machine/model/shard-layout.ts";
-import { Cluster, steadyLeader } from "../e2e/cluster.ts";
-import { eventually } from "../e2e/eventually.ts";
-import { newId } from "../e2e/every-call.ts";
-import { setShards, settledShards, shardsOf, votersOf } from "../e2e/sharded-cluster.ts";
+import { Cluster, steadyLeader } from "../system/cluster.ts";
+import { eventually } from "../system/eventually.ts";
+import { newId } from "../system/every-call.ts";
+import { setShards, settledShards, shardsOf, votersOf } from "../system/sharded-cluster.ts";
 import { damage } from "./make-samples.ts";
-import { append, type Files, type Line, type NewLine, renumber, root } from "./sample-files.ts";
+import { append, type Files, type Line, type NewLine, renumber } from "./sample-files.ts";
+import { samplePath } from "../samples/sample-path.ts";
 
-const sample = join(root, "accepted", "shards");
+const sample = samplePath("accepted", "shards");
 
 const keyIn = (slot: number): string =>
   Array.from({ length: 200 }, (_, at) => `/d${at}/k`).find((key) => shardOf(key, { count: 16, depth: 1 }) === slot)!;

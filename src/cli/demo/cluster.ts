@@ -3,7 +3,7 @@
 import { renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { type DemoProcesses, isAlive, kill, killAllIn } from "./processes.ts";
 import { userErrorOf } from "../session/failure.ts";
 

@@ -5,7 +5,7 @@
 
 import { cpSync } from "node:fs";
 import { join } from "node:path";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.ts";
 import { DemoProcesses, isAlive } from "./processes.ts";

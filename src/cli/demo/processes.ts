@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, readdirSync, readlinkSync, realpathSync, rmS
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { UserError, isErrorCode } from "../../errors.ts";
+import { UserError, isErrorCode } from "../../base/errors.ts";
 
 const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;

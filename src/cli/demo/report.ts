@@ -1,6 +1,6 @@
 /** Output of a demo: each step is printed with its duration when it ends. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { notify, writeLine } from "../terminal/output.ts";
 

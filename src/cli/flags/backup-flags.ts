@@ -2,8 +2,8 @@
 
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { dayMs, minuteMs, type TimeZone } from "../../backup/time-zone.ts";
-import { UserError } from "../../errors.ts";
+import { dayMs, minuteMs, type TimeZone } from "../../schedule/time-zone.ts";
+import { UserError } from "../../base/errors.ts";
 import type { KeepRule, S3Access } from "../../machine/model/schedule-record.ts";
 import { completes } from "./completes.ts";
 import { parseName } from "./name.ts";

@@ -4,7 +4,7 @@
  */
 
 import { type CST, isMap, LineCounter, parseDocument, Parser, type YAMLError } from "yaml";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** Throws `INVALID_ARGUMENT` with the line of the first mistake. `file` names the text in the message. */
 export function checkCloudConfig(text: string, file: string): void {

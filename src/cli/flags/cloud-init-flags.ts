@@ -4,8 +4,8 @@ import { Flags } from "@oclif/core";
 import { hashSync, truncates } from "bcryptjs";
 import { parse, YAMLParseError } from "yaml";
 
-import { UserError } from "../../errors.ts";
-import { readTextFileSync } from "../../text-file.ts";
+import { UserError } from "../../base/errors.ts";
+import { readTextFileSync } from "../../system/text-file.ts";
 import type { CloudInit } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { checkCloudConfig } from "./cloud-config.ts";

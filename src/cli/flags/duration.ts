@@ -1,6 +1,6 @@
 /** Durations as users write them: `500ms`, `5s`, `1m30s`, `2h`. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const form = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/;

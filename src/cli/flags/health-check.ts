@@ -1,6 +1,6 @@
 /** Health checks as users write them: `process`, `console:TEXT`, `tcp:PORT`, `http:PORT/PATH`, `exec:COMMAND`. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { HealthCheck, HealthProbe } from "../../machine/model/records.ts";
 import type { HealthCheck as HealthCheckMessage } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";

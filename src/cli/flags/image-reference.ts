@@ -1,6 +1,6 @@
 /** Images as users name them: `web`, or `web@sha256:…` for a specific content. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { parseName } from "./name.ts";
 
 export interface ImageReference {

@@ -1,6 +1,6 @@
 /** Checks names on the command line. The daemon checks them again. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const form = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 

@@ -1,7 +1,7 @@
 /** Arguments and flags of the commands about networks. */
 
 import { Args, Flags, type Interfaces } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NetworkSettings } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { completes } from "./completes.ts";

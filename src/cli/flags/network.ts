@@ -3,7 +3,7 @@
  * `bridge=br0,vlan=7,address=10.0.0.5/24,address=fd00::5/64,gateway=10.0.0.1`.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Nic, VmNetwork } from "../../machine/model/records.ts";
 import { parseName } from "./name.ts";
 

@@ -1,7 +1,7 @@
 /** Further disks of VMs as users write them: `data=10GiB`. The daemon checks the form of the names. */
 
 import { Flags } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NewDisk } from "../../machine/model/vm-disks.ts";
 import { diskBounds, parseMebibytes } from "./size.ts";
 

@@ -1,7 +1,7 @@
 /** Flags whose values have a name: `scsi0=web.qcow2`. */
 
 import { Flags } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 interface PairFlag {
   readonly description: string;

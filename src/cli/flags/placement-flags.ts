@@ -1,7 +1,7 @@
 /** Flags for the placement of a VM. */
 
 import { Flags } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { PlacementPolicy } from "../../machine/model/records.ts";
 import { labelFlag } from "./arguments.ts";
 

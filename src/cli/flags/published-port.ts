@@ -1,7 +1,7 @@
 /** Published ports as users write them: `127.0.0.1:8080:80`, `8080:80`, `udp:0.0.0.0:53:53`. */
 
 import type { PublishedPort } from "../../machine/model/records.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const form = /^(?:(tcp|udp):)?(?:(\d{1,3}(?:\.\d{1,3}){3}):)?(\d{1,5}):(\d{1,5})$/;
 

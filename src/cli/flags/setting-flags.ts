@@ -6,7 +6,7 @@ import type { Nic, PublishedPort, VmSpec } from "../../machine/model/records.ts"
 import type { NewDisk } from "../../machine/model/vm-disks.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../../vm-settings.ts";
+import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../../machine/model/vm-settings.ts";
 import { durationFlag } from "./arguments.ts";
 import { cloudInitFlags, cloudInitOf } from "./cloud-init-flags.ts";
 import { completes } from "./completes.ts";

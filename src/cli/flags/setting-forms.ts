@@ -10,11 +10,11 @@ import type {
   SharedFolder,
 } from "../../machine/model/records.ts";
 import type { NewDisk } from "../../machine/model/vm-disks.ts";
-import { type PlainName, plainSettings, type SettingName } from "../../vm-settings.ts";
+import { type PlainName, plainSettings, type SettingName } from "../../machine/model/vm-settings.ts";
 import { probeText } from "./health-check.ts";
 import { formatPublishedPort } from "./published-port.ts";
-import { hidden } from "../../hidden-secret.ts";
-import { hostOf } from "../../ip-address.ts";
+import { hidden } from "../../base/hidden-secret.ts";
+import { hostOf } from "../../base/ip-address.ts";
 
 /** Values by the names of their flags, as a user would type them. */
 export type Words = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;

@@ -1,6 +1,6 @@
 /** Sizes in MiB as users write them: `128`, `128MiB`, `2GiB`, `1T`. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const form = /^(\d{1,9})\s?(m|mi|mib|g|gi|gib|t|ti|tib)?$/i;
 const mebibytes: Readonly<Record<string, number>> = { m: 1, g: 1024, t: 1024 * 1024 };

@@ -1,6 +1,6 @@
 /** Tells users that the clock of their machine is wrong. A certificate is not valid on a machine with such a clock. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { connectClient } from "../../transport/client.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../flags/duration.ts";

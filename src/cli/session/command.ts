@@ -9,7 +9,7 @@ import { completes } from "../flags/completes.ts";
 import { durationFlag } from "../flags/arguments.ts";
 import { parseName } from "../flags/name.ts";
 import { notify, print } from "../terminal/output.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { formatAddress, parseAddress } from "../../transport/address.ts";
 import { connectClient } from "../../transport/client.ts";
 

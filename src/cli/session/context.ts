@@ -7,12 +7,12 @@ import { X509Certificate, createPrivateKey, randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { UserError } from "../../errors.ts";
-import { syncDirectory } from "../../own-directory.ts";
+import { UserError } from "../../base/errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { renewUserKeys, securityOfUser } from "../../transport/tls/user-security.ts";
-import { homeDirectory } from "../../user-account.ts";
+import { homeDirectory } from "../../system/user-account.ts";
 import type { TlsKeys, TlsSecurity } from "../../transport/security.ts";
 
 /** Content of `context.json`. */

@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
 import type { CallOptions, Connection, StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";

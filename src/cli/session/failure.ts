@@ -1,6 +1,6 @@
 /** Formats errors of commands (what, where, why, what next, code), and maps them to exit statuses (row O3). */
 
-import { type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../errors.ts";
+import { type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
 import { printable } from "../terminal/printable.ts";
 
 export interface Failure {

@@ -1,6 +1,6 @@
 /** Polls a state until it is reached or the time limit has passed. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { userErrorOf } from "./failure.ts";

@@ -3,7 +3,7 @@
  * which errors allow another attempt. The final error says whether any attempt may have been applied.
  */
 
-import { type ErrorCode, UserError } from "../../errors.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { userErrorOf } from "./failure.ts";

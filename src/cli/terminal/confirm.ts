@@ -2,7 +2,7 @@
 
 import { Flags } from "@oclif/core";
 import { createInterface } from "node:readline/promises";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** Flag of commands that ask for confirmation. */
 export const yesFlag = Flags.boolean({ char: "y", description: "Do not ask for confirmation." });

@@ -5,7 +5,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** What Node.js puts in the place of bytes that are not UTF-8. A user may also type this character. */
 const replacement = "\ufffd";

@@ -1,6 +1,6 @@
 /** Output of commands: answers on stdout, diagnostics on stderr. */
 
-import { exitStatus } from "../../errors.ts";
+import { exitStatus } from "../../base/errors.ts";
 import type { Answer } from "./answer.ts";
 import { isJournal } from "./journal.ts";
 import { paintFor } from "./paint.ts";

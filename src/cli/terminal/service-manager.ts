@@ -1,7 +1,7 @@
 /** What a daemon reports to systemd if it runs as a service with `Type=notify`. */
 
 import { spawn } from "node:child_process";
-import type { ErrorCode } from "../../errors.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 import { notify } from "./output.ts";
 
 /** Errors that remain after a restart. The unit names their exit status in `RestartPreventExitStatus`. */

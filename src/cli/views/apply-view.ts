@@ -1,7 +1,7 @@
 /** The answer of `apply`: what differs from the file, and what waits for the next start. */
 
-import { isSettingName } from "../../vm-settings.ts";
-import { titleIn } from "../../workload-name.ts";
+import { isSettingName } from "../../machine/model/vm-settings.ts";
+import { titleIn } from "../../base/workload-name.ts";
 import { settingText } from "../flags/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../terminal/printable.ts";

@@ -1,6 +1,6 @@
 /** Clock drift as users write it: `0.1%`. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** Returns the drift in millionths. Throws `UserError INVALID_ARGUMENT`. */
 export function parseDrift(text: string): number {

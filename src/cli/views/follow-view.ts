@@ -1,6 +1,6 @@
 /** Prints streams that follow the log. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ClusterEvent, EventsResponse, KvChange, KvWatchResponse } from "../../transport/messages.generated.ts";
 import { notify, writeLine } from "../terminal/output.ts";
 import { shortened } from "../terminal/printable.ts";

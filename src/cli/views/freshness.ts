@@ -1,6 +1,6 @@
 /** The age of an answer. Every read shows it (row R3). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Freshness } from "../../transport/messages.generated.ts";
 import { formatDuration } from "../flags/duration.ts";
 

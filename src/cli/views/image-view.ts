@@ -1,6 +1,6 @@
 /** Images as answers. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
 import type { ImageListResponse, ImageResponse, ImageView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";

@@ -1,6 +1,6 @@
 /** Records of the tree as answers. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { KvGetResponse, KvItem, KvWriteResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";

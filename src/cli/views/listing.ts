@@ -1,7 +1,7 @@
 /** Lists with columns and rows that the user can choose. */
 
 import { Flags } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { nearest } from "../terminal/nearest.ts";
 import type { Paint } from "../terminal/paint.ts";
 import { type Cell, type Column, renderTable } from "./table.ts";

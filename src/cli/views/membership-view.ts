@@ -13,7 +13,7 @@ import type {
   SetVotersResponse,
   TransferLeadershipResponse,
 } from "../../transport/messages.generated.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { clockNotes } from "../session/clock-difference.ts";
 import type { Answer } from "../terminal/answer.ts";
 

@@ -1,6 +1,6 @@
 /** The answer of `network status`. */
 
-import { exitStatus } from "../../errors.ts";
+import { exitStatus } from "../../base/errors.ts";
 import type { NetworkFinding, NetworkStatusResponse, NetworkWorker } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../terminal/printable.ts";

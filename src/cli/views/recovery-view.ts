@@ -1,7 +1,7 @@
 /** Output of the recovery from a lost quorum. */
 
 import { connectCommand } from "../../transport/admin-socket.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Evidence, Founded, Merged, ShardSource } from "../../node/host/offline.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";

@@ -1,6 +1,6 @@
 /** Tasks as answers: the state, the attempt, the exit, and the last output. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Program, RestartPolicy } from "../../machine/model/records.ts";
 import type { VmListResponse, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";

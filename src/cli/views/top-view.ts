@@ -1,7 +1,7 @@
 /** `blixard top`: what machines and VMs use, from two answers of each node. */
 
 import type { WorkerView } from "../../transport/messages.generated.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import { formatBytes, formatMebibytes } from "../flags/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { ReachedNode } from "../work/node-survey.ts";

@@ -1,6 +1,6 @@
 /** The size of the tree of keys, and its limit. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { TreeSize } from "../../transport/messages.generated.ts";
 import { formatBytes } from "../flags/size.ts";
 import type { Answer } from "../terminal/answer.ts";

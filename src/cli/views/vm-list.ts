@@ -4,7 +4,7 @@ import type { VmListResponse, VmView } from "../../transport/messages.generated.
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
-import { userAddress } from "../../nic.ts";
+import { userAddress } from "../../machine/model/nic.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { addressesCell, exitText, healthCell, observedCell, vmJson, waitingCell } from "./vm-view.ts";
 

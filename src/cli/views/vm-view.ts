@@ -22,11 +22,11 @@ import { formatPublishedPort } from "../flags/published-port.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
-import { differingSettings, type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
+import { differingSettings, type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { settingText } from "../flags/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
-import { hostOf } from "../../ip-address.ts";
-import { portNic } from "../../nic.ts";
+import { hostOf } from "../../base/ip-address.ts";
+import { portNic } from "../../machine/model/nic.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {

@@ -1,6 +1,6 @@
 /** Workers as answers. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type {
   ReservationListResponse,
   WorkerListResponse,

@@ -1,17 +1,17 @@
 /** Compares a cluster with a file of `apply`, and makes the differences disappear. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { PlannedChange, PlannedCreate } from "../../node/services/vm-plan.ts";
 import type { VmCreateRequest, VmSetRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { isSettingName, type SettingName } from "../../vm-settings.ts";
-import { rootDisk } from "../../volume-layout.ts";
-import { titleIn } from "../../workload-name.ts";
+import { isSettingName, type SettingName } from "../../machine/model/vm-settings.ts";
+import { rootDisk } from "../../machine/model/volume-layout.ts";
+import { titleIn } from "../../base/workload-name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { waitingIn } from "../views/vm-settings-view.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { ownFieldsOf, sendSettings, tooOld } from "./vm-set.ts";
-import { hidden, secretsIn } from "../../hidden-secret.ts";
+import { hidden, secretsIn } from "../../base/hidden-secret.ts";
 
 export interface Wanted extends Pick<WantedItem, "kind" | "name"> {
   readonly request: Init<VmCreateRequest>;

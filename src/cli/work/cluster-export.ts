@@ -3,7 +3,7 @@
 import { Document, isScalar, type YAMLMap } from "yaml";
 
 import type { VmView } from "../../transport/messages.generated.ts";
-import { type SettingName, settingNames, settingValue } from "../../vm-settings.ts";
+import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { comesFromFile, type Words, wordsOf } from "../flags/setting-forms.ts";
 import { settingsIn } from "../views/vm-spec-view.ts";
 

@@ -7,7 +7,7 @@ import type { Interfaces } from "@oclif/core";
 import { isSeq, type Node } from "yaml";
 
 import { SettingsFile } from "./settings-file.ts";
-import { settingNames } from "../../vm-settings.ts";
+import { settingNames } from "../../machine/model/vm-settings.ts";
 import { comesFromFile } from "../flags/setting-forms.ts";
 
 type Flags = Interfaces.FlagInput;

@@ -1,6 +1,6 @@
 /** `cluster health`: asks every member once, and assesses the answers (row M10). */
 
-import { UserError, exitStatus } from "../../errors.ts";
+import { UserError, exitStatus } from "../../base/errors.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { checksOf, type MemberCheck, memberCheckText } from "../views/check-view.ts";

@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DiskBoot, ImageBlob, ImageManifest } from "../../machine/model/image-record.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";

@@ -1,8 +1,8 @@
 /** `kv batch`: reads operations from a file, and shows the result of each. */
 
 import { createReadStream } from "node:fs";
-import { UserError, exitStatus, isErrorCode } from "../../errors.ts";
-import { decodeText } from "../../text-file.ts";
+import { UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
+import { decodeText } from "../../system/text-file.ts";
 import type { KvBatchOperation, KvBatchResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Answer } from "../terminal/answer.ts";

@@ -1,6 +1,6 @@
 /** `cluster leave`: removes the daemon that receives the request, by its id. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { removed } from "../views/membership-view.ts";

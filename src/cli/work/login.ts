@@ -1,6 +1,6 @@
 /** `login`: registers a new key for a user, and stores it in a context. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { type Connection, connectClient } from "../../transport/client.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { parseToken } from "../../transport/tls/login-token.ts";

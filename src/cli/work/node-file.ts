@@ -8,7 +8,7 @@ import { accessSync, constants } from "node:fs";
 import { resolve } from "node:path";
 import type { Node } from "yaml";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { SettingSource } from "../../node/host/config.ts";
 import { formatAddress, parseAddress } from "../../transport/address.ts";
 import { systemErrorOf } from "../session/failure.ts";

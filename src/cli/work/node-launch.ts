@@ -6,8 +6,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { UserError, isErrorCode } from "../../errors.ts";
-import { makeOwnDirectory } from "../../own-directory.ts";
+import { UserError, isErrorCode } from "../../base/errors.ts";
+import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";

@@ -1,7 +1,7 @@
 /** `node stop`: asks the daemon to stop, and waits until it has ended. */
 
 import { readFileSync } from "node:fs";
-import { isOwnAddress } from "../../loopback-address.ts";
+import { isOwnAddress } from "../../base/loopback-address.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { realClock } from "../session/clock.ts";

@@ -1,7 +1,7 @@
 /** `vm delete`, `service remove` and `task remove`: one name or several. */
 
 import type { VmResponse } from "../../transport/messages.generated.ts";
-import { type WorkloadKind } from "../../workload-name.ts";
+import { type WorkloadKind } from "../../base/workload-name.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type ConfirmFlags, confirmAtTerminal } from "../terminal/confirm.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

@@ -5,7 +5,7 @@
  * count on nodes that have announced theirs. So of two such nodes, the later one does not count on the earlier one.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GroupStatus } from "../../transport/messages.generated.ts";
 import { realClock } from "../session/clock.ts";
 import { commitIndices } from "./cluster-wait.ts";

@@ -7,9 +7,9 @@ import { Parser, type Interfaces } from "@oclif/core";
 import { dirname, resolve } from "node:path";
 import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair, type YAMLMap } from "yaml";
 
-import { type ErrorCode, UserError } from "../../errors.ts";
-import { homeDirectory } from "../../user-account.ts";
-import { readTextFileSync } from "../../text-file.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
+import { homeDirectory } from "../../system/user-account.ts";
+import { readTextFileSync } from "../../system/text-file.ts";
 import { nearest } from "../terminal/nearest.ts";
 
 type Flags = Interfaces.FlagInput;

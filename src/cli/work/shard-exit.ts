@@ -1,6 +1,6 @@
 /** What `cluster remove`, `leave` and `replace` check and say before nodes are replaced in their shards (row G4). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { realClock } from "../session/clock.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
 import { notify } from "../terminal/output.ts";

@@ -1,7 +1,7 @@
 /** `cluster transfer --group` and `cluster prefer --group`. */
 
 import { Flags } from "@oclif/core";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ClusterStatusResponse } from "../../transport/messages.generated.ts";
 import { parseName } from "../flags/name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

@@ -1,6 +1,6 @@
 /** `snapshot create`, `restore` and `delete`: follows the work of the worker. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { SnapshotProgress } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";

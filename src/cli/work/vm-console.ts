@@ -2,7 +2,7 @@
 
 import { fstatSync } from "node:fs";
 import type { Readable } from "node:stream";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { notify, write } from "../terminal/output.ts";
 

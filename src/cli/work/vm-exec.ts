@@ -1,6 +1,6 @@
 /** `vm exec`: passes on the output of a command in a guest, and returns its exit code. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmExecChunk } from "../../transport/messages.generated.ts";
 import { notify, write, writeLine } from "../terminal/output.ts";
 

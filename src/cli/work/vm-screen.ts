@@ -5,7 +5,7 @@ import { chmod } from "node:fs/promises";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { feedInput } from "../flags/exec-input.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 

@@ -2,10 +2,10 @@
 
 import { Parser } from "@oclif/core";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { type SettingName, settingValue } from "../../vm-settings.ts";
+import { type SettingName, settingValue } from "../../machine/model/vm-settings.ts";
 import { changeableSettings } from "../flags/change-flags.ts";
 import { settingFlags, type SettingFlags, settingsOf } from "../flags/setting-flags.ts";
 import { flagsOf, settingText, type Words, wordsOf } from "../flags/setting-forms.ts";

@@ -1,13 +1,13 @@
 /** Waits until a VM has reached the wanted state (`--wait`). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/failure.ts";
 import type { CheckResult } from "../session/poll.ts";
-import { kindOf, shortName, titleOf } from "../../workload-name.ts";
+import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { exitText } from "../views/vm-view.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";

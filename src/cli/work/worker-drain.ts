@@ -1,9 +1,9 @@
 /** Waits until a worker is drained, and prints each VM that leaves it (`worker drain --monitor`). */
 
 import { hostname } from "node:os";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { WorkerResponse } from "../../transport/messages.generated.ts";
-import { userName } from "../../user-account.ts";
+import { userName } from "../../system/user-account.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { confirmByTyping, type ConfirmFlags, inCluster } from "../terminal/confirm.ts";
 

@@ -1,7 +1,7 @@
 /** `vm list`, `service list`, `task list`: fetch all pages. */
 
 import type { VmListResponse } from "../../transport/messages.generated.ts";
-import type { WorkloadKind } from "../../workload-name.ts";
+import type { WorkloadKind } from "../../base/workload-name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 /** Fetches all pages as one answer. The first release sends everything at once. */

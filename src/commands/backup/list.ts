@@ -2,8 +2,8 @@ import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { fromFlags, scheduleFlag } from "../../cli/flags/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupList, fileList } from "../../cli/views/schedule-view.ts";
-import { findBackups, listBackups, noSchedule } from "../../cli/work/backup-search.ts";
+import { backupList, fileList } from "../../backup/schedule-view.ts";
+import { findBackups, listBackups, noSchedule } from "../../backup/backup-search.ts";
 
 export default class BackupList extends DaemonCommand {
   static override summary = "List the schedules, and the last good backup of each VM.";

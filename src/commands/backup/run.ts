@@ -1,10 +1,10 @@
 import { Flags } from "@oclif/core";
 import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { runEnded } from "../../cli/views/schedule-view.ts";
-import { waitForRun } from "../../cli/work/backup-wait.ts";
-import { runJobOfDaemon } from "../../cli/work/scheduled-backup.ts";
-import { exitStatus } from "../../errors.ts";
+import { runEnded } from "../../backup/schedule-view.ts";
+import { waitForRun } from "../../backup/backup-wait.ts";
+import { runJobOfDaemon } from "../../backup/scheduled-backup.ts";
+import { exitStatus } from "../../base/errors.ts";
 
 export default class BackupRun extends DaemonCommand {
   static override summary = "Begin a run of a schedule now.";
@@ -13,6 +13,7 @@ export default class BackupRun extends DaemonCommand {
   static override args = { name: scheduleArgument };
   static override flags = {
     wait: Flags.boolean({ description: "Wait until the run has ended, however long that takes." }),
+    // A daemon of 0.2.0 starts its backups with this flag, also between an upgrade of its files and its restart.
     "of-daemon": Flags.boolean({ description: "Write the backup that stdin describes.", hidden: true }),
   };
 

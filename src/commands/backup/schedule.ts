@@ -10,7 +10,7 @@ import {
 } from "../../cli/flags/backup-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { scheduled } from "../../cli/views/schedule-view.ts";
+import { scheduled } from "../../backup/schedule-view.ts";
 
 export default class BackupSchedule extends DaemonCommand {
   static override summary = "Let the cluster write backups every day.";

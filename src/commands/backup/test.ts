@@ -3,9 +3,9 @@ import { atFlag, fromFlags, parseBackupTime, scheduleFlag } from "../../cli/flag
 import { completes } from "../../cli/flags/completes.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupTested, chosenLine } from "../../cli/views/schedule-view.ts";
-import { backupAt, findBackups } from "../../cli/work/backup-search.ts";
-import { randomVm, testBackup } from "../../cli/work/backup-test.ts";
+import { backupTested, chosenLine } from "../../backup/schedule-view.ts";
+import { backupAt, findBackups } from "../../backup/backup-search.ts";
+import { randomVm, testBackup } from "../../backup/backup-test.ts";
 
 export default class BackupTest extends DaemonCommand {
   static override summary = "Restore a VM from its latest backup, wait until it is up, and delete it.";

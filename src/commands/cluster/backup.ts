@@ -1,5 +1,5 @@
 import { Args, Flags } from "@oclif/core";
-import { writeBackup } from "../../cli/work/backup-file.ts";
+import { writeBackup } from "../../backup/backup-file.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class ClusterBackup extends DaemonCommand {

@@ -1,5 +1,5 @@
-import { backupProblems } from "../../cli/work/backup-search.ts";
-import { backupWarnings } from "../../cli/views/schedule-view.ts";
+import { backupProblems } from "../../backup/backup-search.ts";
+import { backupWarnings } from "../../backup/schedule-view.ts";
 import { expiryWarnings, signingWarnings } from "../../cli/work/certificate-expiry.ts";
 import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";

@@ -8,7 +8,7 @@ import { paintFor } from "../../cli/terminal/paint.ts";
 import { askOthers, compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/recovery-view.ts";
 import { shardRecovered, survivorsText } from "../../cli/views/shard-recovery-view.ts";
 import { beginShardRecovery, planShardRecovery, waitForShard } from "../../cli/work/shard-recovery.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 type Given = Interfaces.InferredFlags<typeof ClusterRecover.flags & typeof ClusterRecover.baseFlags>;
 

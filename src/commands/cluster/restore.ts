@@ -1,14 +1,14 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
 import { accessOf, atFlag, fromFlags, parseBackupTime } from "../../cli/flags/backup-flags.ts";
-import { readBackup } from "../../cli/work/backup-file.ts";
+import { readBackup } from "../../backup/backup-file.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { founded } from "../../cli/views/recovery-view.ts";
-import { chosenLine } from "../../cli/views/schedule-view.ts";
+import { chosenLine } from "../../backup/schedule-view.ts";
 import { notify } from "../../cli/terminal/output.ts";
-import { backupAt, filesInTarget } from "../../cli/work/backup-search.ts";
-import { UserError } from "../../errors.ts";
+import { backupAt, filesInTarget } from "../../backup/backup-search.ts";
+import { UserError } from "../../base/errors.ts";
 
 export default class ClusterRestore extends LocalCommand {
   static override summary = "Restore a cluster from a backup, with a new node as its only member.";

@@ -4,7 +4,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { shardsShown } from "../../cli/views/shard-view.ts";
 import { surveyShards, waitForShards } from "../../cli/work/shard-survey.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const numberOf = (what: string, least: number, most: number) => ({
   parse: async (text: string) => parseWholeNumber(text, what, least, most),

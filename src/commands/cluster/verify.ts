@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { checksOf, checksShown, checkSwitched } from "../../cli/views/check-view.ts";
 import { surveyNodes } from "../../cli/work/node-survey.ts";
-import { exitStatus } from "../../errors.ts";
+import { exitStatus } from "../../base/errors.ts";
 
 export default class ClusterVerify extends DaemonCommand {
   static override summary = "Show the permanent check of the traces, or switch it on or off.";

@@ -1,13 +1,13 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { checkSums } from "../../cli/work/checksums.ts";
-import { withRawDisk } from "../../cli/work/disk-image.ts";
-import { checkImageFiles } from "../../cli/work/image-files.ts";
+import { checkSums } from "../../importers/checksums.ts";
+import { withRawDisk } from "../../importers/disk-image.ts";
+import { checkImageFiles } from "../../importers/image-files.ts";
 import { importImage } from "../../cli/work/image-import.ts";
 import { imageChanged } from "../../cli/views/image-view.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { memoryBounds, parseMebibytes } from "../../cli/flags/size.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 
 export default class ImageImport extends DaemonCommand {

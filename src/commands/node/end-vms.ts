@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
 import { durationFlag } from "../../cli/flags/arguments.ts";
 import { LocalCommand } from "../../cli/session/command.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 
 export default class NodeEndVms extends LocalCommand {
   static override summary = "Shut down the VMs of a stopped node, without the cluster.";

@@ -11,7 +11,8 @@ import { missingSetting, withNodeFile } from "../../cli/work/node-file.ts";
 import { launchDaemon } from "../../cli/work/node-launch.ts";
 import { notify } from "../../cli/terminal/output.ts";
 import { parseMebibytes } from "../../cli/flags/size.ts";
-import { exitStatus } from "../../errors.ts";
+import { exitStatus } from "../../base/errors.ts";
+import { programCommand } from "../../system/program-command.ts";
 import type { DaemonOptions } from "../../node/daemon.ts";
 import { formatAddress, metricsAddress, parseAddress, parsePortRange } from "../../transport/address.ts";
 
@@ -198,7 +199,7 @@ export default class NodeStart extends LocalCommand {
       isolateGuests: flags["isolate-guests"],
       ...(advertise === undefined ? {} : { advertise }),
       checkCommand,
-      backupCommand: [...thisProgram(), "backup", "run", "--json", "--of-daemon"],
+      backupCommand: programCommand(import.meta.url, "../../backup/backup-program"),
       ...(flags.verify ? { traceCheck: checkCommand } : {}),
       ...givenOptions(flags),
     };

@@ -1,7 +1,7 @@
 import { limitFlags, limitsOf, projectArgument } from "../../cli/flags/project-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { projectChanged } from "../../cli/views/project-view.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 export default class ProjectSet extends DaemonCommand {
   static override summary = "Change limits of a project.";

@@ -6,7 +6,7 @@ import { parseName, parseUuid, parseWholeNumber } from "../../cli/flags/name.ts"
 import { placementFlags, placementOf } from "../../cli/flags/placement-flags.ts";
 import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
 import { awaitTask } from "../../cli/work/task-wait.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { projectFlag } from "../../cli/flags/project-flags.ts";
 
 export default class TaskSubmit extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { Args } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { latestCheckpoint } from "../../verify/checkpoint.ts";
 
 export default class TraceCheckpoint extends DaemonCommand {

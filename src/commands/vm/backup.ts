@@ -2,10 +2,10 @@ import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { completes } from "../../cli/flags/completes.ts";
 import { parseName } from "../../cli/flags/name.ts";
-import { allBackedUp, vmBackedUp } from "../../cli/views/archive-view.ts";
-import { backUpAll } from "../../cli/work/vm-backup-all.ts";
-import { backUpVm } from "../../cli/work/vm-backup.ts";
-import { exitStatus, UserError } from "../../errors.ts";
+import { allBackedUp, vmBackedUp } from "../../backup/archive-view.ts";
+import { backUpAll } from "../../backup/vm-backup-all.ts";
+import { backUpVm } from "../../backup/vm-backup.ts";
+import { exitStatus, UserError } from "../../base/errors.ts";
 
 export default class VmBackup extends DaemonCommand {
   static override summary = "Write a VM with its disk to a file.";

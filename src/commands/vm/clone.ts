@@ -4,7 +4,7 @@ import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { cloneVm } from "../../cli/work/vm-clone.ts";
+import { cloneVm } from "../../backup/vm-clone.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
 
 const { name: _name, address: _address, ...flags } = restoreFlags;

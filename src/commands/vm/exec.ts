@@ -4,7 +4,7 @@ import { vmArgument, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { feedInput, isRedirected } from "../../cli/flags/exec-input.ts";
 import { relayExec } from "../../cli/work/vm-exec.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** The daemon gets this time to end a command in the guest, and to say so. */
 const endMs = 15_000;

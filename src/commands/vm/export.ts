@@ -1,8 +1,8 @@
 import { Args, Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmBackedUp } from "../../cli/views/archive-view.ts";
-import { backUpVm } from "../../cli/work/vm-backup.ts";
+import { vmBackedUp } from "../../backup/archive-view.ts";
+import { backUpVm } from "../../backup/vm-backup.ts";
 
 export default class VmExport extends DaemonCommand {
   static override summary = "Write a VM with its disk and its image to a file, for another cluster.";

@@ -2,14 +2,14 @@ import { Args, Flags } from "@oclif/core";
 import { byName, pairFlag } from "../../cli/flags/pair.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { foreignNotes, foreignPlan } from "../../cli/views/foreign-view.ts";
+import { foreignNotes, foreignPlan } from "../../importers/foreign-view.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { readForeignVm, sendForeign, withForeign } from "../../cli/work/foreign-import.ts";
-import type { ForeignVm } from "../../cli/work/foreign-vm.ts";
-import { withUnpackedVm } from "../../cli/work/disk-image.ts";
-import { createFromArchive } from "../../cli/work/vm-restore.ts";
+import { readForeignVm, sendForeign, withForeign } from "../../importers/foreign-import.ts";
+import type { ForeignVm } from "../../importers/foreign-vm.ts";
+import { withUnpackedVm } from "../../importers/disk-image.ts";
+import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 export default class VmImport extends DaemonCommand {
   static override summary = "Create a VM from a file of `vm export`, libvirt or Proxmox VE, or from an OVA.";

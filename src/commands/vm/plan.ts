@@ -1,4 +1,4 @@
-import { exitStatus } from "../../errors.ts";
+import { exitStatus } from "../../base/errors.ts";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmPlanned } from "../../cli/views/vm-plan.ts";

@@ -3,10 +3,10 @@ import { atFlag, fromFlags, parseBackupTime, scheduleFlag } from "../../cli/flag
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { chosenLine } from "../../cli/views/schedule-view.ts";
+import { chosenLine } from "../../backup/schedule-view.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { backupAt, findBackups, type FoundBackup } from "../../cli/work/backup-search.ts";
-import { createFromArchive } from "../../cli/work/vm-restore.ts";
+import { backupAt, findBackups, type FoundBackup } from "../../backup/backup-search.ts";
+import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs } from "../../cli/work/vm-wait.ts";
 
 export default class VmRestore extends DaemonCommand {

@@ -4,7 +4,7 @@ import { changeFlags, unsetFlag } from "../../cli/flags/change-flags.ts";
 import { parseDiskSize, parseNewDisk } from "../../cli/flags/new-disk.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { setVm } from "../../cli/work/vm-set.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 export default class VmSet extends DaemonCommand {
   static override summary = "Change settings of a VM.";

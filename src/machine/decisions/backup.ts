@@ -15,7 +15,7 @@ import { listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { advanceBackups, backupEvent } from "./backup-turns.ts";
 
 type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;

@@ -1,6 +1,6 @@
 /** Decisions about batches over several shards; see `batch-record.ts` and `spec/Shards.tla`. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { batchKey, mostBatches, type BatchBegun } from "../model/batch-record.ts";
 import type { BatchItem, BatchRecord, BatchVote, Command, KvOperation, SpanningCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";

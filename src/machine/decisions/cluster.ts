@@ -1,6 +1,6 @@
 /** Decisions about the identity of the cluster (row P2), its level, and join tokens (row O6). */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { recordEvent } from "../state/events.ts";

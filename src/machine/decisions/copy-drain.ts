@@ -5,7 +5,7 @@ import { type CopyRecord, copyKey } from "../model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { isExpired } from "./lease.ts";
-import { placeSecondCopy } from "./schedule.ts";
+import { placeSecondCopy } from "./placement.ts";
 
 /** Returns whether a second copy should leave its worker. */
 export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {

@@ -4,12 +4,12 @@ import type { VolumeCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { VmDisk, VmRecord, VmSpec } from "../model/records.ts";
 import { type NewDisk, withNewDisk } from "../model/vm-disks.ts";
-import { diskLimit, disksOf, rootDisk } from "../../volume-layout.ts";
+import { diskLimit, disksOf, rootDisk } from "../model/volume-layout.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
-import { freeOn } from "./schedule.ts";
+import { freeOn } from "./placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "./disk-growth.ts";
 

@@ -9,7 +9,7 @@ import type { VmDisk, VmRecord } from "../model/records.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
-import { disksOf } from "../../volume-layout.ts";
+import { disksOf } from "../model/volume-layout.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;

@@ -2,11 +2,11 @@
 
 import { refuse, type Refused } from "../model/decision.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
-import { disksOf } from "../../volume-layout.ts";
+import { disksOf } from "../model/volume-layout.ts";
 import { withLargerRange } from "../model/vm-disks.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import type { MachineState } from "../state/state.ts";
-import { freeOn } from "./schedule.ts";
+import { freeOn } from "./placement.ts";
 
 /** Returns the specification in which the disk has this size, or a refusal. `disk` names one of several disks. */
 export function withLargerDisk(state: MachineState, vm: VmRecord, diskMib: number, disk?: string): VmSpec | Refused {

@@ -1,6 +1,6 @@
 /** Explains why a drain does not go on. It asks the same decisions that the commands of the leader meet. */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { levelOf } from "../model/level.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { isOver, isTask } from "../model/task-state.ts";

@@ -11,7 +11,7 @@ import { recordEvent } from "../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../model/records.ts";
 import { isBound } from "../model/bond.ts";
 import { bondProblem, boundTo, returnEvents } from "./bond.ts";
-import { placeAgain, placeAtCopy, placeBeside } from "./schedule.ts";
+import { placeAgain, placeAtCopy, placeBeside } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";

@@ -4,7 +4,7 @@
  * VM belongs to the source, whatever happens to the target. After it, the source never continues the guest.
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
@@ -12,7 +12,7 @@ import { levelOf, networkLevel } from "../model/level.ts";
 import { isExpired } from "./lease.ts";
 import type { Migration, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
 import { continuationProblem } from "./processor.ts";
-import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "./schedule.ts";
+import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "./placement.ts";
 import { usesWorker } from "../model/worker-resources.ts";
 import type { MachineState } from "../state/state.ts";
 import { volumeTransfer } from "./migration.ts";

@@ -7,7 +7,7 @@ import { isExpired } from "./lease.ts";
 import { isBound } from "../model/bond.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { copyInSync } from "../state/query.ts";
 
 /**

@@ -14,7 +14,7 @@ import { copyKey, hasVolume } from "../model/volume-record.ts";
 import { listVms } from "../state/query.ts";
 import type { Migration, NodeId, VmRecord } from "../model/records.ts";
 import { rollbackLimit } from "./rollback.ts";
-import { placeElsewhere, startProblem, type Placed } from "./schedule.ts";
+import { placeElsewhere, startProblem, type Placed } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { pendingTaskSteps } from "./task.ts";
 import { isTask } from "../model/task-state.ts";

@@ -3,8 +3,8 @@
  * stay so until the VM is deleted or a user changes them. So a start, a move or a failover decides nothing here.
  */
 
-import { hostOf, ipv4Number, ipv4Text } from "../../ip-address.ts";
-import { isOverlay } from "../../nic.ts";
+import { hostOf, ipv4Number, ipv4Text } from "../../base/ip-address.ts";
+import { isOverlay } from "../model/nic.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
 import { type NetworkRecord, overlayProblem, prefixOf, vmAddresses } from "../model/network-record.ts";
 import type { Nic, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";

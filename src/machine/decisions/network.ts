@@ -1,6 +1,6 @@
 /** Decisions about networks: which ranges they may have, and when they may be deleted. */
 
-import { ipv4Number, ipv4Text, rangeOf } from "../../ip-address.ts";
+import { ipv4Number, ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import type { WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import type { NetworkCommand, NetworkRecord, NetworkSettings } from "../model/network-record.ts";

@@ -6,7 +6,7 @@ import { pinImage } from "./image.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, Victim, VmSpec } from "../model/records.ts";
-import { placeNew, evaluateWorkers } from "./schedule.ts";
+import { placeNew, evaluateWorkers } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { levelOf } from "../model/level.ts";
 import { phrase, textOf } from "../texts/wording.ts";

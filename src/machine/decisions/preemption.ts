@@ -9,7 +9,7 @@ import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
 import type { NodeId, Placement, Victim, VmRecord, VmSpec } from "../model/records.ts";
-import { freeOn, weighForPreemption } from "./schedule.ts";
+import { freeOn, weighForPreemption } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { isTask } from "../model/task-state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";

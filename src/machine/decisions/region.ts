@@ -1,6 +1,6 @@
 /** Regions of members, which are labels of their workers, and the region that should have the leader (row G5). */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { RegionCommand } from "../model/cluster-settings.ts";
 import type { WorkerAnswered } from "../model/commands.ts";
 import { accept, type Decision } from "../model/decision.ts";

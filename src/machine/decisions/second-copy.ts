@@ -4,7 +4,7 @@
  * So the owner lets the guest write without it only after `volume-exclude`.
  */
 
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "../model/volume-layout.ts";
 import { isBound } from "../model/bond.ts";
 import type { SecondCopyCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
@@ -15,7 +15,7 @@ import { secondCopyOf } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
-import { placeSecondCopy } from "./schedule.ts";
+import { placeSecondCopy } from "./placement.ts";
 import { noSuchVm } from "./vm-answer.ts";
 
 export function decideSecondCopy(state: MachineState, command: SecondCopyCommand, index: number): Decision {

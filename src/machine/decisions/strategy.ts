@@ -3,7 +3,7 @@
  * compared one by one; lower is better.
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { Affinity } from "./affinity.ts";
 import { labelValue } from "../model/labels.ts";
 import type { Name, NodeId, PlacementPolicy, VmSpec, WorkerRecord } from "../model/records.ts";

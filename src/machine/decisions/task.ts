@@ -8,7 +8,7 @@ import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { NodeId, Placement, VmRecord, VmSpec } from "../model/records.ts";
 import { attemptsLeft, restartDelayMs } from "../model/restart-policy.ts";
-import { type Placed, placeAgain, placeElsewhere, placeNew } from "./schedule.ts";
+import { type Placed, placeAgain, placeElsewhere, placeNew } from "./placement.ts";
 import { clusterKey, type MachineState } from "../state/state.ts";
 import { isOver, isTask } from "../model/task-state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";

@@ -3,7 +3,7 @@
  * S2).
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { BatchCommand, BatchItem, KvDeleted, KvOperation, KvWritten } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import type { KvRecord } from "../model/records.ts";

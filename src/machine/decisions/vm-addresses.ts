@@ -1,6 +1,6 @@
 /** Network addresses of VMs: reports about those of a guest, and addresses that only one VM on a bridge may have. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { AddressReport } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { runsAsDesired } from "../model/health.ts";
@@ -10,7 +10,7 @@ import { connectionsFor } from "../model/vm-network.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { strayReport } from "./vm-report.ts";
-import { portNic } from "../../nic.ts";
+import { portNic } from "../model/nic.ts";
 import { everyNode, portText, takenPort } from "../state/ports.ts";
 
 /** Decides a report of addresses. Only those of a running VM are accepted. */

@@ -12,15 +12,15 @@ import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { findImage } from "./image.ts";
-import { freeOn, lacking } from "./schedule.ts";
+import { freeOn, lacking } from "./placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "./disk-growth.ts";
 import { withDisks } from "./disk-addition.ts";
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { levelOf, patchLevel } from "../model/level.ts";
 import { hasVolume } from "../model/volume-record.ts";
-import { differingSettings, type SettingName } from "../../vm-settings.ts";
-import { rootDisk } from "../../volume-layout.ts";
+import { differingSettings, type SettingName } from "../model/vm-settings.ts";
+import { rootDisk } from "../model/volume-layout.ts";
 import { addressWrites } from "./network-addresses.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;

@@ -1,6 +1,6 @@
 /** Dispatches commands about VMs to their decisions. */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { HealthReport, SteadyReport, VmCommand } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
 import { decideLiveMigration } from "./live-migration.ts";

@@ -1,12 +1,12 @@
 /** Compares the settings of a VM with those that a user wants (`apply`). */
 
-import { type Need, type SettingName, settingNames, settingValue, vmSettings } from "../../vm-settings.ts";
-import { disksOf, rootDisk } from "../../volume-layout.ts";
+import { type Need, type SettingName, settingNames, settingValue, vmSettings } from "../model/vm-settings.ts";
+import { disksOf, rootDisk } from "../model/volume-layout.ts";
 import type { VmRecord, VmSpec } from "../model/records.ts";
 import type { NewDisk } from "../model/vm-disks.ts";
 import { withNextSettings } from "../model/vm-size.ts";
 import { copyOfSpec } from "./vm-spec.ts";
-import { hidden } from "../../hidden-secret.ts";
+import { hidden } from "../../base/hidden-secret.ts";
 
 export interface Difference {
   readonly setting: SettingName;

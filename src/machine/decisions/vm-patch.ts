@@ -3,7 +3,7 @@
  * of them wait in `next` until another process starts.
  */
 
-import { changesAtOnce, differingSettings, patched, patchOf, vmSettings } from "../../vm-settings.ts";
+import { changesAtOnce, differingSettings, patched, patchOf, vmSettings } from "../model/vm-settings.ts";
 import { unreachedPort } from "../model/check-health.ts";
 import { refuse, type Refused } from "../model/decision.ts";
 import type { ImageManifest } from "../model/image-record.ts";
@@ -15,7 +15,7 @@ import type { MachineState } from "../state/state.ts";
 import { findImage, pinImage } from "./image.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
-import { portNic } from "../../nic.ts";
+import { portNic } from "../model/nic.ts";
 import { overlayMissing, withAddresses } from "./network-addresses.ts";
 
 /** Returns whether the VM has ended, or was never started. */

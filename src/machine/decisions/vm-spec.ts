@@ -1,6 +1,6 @@
 /** The specification of a VM: its checks, and the form in which rows store it. */
 
-import { type PlainType, plainSettings } from "../../vm-settings.ts";
+import { type PlainType, plainSettings } from "../model/vm-settings.ts";
 import { isHealthCheck, unreachedPort } from "../model/check-health.ts";
 import {
   type Check,

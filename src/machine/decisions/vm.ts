@@ -7,7 +7,7 @@
  * (`reservation.ts`). A stopped VM keeps its worker and its volume, and can start there if there is room.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { VmCommand, VmCreated } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { pinImage } from "./image.ts";
@@ -15,7 +15,7 @@ import { withNewDisks } from "./disk-addition.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
-import { placeNew, startProblem, type Placed } from "./schedule.ts";
+import { placeNew, startProblem, type Placed } from "./placement.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import type { MachineState } from "../state/state.ts";
 import { cancelOf, isForgettable, placeTask } from "./task.ts";

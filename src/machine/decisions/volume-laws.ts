@@ -4,7 +4,7 @@
  * Workers may delete a copy only after the VM was deleted, or after `volume-forget`.
  */
 
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "../model/volume-layout.ts";
 import type { Command } from "../model/commands.ts";
 import { refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import { levelOf, volumeLevel } from "../model/level.ts";

@@ -1,6 +1,6 @@
 /** Decisions about volumes of VMs and their copies; see `volume-record.ts`. */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
@@ -17,7 +17,7 @@ import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "../model/volume-layout.ts";
 import { copyInSync } from "../state/query.ts";
 import { decideSecondCopy } from "./second-copy.ts";
 

@@ -10,7 +10,7 @@ import { isBound } from "../model/bond.ts";
 import { hasRun, mayHaveData } from "./local-volume.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
 import type { VmRecord } from "../model/records.ts";
-import { placeNew, type Placed } from "./schedule.ts";
+import { placeNew, type Placed } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 

@@ -1,6 +1,6 @@
 /** Decisions about workers. Only a node that was registered through the log gets VMs (row P8). */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { WorkerAnswered, WorkerCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import { listed } from "../model/placement-policy.ts";
@@ -11,7 +11,7 @@ import type { NodeId, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { isOver } from "../model/task-state.ts";
 import { holders } from "../state/views.ts";
-import { kindOf, type WorkloadKind } from "../../workload-name.ts";
+import { kindOf, type WorkloadKind } from "../../base/workload-name.ts";
 import { copyKey } from "../model/volume-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";

@@ -3,7 +3,7 @@
  * of `meta`, so whoever leads `meta` continues it. Its id is the index of its `batch-begin`.
  */
 
-import type { ErrorCode } from "../../errors.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 import type { Phrase } from "../texts/phrase.ts";
 
 /** The id of the client's request. Its keys may have been in one group when it was first sent. */

@@ -5,7 +5,7 @@
 
 import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
 import type { NewDisk } from "./vm-disks.ts";
-import type { ErrorCode } from "../../errors.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
 import type { ImageCommand } from "./image-record.ts";

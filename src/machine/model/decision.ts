@@ -3,7 +3,7 @@
  * same code runs when a command is proposed and when it is applied, and a refused command changes nothing.
  */
 
-import type { ErrorCode } from "../../errors.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 import type { BatchItem, BatchRecord } from "./commands.ts";
 import type { AuthorityRecord, CredentialRecord } from "./credential-record.ts";
 import type { ImageRecord } from "./image-record.ts";

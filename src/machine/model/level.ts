@@ -7,7 +7,7 @@
  * release.
  */
 
-import type { EntryKind } from "../../entry.ts";
+import type { EntryKind } from "../../base/entry.ts";
 import type { Command } from "./commands.ts";
 
 /** What a level adds to the previous one. */

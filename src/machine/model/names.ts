@@ -1,7 +1,7 @@
 /** Syntax of names and identifiers. They are checked wherever they enter: command line, requests, log and snapshots. */
 
-import { UserError } from "../../errors.ts";
-import { fullName, shortName, type WorkloadKind } from "../../workload-name.ts";
+import { UserError } from "../../base/errors.ts";
+import { fullName, shortName, type WorkloadKind } from "../../base/workload-name.ts";
 
 /**
  * A name that matches `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`, as checked by `isName`. Full names of workloads have the

@@ -7,7 +7,7 @@
  *     10.100.128.0 – 10.100.255.254   workers, by their numbers from the end
  */
 
-import { ipv4Number, ipv4Text, rangeOf } from "../../ip-address.ts";
+import { ipv4Number, ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { type Check, isCount, isIpv4, isListOf, isMessage, isName, isShape, shape, type Shape } from "./check-value.ts";

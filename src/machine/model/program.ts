@@ -1,6 +1,6 @@
 /** Programs of services and tasks: their validation, and the form in which rows store them. */
 
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { type Check, isListOf, isMessage, isShape, shape } from "./check-value.ts";
 import type { Program, VmSpec } from "./records.ts";
 

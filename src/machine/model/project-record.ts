@@ -1,6 +1,6 @@
 /** Projects: groups of VMs, services and tasks that share limits (row W11). */
 
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "./volume-layout.ts";
 import { isCount, isMessage, isName, isShape, orNull, shape, type Shape } from "./check-value.ts";
 import type { Name, VmRecord } from "./records.ts";
 import { isOver, isTask } from "./task-state.ts";

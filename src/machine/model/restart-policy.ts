@@ -1,6 +1,6 @@
 /** Restart policy: whether a VM that ended by itself is started again, and after what delay. */
 
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { runsAsDesired } from "./health.ts";
 import type { VmRecord } from "./records.ts";
 

@@ -4,7 +4,7 @@
  * runs.
  */
 
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import type { VmRecord } from "./records.ts";
 import { restartDelayMs } from "./restart-policy.ts";
 

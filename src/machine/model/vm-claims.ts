@@ -1,7 +1,7 @@
 /** What a VM in networks has for itself in the whole cluster, in the form of traces: addresses and published ports. */
 
-import { hostOf } from "../../ip-address.ts";
-import { portNic } from "../../nic.ts";
+import { hostOf } from "../../base/ip-address.ts";
+import { portNic } from "./nic.ts";
 import type { PublishedPort, VmRecord, VmSpec } from "./records.ts";
 import { reservedSpecs } from "./vm-size.ts";
 

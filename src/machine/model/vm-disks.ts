@@ -6,7 +6,7 @@
  */
 
 import { isCount, isListOf, isShape, isTrue, shape, type Check } from "./check-value.ts";
-import { diskLimit, disksOf } from "../../volume-layout.ts";
+import { diskLimit, disksOf } from "./volume-layout.ts";
 import type { FormerRange, VmDisk, VmSpec } from "./records.ts";
 
 export type NewDisk = Pick<VmDisk, "name" | "diskMib">;

@@ -5,8 +5,8 @@
  */
 
 import { isCount, isIpv4, isListOf, isName, isObject, isShape, shape, type Check } from "./check-value.ts";
-import { hostOf, type IpAddress, parseIp } from "../../ip-address.ts";
-import { derivedMacPrefix, isOnUserNetwork, isOverlay, macOf, nicsOf, userAddress } from "../../nic.ts";
+import { hostOf, type IpAddress, parseIp } from "../../base/ip-address.ts";
+import { derivedMacPrefix, isOnUserNetwork, isOverlay, macOf, nicsOf, userAddress } from "./nic.ts";
 import type { Nic, VmNetwork, VmRecord, VmSpec, WorkerRecord } from "./records.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { VmRecord, VmSpec } from "./records.ts";
-import { patched } from "../../vm-settings.ts";
+import { patched } from "./vm-settings.ts";
 
 export type VmSize = Pick<VmSpec, "cpus" | "memoryMib">;
 

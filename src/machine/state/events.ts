@@ -4,8 +4,8 @@
  * that a reader who asks for them gets an error.
  */
 
-import { present } from "../../assert.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { present } from "../../base/assert.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
 import { levelOf } from "../model/level.ts";

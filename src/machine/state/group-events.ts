@@ -1,6 +1,6 @@
 /** Effects of entries that are not commands on the replicated state: events, and the record of former members. */
 
-import { assert, present } from "../../assert.ts";
+import { assert, present } from "../../base/assert.ts";
 import { advance, momentOf } from "./clock.ts";
 import { keepEvents } from "./events.ts";
 import { nodeSubject } from "../model/credential-record.ts";

@@ -4,8 +4,8 @@
  * and a reader who asks for them gets an error. Readers store only an index, so they cannot make the history grow.
  */
 
-import { assert } from "../../assert.ts";
-import { IntervalMap } from "../../interval-map.ts";
+import { assert } from "../../base/assert.ts";
+import { IntervalMap } from "../../base/interval-map.ts";
 import type { Write } from "../model/decision.ts";
 import type { KvRecord } from "../model/records.ts";
 import { Ring } from "../tables/ring.ts";

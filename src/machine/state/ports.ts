@@ -3,7 +3,7 @@
  * network has its ports on every node.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { NodeId, PublishedPort, VmSpec } from "../model/records.ts";
 import type { MachineState } from "./state.ts";
 import type { Phrase } from "../texts/phrase.ts";

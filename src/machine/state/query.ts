@@ -3,7 +3,7 @@
  */
 
 import { checkLevel, levelOf } from "../model/level.ts";
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { type AuthorityRecord, type UserRecord, userSubject } from "../model/credential-record.ts";
 import type { CheckpointRecord } from "../model/checkpoint-record.ts";
 import type { ImageRecord } from "../model/image-record.ts";

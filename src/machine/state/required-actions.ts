@@ -4,7 +4,7 @@
  * report of its result has been committed.
  */
 
-import { present, unreachable } from "../../assert.ts";
+import { present, unreachable } from "../../base/assert.ts";
 import type { WorkerAction, NodeId, VmRecord } from "../model/records.ts";
 import type { MachineState } from "./state.ts";
 

@@ -14,9 +14,9 @@
  * the row that was written last.
  */
 
-import type { ErrorCode } from "../../errors.ts";
-import { assert, present } from "../../assert.ts";
-import { sessionWindow } from "../../session-window.ts";
+import type { ErrorCode } from "../../base/errors.ts";
+import { assert, present } from "../../base/assert.ts";
+import { sessionWindow } from "../../base/session-window.ts";
 import type { BatchItem, Envelope, Refusal, Reply } from "../model/commands.ts";
 import { refuse, type Decision } from "../model/decision.ts";
 import {

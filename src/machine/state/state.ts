@@ -6,7 +6,7 @@
  */
 
 import { isAscii } from "node:buffer";
-import { oldDirectoryAdvice, UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import { eventCodec, settleEvents } from "./events.ts";
 import { hashRow, hexLanes, type Lanes } from "../tables/hash.ts";
 import { kvCodec, LeafRow } from "../tables/kv-row.ts";

@@ -3,7 +3,7 @@
  * uuids in use (row S7).
  */
 
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "../model/volume-layout.ts";
 import { marksOf } from "../model/labels.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { connectionsFor } from "../model/vm-network.ts";
@@ -14,7 +14,7 @@ import { type CopyRecord, hasVolume } from "../model/volume-record.ts";
 import { holdsPlace, isOver } from "../model/task-state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 import { shareOf } from "../model/project-record.ts";
-import { portNic } from "../../nic.ts";
+import { portNic } from "../model/nic.ts";
 
 /** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
 export interface Usage {

@@ -4,7 +4,7 @@
  * seconds to create and most of the memory of a node.
  */
 
-import { assert } from "../../assert.ts";
+import { assert } from "../../base/assert.ts";
 import { mergedPage, PackedPage, type PackedLine, type PackedPlace } from "./packed-page.ts";
 import type { RowText } from "./row-change.ts";
 import type { KeyRun } from "./sorted-keys.ts";

@@ -1,6 +1,6 @@
 /** A table of the replicated state: records by key, each with the hash of its row. */
 
-import { assert, present } from "../../assert.ts";
+import { assert, present } from "../../base/assert.ts";
 import { addLanes, subtractLanes, tableSeed, type Lanes } from "./hash.ts";
 import type { PackedLine, PackedPlace } from "./packed-page.ts";
 import { PackedTexts, type PackedRows } from "./packed-texts.ts";

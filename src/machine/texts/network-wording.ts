@@ -1,6 +1,6 @@
 /** Texts about networks and addresses of VMs; see `wording.ts`. */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 export const networkWordings = {

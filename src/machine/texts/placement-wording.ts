@@ -3,7 +3,7 @@
  * Most of them follow the name of a worker.
  */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 export const placementWordings = {

@@ -1,6 +1,6 @@
 /** Texts about processors and versions of QEMU, from level 5 on; see `wording.ts`. */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 const ofHost = "the guest has the processor of its worker (--cpu host, or a start by an earlier release)";

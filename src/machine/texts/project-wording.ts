@@ -1,6 +1,6 @@
 /** Texts about projects, from level 5 on; see `wording.ts`. */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 const units: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Texts about volumes of VMs and their copies, from level 4 on; see `wording.ts`. */
 
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 export const volumeWordings = {

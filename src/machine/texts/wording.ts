@@ -10,8 +10,8 @@
  * Workloads are given by their full names (`service/web`).
  */
 
-import { present } from "../../assert.ts";
-import { titleOf } from "../../workload-name.ts";
+import { present } from "../../base/assert.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { credentialWordings } from "./credential-wording.ts";
 import { eventWordings } from "./event-wording.ts";
 import { placementWordings } from "./placement-wording.ts";

@@ -7,7 +7,7 @@ import { statfsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { buildText, readBuildInfo } from "../../build-info.ts";
+import { buildText, readBuildInfo } from "../../system/build-info.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
 import { newestLevel } from "../../machine/model/level.ts";
 import type { DriverName, NodeId, VmSpec } from "../../machine/model/records.ts";

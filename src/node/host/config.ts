@@ -1,8 +1,8 @@
 /** Options of a daemon, with validation and defaults (row R8). */
 
 import { resolve } from "node:path";
-import { UserError } from "../../errors.ts";
-import { isLoopback, isUnspecified } from "../../loopback-address.ts";
+import { UserError } from "../../base/errors.ts";
+import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
 import { defaultHistoryLimits } from "../../machine/state/history.ts";
 import type { HistoryLimits } from "../../machine/state/history.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";

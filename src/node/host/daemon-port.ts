@@ -3,8 +3,8 @@
  * port when it founds or joins a cluster whose nodes have keys. Until then, only its Unix socket accepts connections.
  */
 
-import { UserError } from "../../errors.ts";
-import { isLoopback } from "../../loopback-address.ts";
+import { UserError } from "../../base/errors.ts";
+import { isLoopback } from "../../base/loopback-address.ts";
 import { formatAddress, parseAddress } from "../../transport/address.ts";
 import type { RunningServer } from "../../transport/server.ts";
 

@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
 import { endNetworks, lockDirectory, openDrivers, openRunDirectories } from "./concrete.ts";

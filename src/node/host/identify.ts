@@ -1,7 +1,7 @@
 /** Determines the identity of this node (row M7). */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Storage, StoredIdentity } from "../../storage/storage.ts";
 import type { DaemonConfig } from "./config.ts";
 

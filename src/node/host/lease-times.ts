@@ -1,6 +1,6 @@
 /** Durations of leases and failover, and the inequality between them that keeps a VM from running twice (row W6). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { leastFailoverMs } from "../../worker/duties/lease-book.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
 import type { LeaseTerms } from "../../worker/lease/lease-keeper.ts";

@@ -4,8 +4,8 @@
  * configurations do.
  */
 
-import { present } from "../../assert.ts";
-import { payloadOf } from "../../entry.ts";
+import { present } from "../../base/assert.ts";
+import { payloadOf } from "../../base/entry.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { isMember } from "../../raft/configuration.ts";

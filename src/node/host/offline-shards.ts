@@ -1,7 +1,7 @@
 /** Finds the shards of a stopped cluster in the data directories of its nodes. */
 
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import { hasLaterBatch, openShardsIn, type GroupState, type GroupStates } from "../../machine/merged-shards.ts";
 import { groupName, shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";

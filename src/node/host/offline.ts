@@ -1,9 +1,9 @@
 /** Operations on the data directory of a stopped daemon: recovery from a lost quorum, and restoring a backup. */
 
 import { randomUUID } from "node:crypto";
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
-import { isLoopback } from "../../loopback-address.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
+import { isLoopback } from "../../base/loopback-address.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
 import { listWorkers } from "../../machine/state/query.ts";

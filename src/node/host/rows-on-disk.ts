@@ -3,7 +3,7 @@
  * disk include the index that it needs.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { SnapshotReader, Storage } from "../../storage/storage.ts";
 import { monotonicClock } from "./concrete.ts";

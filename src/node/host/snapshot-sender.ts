@@ -5,7 +5,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { PackedRows, SnapshotMark, SnapshotReader } from "../../storage/storage.ts";
 import { compileLate } from "./v8-flags.ts";

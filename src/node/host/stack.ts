@@ -1,4 +1,4 @@
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 /** Returns the text of an error for the log: the message of a `UserError`, the stack of any other error. */
 export function stackOf(error: unknown): string {

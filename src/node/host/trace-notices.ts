@@ -1,6 +1,6 @@
 /** Reports to the operator how full the budget of the traces is, and which files were removed. */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { RemovalRules } from "../../trace/removal.ts";
 import type { UpkeepReport } from "../../trace/upkeep.ts";
 import type { TraceFull } from "./config.ts";

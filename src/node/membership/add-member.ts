@@ -1,6 +1,6 @@
 /** The only way to add a member to a group, whether a node joins the cluster or a shard (row M8). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { Requests } from "../requests/requests.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import { type KeyObject, X509Certificate, createPublicKey } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { credentialLevel, levelOf } from "../../machine/model/level.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";

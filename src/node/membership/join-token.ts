@@ -4,7 +4,7 @@
  */
 
 import { createHash, randomBytes } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { Member } from "../../raft/configuration.ts";

@@ -4,8 +4,8 @@
  * lists what each level adds; `LevelRaise` raises the level.
  */
 
-import { buildText } from "../../build-info.ts";
-import { UserError } from "../../errors.ts";
+import { buildText } from "../../system/build-info.ts";
+import { UserError } from "../../base/errors.ts";
 import { levelOf, levels } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";

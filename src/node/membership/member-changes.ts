@@ -2,7 +2,7 @@
  * Changes of members other than joining: removal, replacement, promotion and the preferred leader (rows M6, M8, M11).
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { getWorker, wantedVoters } from "../../machine/state/query.ts";
 import type { Configuration, Member } from "../../raft/configuration.ts";

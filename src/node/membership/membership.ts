@@ -1,7 +1,7 @@
 /** Creates a cluster, and lets nodes join (rows M5 to M10). This file has both sides of a join. */
 
 import { X509Certificate, randomUUID, timingSafeEqual } from "node:crypto";
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { ClusterAnswered, Command, Envelope, TokenCreated } from "../../machine/model/commands.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";

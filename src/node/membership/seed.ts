@@ -1,6 +1,6 @@
 /** Connection by which a node joins a cluster. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";

@@ -3,7 +3,7 @@
  * keeps anyway. It gets the next message when it has taken the previous one, so there is no queue that could grow.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Requests } from "./requests.ts";
 

@@ -1,7 +1,7 @@
 /** Writes important calls to the log that would otherwise leave no entry there, before they are carried out. */
 
 import { randomUUID } from "node:crypto";
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { auditLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Caller } from "../../transport/caller.ts";

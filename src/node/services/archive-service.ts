@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { commandProblem } from "../../machine/check-command.ts";
 import { planVm } from "../../machine/decisions/plan.ts";
 import type { VmCommand } from "../../machine/model/commands.ts";
@@ -23,7 +23,7 @@ import type {
 import type { Connection } from "../../transport/client.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { kindOf, titleOf } from "../../workload-name.ts";
+import { kindOf, titleOf } from "../../base/workload-name.ts";
 import { withBoundVolume } from "./bound-vms.ts";
 import { recordAccess } from "./access-record.ts";
 import { growthHandlers } from "./disk-growth.ts";

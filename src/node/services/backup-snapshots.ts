@@ -7,7 +7,7 @@
  *               before           check
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { beforeSnapshots, hasLaterBatch, misfitSince, openShardsIn } from "../../machine/merged-shards.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { shardName, type Layout } from "../../machine/model/shard-layout.ts";

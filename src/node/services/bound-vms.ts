@@ -1,8 +1,8 @@
 /** What the services do for VMs that are bound to their worker (`machine/model/bond.ts`). */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
-import { isOwnAddress } from "../../loopback-address.ts";
+import { UserError } from "../../base/errors.ts";
+import { isOwnAddress } from "../../base/loopback-address.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
 import { findImage } from "../../machine/decisions/image.ts";
 import type { VmCommand } from "../../machine/model/commands.ts";

@@ -3,7 +3,7 @@
 import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
 import { isBound } from "../../machine/model/bond.ts";
 import { listVms } from "../../machine/state/query.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
   CallerStatus,

@@ -1,6 +1,6 @@
 /** The stream of the events of the cluster. Every node serves it (row S3). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { waitingForVolumesOf } from "../../machine/decisions/local-volume.ts";
 import { keyEventsOf } from "../../machine/key-requests.ts";
 import { eventFloor, eventsAfter, type ShownEvent } from "../../machine/state/events.ts";

@@ -6,7 +6,7 @@
  * memory.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { VmFeedRequest, VmFeedResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";

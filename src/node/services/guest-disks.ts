@@ -3,12 +3,12 @@
  * cannot do now happens later (`worker/vms/guest-disks.ts`), or at the next start of the VM.
  */
 
-import { withAdvice } from "../../errors.ts";
+import { withAdvice } from "../../base/errors.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { ExtendDiskResponse } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { disksOf } from "../../volume-layout.ts";
+import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { callOwner } from "./vm-streams.ts";
 

@@ -1,6 +1,6 @@
 /** The driver `process` isolates nothing: commands in its VMs run on the worker, as the user of the daemon. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DriverName, VmSpec } from "../../machine/model/records.ts";
 import { usesWorker } from "../../machine/model/worker-resources.ts";
 import type { Caller } from "../../transport/caller.ts";

@@ -1,6 +1,6 @@
 /** Handlers of the gRPC service `Image`: the catalogue, uploads from clients, and copies between nodes. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ImageAnswered, ImageCommand } from "../../machine/model/image-record.ts";
 import {
   builtInImage,

@@ -1,7 +1,7 @@
 /** Handlers of the gRPC service `Kv`: unary calls and sessions. */
 
-import { unreachable } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { unreachable } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import { draftPut } from "../../machine/draft-put.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
 import type {

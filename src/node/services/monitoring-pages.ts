@@ -5,7 +5,7 @@
  * repair their absence, and would delay the next election.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { type Registry, contentType } from "../../metrics/registry.ts";
 import type { Page } from "../../transport/pages.ts";
 import type { PageAnswer } from "../../transport/permissions.ts";

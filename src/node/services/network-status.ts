@@ -1,13 +1,13 @@
 /** The state of a private network: each of its workers checks its part, and probes the ways to the others. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { ClosedPort, NetworkMember } from "../../machine/model/network-plan.ts";
 import { type NetworkRecord, overlayProblem } from "../../machine/model/network-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import { isOverlay, nicsOf, tapOf } from "../../nic.ts";
+import { isOverlay, nicsOf, tapOf } from "../../machine/model/nic.ts";
 import type { NetworkStatusRequest, NetworkStatusResponse, NetworkWorker } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";

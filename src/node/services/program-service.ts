@@ -3,7 +3,7 @@
  * names (`workload-name.ts`).
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmCommand } from "../../machine/model/commands.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { programCopy } from "../../machine/model/program.ts";
@@ -11,7 +11,7 @@ import { getVm } from "../../machine/state/query.ts";
 import type { Name, Program } from "../../machine/model/records.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
-import { titleOf, type WorkloadKind } from "../../workload-name.ts";
+import { titleOf, type WorkloadKind } from "../../base/workload-name.ts";
 import { changeVm, getNamed, listKind, placeAskedFor, stopOf, uuidOf } from "./vm-service.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { readAs } from "./service-parts.ts";

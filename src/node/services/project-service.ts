@@ -1,6 +1,6 @@
 /** Handlers for projects and their limits. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { WorkerAnswered } from "../../machine/model/commands.ts";
 import { projectLevel } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";

@@ -1,6 +1,6 @@
 /** The preferred leader: one voter, or any voter of a region. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { preferredRegionOf, regionLabel, regionOf } from "../../machine/decisions/region.ts";
 import { regionLevel } from "../../machine/model/level.ts";
 import { committedConfiguration } from "../../raft/state.ts";

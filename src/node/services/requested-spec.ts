@@ -1,6 +1,6 @@
 /** Converts requests to specifications of VMs, services and tasks. They are validated when the command is applied. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
 import { levelOf, laterFields, lastLevel, overlayLevel } from "../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../machine/model/names.ts";
@@ -23,8 +23,8 @@ import type {
   VmCreateRequest,
   VmNetwork as AskedNetwork,
 } from "../../transport/messages.generated.ts";
-import { plainSettings } from "../../vm-settings.ts";
-import type { WorkloadKind } from "../../workload-name.ts";
+import { plainSettings } from "../../machine/model/vm-settings.ts";
+import type { WorkloadKind } from "../../base/workload-name.ts";
 import { defaultMemoryMib } from "./default-memory.ts";
 import { requireLevel, type ServiceParts } from "./service-parts.ts";
 

@@ -1,8 +1,8 @@
 /** Handlers for schedules of backups. */
 
-import { nextRunMs } from "../../backup/due-runs.ts";
-import { TimeZone } from "../../backup/time-zone.ts";
-import { UserError } from "../../errors.ts";
+import { nextRunMs } from "../../schedule/due-runs.ts";
+import { TimeZone } from "../../schedule/time-zone.ts";
+import { UserError } from "../../base/errors.ts";
 import { workerFor } from "../../machine/decisions/backup-turns.ts";
 import { backupLevel, levelOf } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";

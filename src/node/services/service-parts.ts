@@ -1,6 +1,6 @@
 /** Dependencies and helper functions of all gRPC services of the daemon. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";

@@ -2,7 +2,7 @@
 
 import type { SpecPatch, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
-import { type SettingName, settingNames, settingValue, vmSettings } from "../../vm-settings.ts";
+import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vm-settings.ts";
 
 /** Fields that the view has itself, that have another name in it, or that may contain secrets. */
 const elsewhere = ["driver", "image", "cpus", "memoryMib", "diskMib", "health", "cloudInit"] as const;

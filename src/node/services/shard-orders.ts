@@ -1,6 +1,6 @@
 /** What the calls of `Cluster` do differently when the keys are in shards. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { shardName, shardOf } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";
 import { layoutOf } from "../../machine/state/shards.ts";

@@ -1,6 +1,6 @@
 /** Handlers of the calls that set up and recover shards. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { shardLevel } from "../../machine/model/level.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";

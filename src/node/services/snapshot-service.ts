@@ -1,6 +1,6 @@
 /** Snapshots of VMs. Any node accepts these requests and forwards them to the worker of the VM, which has them. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { parseName, parseWorkload } from "../../machine/model/names.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type {
@@ -11,7 +11,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { reportUntil } from "../worker/heartbeat.ts";
 import { hasVolumeHere } from "../worker/held-volumes.ts";
 import { recordAccess } from "./access-record.ts";

@@ -15,7 +15,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { RunningServer } from "../../transport/server.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { build, traceBytes } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { CheckDuty } from "../membership/check-duty.ts";

@@ -1,6 +1,6 @@
 /** Answers `Cluster.Trace`: with the trace of this node, or with what another member sends. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { PieceReader } from "../../trace/piece-reader.ts";
 import type { Connection } from "../../transport/client.ts";

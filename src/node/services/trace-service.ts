@@ -3,7 +3,7 @@
  * files.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { checkLevel, traceLevel } from "../../machine/model/level.ts";
 import type { CheckpointPiece, CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type { RecordCheckpointRequest, SetCheckRequest, SetCheckResponse } from "../../transport/messages.generated.ts";

@@ -1,7 +1,7 @@
 /** Handlers for users: administrators manage them, and users register their keys. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { type CredentialAnswered, type TokenIssued, nodeSubject } from "../../machine/model/credential-record.ts";

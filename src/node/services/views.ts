@@ -1,6 +1,6 @@
 /** Converts state to messages for clients. */
 
-import { usedMib } from "../../volume-layout.ts";
+import { usedMib } from "../../machine/model/volume-layout.ts";
 import { healthOf } from "../../machine/model/health.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/lease.ts";
@@ -34,7 +34,7 @@ import type {
   WorkerView,
 } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { secondCopyOf } from "../../machine/state/query.ts";

@@ -1,6 +1,6 @@
 /** Details of a VM: its record, its events, and the state of its process on the worker. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { eventsAfter } from "../../machine/state/events.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";

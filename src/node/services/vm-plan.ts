@@ -1,6 +1,6 @@
 /** `vm plan` and `apply`: what a request to create would do, and how an existing VM must change to satisfy it. */
 
-import { type ErrorCode, UserError } from "../../errors.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { commandProblem } from "../../machine/check-command.ts";
 import { pinImage } from "../../machine/decisions/image.ts";
 import { type Plan, planVm } from "../../machine/decisions/plan.ts";
@@ -13,7 +13,7 @@ import { withNewDisk } from "../../machine/model/vm-disks.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import { differingSettings, type SettingName } from "../../vm-settings.ts";
+import { differingSettings, type SettingName } from "../../machine/model/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import { requireLevel, type ServiceParts } from "./service-parts.ts";
 import { isStarted } from "./setting-details.ts";

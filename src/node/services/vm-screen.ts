@@ -1,11 +1,11 @@
 /** The screen of a VM, by the protocol of VNC. Any node accepts the request and forwards it to the worker of the VM. */
 
 import type { Duplex } from "node:stream";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmExecChunk, VmVncRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { ExecInput, ExecInputs } from "./exec-input.ts";
 import { requireCluster } from "./service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";

@@ -1,13 +1,13 @@
 /** Functions and dependencies that the services for VMs, services and tasks share. */
 
 import type { Duplex } from "node:stream";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { VmCarryChunk, VmCarryRequest, VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { RunDir, VmHandle } from "../../vm/driver.ts";
-import { kindOf, titleOf } from "../../workload-name.ts";
+import { kindOf, titleOf } from "../../base/workload-name.ts";
 import type { VmHere } from "../peers.ts";
 import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";

@@ -1,6 +1,6 @@
 /** Handlers of the gRPC service `Vm`. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { randomUUID } from "node:crypto";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
@@ -22,7 +22,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { kindOf, shortName, type WorkloadKind } from "../../workload-name.ts";
+import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
 import { ConsoleRecords } from "./access-record.ts";
 import { archiveHandlers } from "./archive-service.ts";
 import { consoleOf } from "./console-stream.ts";

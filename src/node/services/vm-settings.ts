@@ -1,7 +1,7 @@
 /** `vm set`: the cluster decides the new settings of a VM, and its worker enlarges the disk if that is one of them. */
 
-import { disksOf, rootDisk, usedMib } from "../../volume-layout.ts";
-import { UserError } from "../../errors.ts";
+import { disksOf, rootDisk, usedMib } from "../../machine/model/volume-layout.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmAnswered, VmCommand, VmSettings } from "../../machine/model/commands.ts";
 import { builtInImage } from "../../machine/model/image-record.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
@@ -9,7 +9,7 @@ import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { kindOf, shortName, titleOf } from "../../workload-name.ts";
+import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { builtInMemoryMib } from "../host/concrete.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf } from "./service-parts.ts";
@@ -23,7 +23,7 @@ import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import { nicsOf } from "../../nic.ts";
+import { nicsOf } from "../../machine/model/nic.ts";
 import {
   differingSettings,
   isSettingName,
@@ -33,7 +33,7 @@ import {
   settingNames,
   settingValue,
   vmSettings,
-} from "../../vm-settings.ts";
+} from "../../machine/model/vm-settings.ts";
 import { requireHostAccess, requireResources } from "./host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";

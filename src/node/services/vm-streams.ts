@@ -3,7 +3,7 @@
  * VM.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Connection, StreamOptions } from "../../transport/client.ts";
 import type { VmExecChunk, VmExecRequest, VmTypeRequest } from "../../transport/messages.generated.ts";
@@ -15,7 +15,7 @@ import type { ExecInputs } from "./exec-input.ts";
 import { requireHostAccess } from "./host-access.ts";
 import { requireCluster, timeoutOf } from "./service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
-import { kindOf, shortName, titleOf } from "../../workload-name.ts";
+import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 
 type Chunks<Chunk> = AsyncIterable<Init<Chunk>>;
 

@@ -3,7 +3,7 @@
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
-import { placeAtCopy, placeBeside } from "../../machine/decisions/schedule.ts";
+import { placeAtCopy, placeBeside } from "../../machine/decisions/placement.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";

@@ -1,13 +1,13 @@
 /** Refuses requests that would separate a VM from its volume, or delete the last copy of the volume. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import type { VmHere } from "../peers.ts";
 import { slicesOf } from "./slices.ts";
 

@@ -1,7 +1,7 @@
 /** Shows the volumes of VMs and their copies, and allows the deletion of copies. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { VmAnswered, VolumeCommand } from "../../machine/model/commands.ts";
 import { volumeLevel } from "../../machine/model/level.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
@@ -22,7 +22,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { disksOf, usedMib } from "../../volume-layout.ts";
+import { disksOf, usedMib } from "../../machine/model/volume-layout.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "./service-parts.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { VmRecord } from "../../machine/model/records.ts";
-import type { WorkloadKind } from "../../workload-name.ts";
+import type { WorkloadKind } from "../../base/workload-name.ts";
 import type { Clock } from "../../shell/ports.ts";
 
 interface SeenVm {

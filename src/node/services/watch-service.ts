@@ -1,6 +1,6 @@
 /** Streams of key changes. Every node serves them from its applied state (row S3). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { KeyChange } from "../../machine/state/history.ts";
 import type { KvChange, KvWatchRequest, KvWatchResponse } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";

@@ -2,7 +2,7 @@
 
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { cpuLimit } from "../../machine/decisions/vm-spec.ts";
 import { drainObstacles } from "../../machine/decisions/drain.ts";
 import type { Command } from "../../machine/model/commands.ts";
@@ -19,7 +19,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { isDeviceName } from "../../machine/model/vm-network.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
 import { releaseBoundVms } from "./bound-vms.ts";
 import { refuseDrainFromVolumes } from "./volume-refusals.ts";

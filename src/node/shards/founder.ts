@@ -2,8 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
 import { foundingRows, shareOfChild, shareOfRecovered } from "../../machine/shard-rows.ts";

@@ -3,7 +3,7 @@
  * repeated with the same id while the key moves or is locked.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { getBatch, isUnvoted, replyOfOutcome } from "../../machine/batch-steps.ts";
 import type { BatchBegun } from "../../machine/model/batch-record.ts";
 import type { BatchCommand, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";

@@ -1,6 +1,6 @@
 /** Brings a question to a group: to its replica on this node, or to one of its members. */
 
-import { UserError, type ErrorCode } from "../../errors.ts";
+import { UserError, type ErrorCode } from "../../base/errors.ts";
 import { regionOf } from "../../machine/decisions/region.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { groupName, shardName } from "../../machine/model/shard-layout.ts";

@@ -1,6 +1,6 @@
 /** Recovery of one shard that has lost its quorum for good, while the cluster goes on (row O7). */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardCommand, ShardRecord } from "../../machine/model/shard-record.ts";

@@ -3,7 +3,7 @@
  * group gives them away. A shard continues the indexes of its parent, so inside one directory one index is enough.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/shard-layout.ts";
 import type { KeyChange } from "../../machine/state/history.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";

@@ -1,7 +1,7 @@
 /** Everything that a daemon does for shards. In a cluster without shards it does nothing. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";

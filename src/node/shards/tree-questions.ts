@@ -1,6 +1,6 @@
 /** What a member of a group answers about its keys, to its own daemon and to those that do not have the group. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { heldBack } from "../../machine/decisions/batch.ts";
 import { readHeldBack } from "../../machine/decisions/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";

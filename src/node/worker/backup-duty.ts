@@ -4,9 +4,9 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { dueRun } from "../../backup/due-runs.ts";
-import type { BackupJob } from "../../backup/job.ts";
-import { minuteMs, TimeZone } from "../../backup/time-zone.ts";
+import { dueRun } from "../../schedule/due-runs.ts";
+import type { BackupJob } from "../../schedule/job.ts";
+import { minuteMs, TimeZone } from "../../schedule/time-zone.ts";
 import { advanceBackups } from "../../machine/decisions/backup-turns.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { BackupCommand, BackupRecord, ScheduleRecord } from "../../machine/model/schedule-record.ts";
@@ -131,7 +131,7 @@ export class BackupDuty {
       vm: uuid === "" ? null : { name, uuid },
     };
     log.info("a backup begins", { schedule, vm: name, turn });
-    return new BackupProcess([...config.backupCommand, schedule, "--addr", address], job, silenceMs);
+    return new BackupProcess([...config.backupCommand, address], job, silenceMs);
   }
 
   /** What is refused or lost is computed again. */

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { getPriority, setPriority } from "node:os";
-import type { BackupJob, BackupOutcome } from "../../backup/job.ts";
+import type { BackupJob, BackupOutcome } from "../../schedule/job.ts";
 
 /** Lower than the priority of the daemon and of guests. */
 const niceness = 10;
@@ -51,13 +51,9 @@ export class BackupProcess {
   }
 }
 
-/** The process prints its outcome, or an error as every command does. */
 function outcomeIn(printed: string): BackupOutcome | null {
   try {
-    const { good, note, error, ...rest } = JSON.parse(printed) as BackupOutcome & {
-      readonly error?: { readonly message: string; readonly next: string | null };
-    };
-    const failure = error === undefined ? rest.failure : [error.message, error.next ?? []].flat().join(". ");
+    const { good, failure, note } = JSON.parse(printed) as BackupOutcome;
     return {
       ...(good !== undefined && { good }),
       ...(failure !== undefined && { failure: storable(failure) }),

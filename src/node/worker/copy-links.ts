@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import { parseAddress } from "../../transport/address.ts";

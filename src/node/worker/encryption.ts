@@ -1,7 +1,7 @@
 /** Connects the keys of encrypted networks to the kernel and to the other daemons. Keys travel only over TLS. */
 
-import { UserError } from "../../errors.ts";
-import { isLoopback, isOwnAddress } from "../../loopback-address.ts";
+import { UserError } from "../../base/errors.ts";
+import { isLoopback, isOwnAddress } from "../../base/loopback-address.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Caller } from "../../transport/caller.ts";

@@ -5,7 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { atNode, UserError } from "../../errors.ts";
+import { atNode, UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
@@ -13,7 +13,7 @@ import type { HeldDisk, HeldDiskRequest, VmDiskPiece } from "../../transport/mes
 import type { Init } from "../../transport/wire.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume } from "../../vm/held-volume.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { canShare, holdStillVolume, monotonicClock, sectionOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";

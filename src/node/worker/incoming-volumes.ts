@@ -3,7 +3,7 @@
  * ends its stream without having created the VM.
  */
 
-import { atNode, UserError } from "../../errors.ts";
+import { atNode, UserError } from "../../base/errors.ts";
 import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { IncomingVolume, NewVolume } from "../../vm/incoming-volume.ts";

@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { VmLink } from "../../vm/driver.ts";
 import { findDamage, wallClock } from "../host/concrete.ts";

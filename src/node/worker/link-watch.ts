@@ -1,6 +1,6 @@
 /** Finds out that the link to a second copy has failed or hangs, and cuts it, so that QEMU does not wait for it. */
 
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import type { VmLink } from "../../vm/driver.ts";
 
 const tickMs = 1_000;

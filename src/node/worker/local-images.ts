@@ -4,8 +4,8 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { findImage } from "../../machine/decisions/image.ts";
 import { builtInImage, imageParts, type ImageBlob, type ImageRecord } from "../../machine/model/image-record.ts";

@@ -5,16 +5,16 @@
 
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ClosedPort, NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../nic.ts";
+import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../machine/model/nic.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { JoinedNetwork } from "../../vm/network/joined-network.ts";
 import type { MachineNetworks } from "../../vm/network/machine-networks.ts";
 import { networkPlans } from "../../worker/networks.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { devicesOfMachine } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { Requests } from "../requests/requests.ts";

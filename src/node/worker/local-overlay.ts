@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
-import { ownAddresses } from "../../loopback-address.ts";
+import { ownAddresses } from "../../base/loopback-address.ts";
 import { levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { isSameOverlay } from "../../machine/model/network-record.ts";
 import type { NodeId, WorkerOverlay } from "../../machine/model/records.ts";

@@ -1,7 +1,7 @@
 /** The QEMU of this machine: keeps the record of the worker up to date, and gives each guest its processor. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import { hostModel, isSameQemu, type WorkerQemu } from "../../machine/model/qemu-record.ts";

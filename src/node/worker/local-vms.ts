@@ -1,9 +1,9 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
-import { portNic } from "../../nic.ts";
+import { portNic } from "../../machine/model/nic.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";

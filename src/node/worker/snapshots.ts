@@ -3,7 +3,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { atNode, UserError } from "../../errors.ts";
+import { atNode, UserError } from "../../base/errors.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";

@@ -11,8 +11,8 @@
  * a reboot needs no other step.
  */
 
-import { UserError } from "../../errors.ts";
-import { parseIp } from "../../ip-address.ts";
+import { UserError } from "../../base/errors.ts";
+import { parseIp } from "../../base/ip-address.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Clock } from "../../shell/ports.ts";

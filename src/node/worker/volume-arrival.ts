@@ -3,7 +3,7 @@
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { RunDir, VmMemory } from "../../vm/driver.ts";
 import { connectBoth, type RunDirectories } from "../host/concrete.ts";
 

@@ -1,11 +1,11 @@
 /** Copies volumes of VMs between two workers. The target requests one section after the other. */
 
-import { UserError, withAdvice } from "../../errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
 import { getVm, secondCopyOf } from "../../machine/state/query.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
 import { monotonicClock, readSection, receiveVolume, type VolumeProgress, syncVolume } from "../host/concrete.ts";
 import { volumePieces, silenceMs } from "./volume-pieces.ts";

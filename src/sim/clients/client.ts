@@ -2,7 +2,7 @@
  * A simulated client. It sends one request at a time in one session, and tries any node until it gets a final answer.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { Command, KvWritten, Reply } from "../../machine/model/commands.ts";
 import { volumeLevel } from "../../machine/model/level.ts";
 import type { CopyRecord } from "../../machine/model/volume-record.ts";

@@ -3,7 +3,7 @@
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { listVms } from "../../machine/state/query.ts";
-import { isOverlay, macOf, overlayAddress } from "../../nic.ts";
+import { isOverlay, macOf, overlayAddress } from "../../machine/model/nic.ts";
 import { networkPlans } from "../../worker/networks.ts";
 import type { SimulatedNode } from "../node/node.ts";
 

@@ -7,7 +7,7 @@ import { digest, type MachineState } from "../../machine/state/state.ts";
 import { getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
 import { isGivingWay, staysAtWorker } from "../../machine/decisions/local-volume.ts";
 import { isFree, pendingMigrations } from "../../machine/decisions/migration.ts";
-import { startProblem } from "../../machine/decisions/schedule.ts";
+import { startProblem } from "../../machine/decisions/placement.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
 import type { VmRecord } from "../../machine/model/records.ts";

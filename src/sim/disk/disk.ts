@@ -3,8 +3,8 @@
  * in progress is kept completely or not at all. `load` returns what the real storage would return after a restart.
  */
 
-import { assert } from "../../assert.ts";
-import { unpackEntries, type Entry } from "../../entry.ts";
+import { assert } from "../../base/assert.ts";
+import { unpackEntries, type Entry } from "../../base/entry.ts";
 import type { AppliedState, GroupWrite, HardState, Row, StoredGroup } from "../../storage/storage.ts";
 import type { SnapshotOnDisk } from "./node-disk.ts";
 

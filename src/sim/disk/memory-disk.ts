@@ -1,6 +1,6 @@
 /** A simulated disk in memory. As in the real storage, transactions are atomic, and checksums detect flipped bits. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { GroupWrite, Row } from "../../storage/storage.ts";
 import { Disk } from "./disk.ts";
 import type { FoundOnDisk, NodeDisk, SnapshotOnDisk, WriteFate } from "./node-disk.ts";

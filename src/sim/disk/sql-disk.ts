@@ -4,7 +4,7 @@
  * of the transaction in progress, which was not yet synced.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { openSqliteStorage, type SqliteStorage } from "../../storage/sqlite.ts";
 import type { GroupWrite, Row, Storage, StoredGroup } from "../../storage/storage.ts";
 import type { Chance } from "../world/chance.ts";

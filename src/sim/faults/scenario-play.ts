@@ -1,6 +1,6 @@
 /** Executes the steps of scenarios. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { disconnectPeers } from "../node/peer-disconnection.ts";
 import type { Link, LinkQuality } from "../world/network.ts";
@@ -12,7 +12,7 @@ import type { NodeWord, ScenarioStep } from "./scenario-step.ts";
 import type { SimulationParts } from "../simulation-parts.ts";
 import { countFault } from "../world/world.ts";
 import type { DiskQuality } from "../world/world.ts";
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 
 /** State that the steps of one scenario share. */
 export interface Stage {

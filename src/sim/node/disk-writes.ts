@@ -5,7 +5,7 @@
 
 import type { Pending } from "../../shell/ports.ts";
 import type { GroupWrite } from "../../storage/storage.ts";
-import { assert } from "../../assert.ts";
+import { assert } from "../../base/assert.ts";
 import type { WriteFate } from "../disk/node-disk.ts";
 import type { SimulatedNode } from "./node.ts";
 import { pending } from "./virtual-timers.ts";

@@ -3,13 +3,13 @@
  * of their own.
  */
 
-import { noDeadlineMs } from "../../no-deadline.ts";
+import { noDeadlineMs } from "../../base/no-deadline.ts";
 import { mustContinue } from "../../machine/decisions/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmExit, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
-import { attachedDisks } from "../../volume-layout.ts";
-import { kindOf } from "../../workload-name.ts";
+import { attachedDisks } from "../../machine/model/volume-layout.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import type { FoundVm, Request } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import { GuestVolumes } from "./guest-volumes.ts";

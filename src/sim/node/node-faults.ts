@@ -3,7 +3,7 @@
  * steps are independent.
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { NodeFault } from "../faults/scenario-step.ts";
 import type { SimulationParts } from "../simulation-parts.ts";

@@ -3,7 +3,7 @@
  * are repeated, as TCP would do.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { Attempt } from "../../shell/attempts.ts";

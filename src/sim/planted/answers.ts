@@ -1,6 +1,6 @@
 /** Planted bugs in the answers to writes of clients. */
 
-import type { Payload } from "../../entry.ts";
+import type { Payload } from "../../base/entry.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
 import { kvGet } from "../../machine/state/query.ts";
 import type { Output, Replica } from "../../replica/replica.ts";

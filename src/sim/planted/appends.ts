@@ -1,6 +1,6 @@
 /** Planted bugs of replication: what a leader sends and counts, and how a follower handles it. */
 
-import { packEntries, unpackEntries, type Entry } from "../../entry.ts";
+import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
 import { commitTo } from "../../raft/commit.ts";
 import type { AppendEntriesRequest } from "../../raft/message.ts";
 import { configurationInForce, persist, trace } from "../../raft/state.ts";

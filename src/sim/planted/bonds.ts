@@ -3,7 +3,7 @@
 import { apply } from "../../machine/apply.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { bondOf, isBound } from "../../machine/model/bond.ts";
-import { noDeadlineMs } from "../../no-deadline.ts";
+import { noDeadlineMs } from "../../base/no-deadline.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { recording } from "./executors.ts";

@@ -3,7 +3,7 @@
  * written.
  */
 
-import { unpackEntries, type Entry } from "../../entry.ts";
+import { unpackEntries, type Entry } from "../../base/entry.ts";
 import { ChangedRows } from "../../replica/changed-rows.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { flipped } from "./snapshots.ts";

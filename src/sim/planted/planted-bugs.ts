@@ -1,6 +1,6 @@
 /** All planted bugs. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { plantedAnswers } from "./answers.ts";
 import { plantedAppends } from "./appends.ts";
 import type { PlantedBug } from "./planted-bug.ts";

@@ -7,7 +7,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { restartDelayMs } from "../../machine/model/restart-policy.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { isTask } from "../../machine/model/task-state.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import type { Process } from "../node/host.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";

@@ -1,6 +1,6 @@
 /** A program that reads and writes keys at any node, and sends each request again until it has an answer. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Command, KvOperation, Reply } from "../../machine/model/commands.ts";
 import type { Layout } from "../../machine/model/shard-layout.ts";
 import { layoutOf } from "../../machine/state/shards.ts";

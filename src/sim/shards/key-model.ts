@@ -4,7 +4,7 @@
  * keys of each group must agree with the one tree that results. Problems begin with an invariant of `Shards.tla`.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { Applied, AppliedEntry } from "../../machine/apply.ts";
 import { getBatch } from "../../machine/batch-steps.ts";
 import { openEnvelope } from "../../machine/envelope.ts";

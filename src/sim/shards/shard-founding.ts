@@ -8,7 +8,7 @@ import { stateFromRows, type MachineState } from "../../machine/state/state.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { foundGroup, recoveryGap, recoveryStateOf } from "../../replica/recovery-state.ts";
 import { wait, type Task } from "../../shell/task.ts";
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { OwnCommands } from "./own-commands.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { tried } from "./simulated-group.ts";

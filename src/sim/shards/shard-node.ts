@@ -1,7 +1,7 @@
 /** A simulated node with several groups. It runs the loop and the replicas of the daemon, and no VMs. */
 
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import { apply } from "../../machine/apply.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";

@@ -1,6 +1,6 @@
 /** One group on a simulated node: its replica, and the requests through its log. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";

@@ -1,6 +1,6 @@
 /** A random generator with a seed. Every part of a simulation draws from its own stream. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { seededRandom } from "../../raft/random.ts";
 import type { Random } from "../../raft/random.ts";
 

@@ -1,6 +1,6 @@
 /** State that all parts of one simulation share. */
 
-import { InvariantViolation } from "../../assert.ts";
+import { InvariantViolation } from "../../base/assert.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { RaftOptions } from "../../raft/state.ts";
 import type { RowPatience } from "../../replica/pending-write.ts";

@@ -2,7 +2,7 @@
 
 import type { Database, Statement } from "sqlite3";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 export type Parameter = string | number | Uint8Array | null;
 

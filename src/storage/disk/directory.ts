@@ -6,8 +6,8 @@
 import { chmod, open, readFile, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { UserError } from "../../errors.ts";
-import { makeOwnDirectory } from "../../own-directory.ts";
+import { UserError } from "../../base/errors.ts";
+import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { Connection } from "./connection.ts";
 import { codeOf, fromDisk } from "./disk-error.ts";
 

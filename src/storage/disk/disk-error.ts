@@ -1,6 +1,6 @@
 /** Converts errors of the database library and the file system into errors for users, with a stable code and advice. */
 
-import { oldDirectoryAdvice, UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 
 /**
  * Returns the error code of the database library (`SQLITE_FULL`, …) or of the operating system (`ENOSPC`, …); "" if

@@ -18,7 +18,7 @@ import { writeSync } from "node:fs";
 import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
-import { syncDirectory } from "../../own-directory.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import { recordChecksum } from "./checksum.ts";
 import { touchPrivate } from "./directory.ts";
 

@@ -9,7 +9,7 @@
 
 import { open } from "node:fs/promises";
 
-import { writeAll } from "../../write-all.ts";
+import { writeAll } from "../../system/write-all.ts";
 
 /**
  * Writes `bytes`, which were read at position `at` of the file `path`, to the same position. They are durable when the

@@ -3,8 +3,8 @@
  * restart gets the same result.
  */
 
-import { assert, present } from "../../assert.ts";
-import { packEntries, unpackEntries, type Entry } from "../../entry.ts";
+import { assert, present } from "../../base/assert.ts";
+import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { LogPart, LogRecord, Place } from "./log-record.ts";
 import type { AppliedState, GroupWrite, HardState } from "../storage.ts";

@@ -4,7 +4,7 @@ import { closeSync, openSync, readSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { damaged } from "../disk/disk-error.ts";
 import type { ReadRecord } from "./group-log.ts";
 import { decodeRecord, headBytes, recordLength, sectorBytes, sequenceAt, type FoundRecord } from "./log-record.ts";

@@ -9,7 +9,7 @@
 
 import { crc32 } from "node:zlib";
 
-import { assert } from "../../assert.ts";
+import { assert } from "../../base/assert.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { HardState, StoredIdentity } from "../storage.ts";
 

@@ -11,9 +11,9 @@ import { statSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { InvariantViolation } from "../../assert.ts";
+import { InvariantViolation } from "../../base/assert.ts";
 import type { GroupId } from "../../raft/message.ts";
-import { syncDirectory } from "../../own-directory.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import { damaged } from "../disk/disk-error.ts";
 import { DurableMark } from "../disk/durable-mark.ts";
 import { GroupLog, type ReadRecord, type RecordPlace } from "./group-log.ts";

@@ -1,6 +1,6 @@
 /** Opens the rows of a group for reading. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { Connection } from "../disk/connection.ts";
 import { damaged } from "../disk/disk-error.ts";

@@ -1,6 +1,6 @@
 /** Reads the rows of a group: those of its file, merged with newer ones from the database. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { RowPage, rowsPerPage } from "./row-page.ts";
 import type { RowWalk, WalkPosition } from "./row-walk.ts";
 

@@ -7,7 +7,7 @@
 import { open, type FileHandle } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
-import { assert } from "../../assert.ts";
+import { assert } from "../../base/assert.ts";
 import { rowSumModulus } from "../disk/checksum.ts";
 import type { PageMemory } from "./page-memory.ts";
 import { RowPage, rowsPerPage } from "./row-page.ts";

@@ -3,7 +3,7 @@
 import { mkdir, open, readdir, rm, statfs, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
-import { syncDirectory } from "../../own-directory.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import { codeOf, damaged } from "../disk/disk-error.ts";
 import { RowFileWriter, type PageSums, type RowFile } from "./row-file.ts";
 

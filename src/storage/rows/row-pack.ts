@@ -3,7 +3,7 @@
  * five for each row.
  */
 
-import { assert, present } from "../../assert.ts";
+import { assert, present } from "../../base/assert.ts";
 import { rowChecksum, rowSumModulus } from "../disk/checksum.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { goneMark, RowPage, rowsPerPage } from "./row-page.ts";

@@ -9,9 +9,9 @@
 
 import { isAscii } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { rowSumModulus } from "../disk/checksum.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { rowsHold } from "./page-checksum.ts";
 import type { PackedRows, Row } from "../storage.ts";

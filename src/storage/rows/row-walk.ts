@@ -1,6 +1,6 @@
 /** Reads rows page by page, verifies each one, and checks at the end that none is missing. */
 
-import type { UserError } from "../../errors.ts";
+import type { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { damaged } from "../disk/disk-error.ts";
 import type { RowPage } from "./row-page.ts";

@@ -1,4 +1,4 @@
-import { assert, present } from "../../assert.ts";
+import { assert, present } from "../../base/assert.ts";
 import { TlaError, type Place } from "../values/fault.ts";
 import type { Host } from "../values/host.ts";
 import { FrameLayout, type Callable, type Code, type Frame, type Registers } from "./registers.ts";

@@ -1,4 +1,4 @@
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { checksOf, type Checks, type Named } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";

@@ -10,7 +10,7 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { status } from "@grpc/grpc-js";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { type Caller, readClient } from "../caller.ts";
 import { maxMessageBytes } from "../channel.ts";
 import { type Limits, isStranger } from "../limits.ts";

@@ -4,7 +4,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { chmodSync, chownSync, rmSync } from "node:fs";
 import { type AddressInfo, type Server as SocketServer, type Socket, createServer } from "node:net";
-import { isLoopback } from "../../loopback-address.ts";
+import { isLoopback } from "../../base/loopback-address.ts";
 import type { Address } from "../address.ts";
 import { type Caller, administrator } from "../caller.ts";
 import { createListener, isRevoked } from "../credentials.ts";

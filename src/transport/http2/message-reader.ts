@@ -1,7 +1,7 @@
 /** Assembles the gRPC messages of a call from the DATA frames in which they arrive. */
 
 import { status } from "@grpc/grpc-js";
-import { keepMemory, takeMemory } from "../../chunk-memory.ts";
+import { keepMemory, takeMemory } from "../../base/chunk-memory.ts";
 import { maxMessageBytes } from "../channel.ts";
 import type { Refusal } from "./message-stream.ts";
 

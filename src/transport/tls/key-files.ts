@@ -3,8 +3,8 @@
 import { constants } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { UserError } from "../../errors.ts";
-import { makeOwnDirectory, syncDirectory } from "../../own-directory.ts";
+import { UserError } from "../../base/errors.ts";
+import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
 
 /** Larger files are no keys or certificates. */
 const mostBytes = 64 * 1024;

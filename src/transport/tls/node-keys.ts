@@ -1,7 +1,7 @@
 /** Keys and certificates of this node, in memory and on disk. */
 
 import { X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
-import { oldDirectoryAdvice, UserError } from "../../errors.ts";
+import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { KeyFiles } from "./key-files.ts";

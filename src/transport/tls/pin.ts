@@ -1,7 +1,7 @@
 /** Security of the connection by which a node joins a cluster. It knows the cluster only by the pin in its token. */
 
 import type { X509Certificate } from "node:crypto";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { type Caller, stranger } from "../caller.ts";
 import { clientSecurity } from "./client-security.ts";
 import { hashOfKey, isIssuedBy, subjectOf } from "./certificate.ts";

@@ -3,7 +3,7 @@
  * Uses the algorithm of Wing and Gong (1993) with Lowe's cache of visited configurations (2017), as Porcupine does.
  */
 
-import { InvariantViolation, present } from "../../assert.ts";
+import { InvariantViolation, present } from "../../base/assert.ts";
 import type { KeyHistory, KeyOperation } from "./linear-key-history.ts";
 import { advance, initialState, type KeyState } from "./linear-model.ts";
 import { Timeline } from "./linear-timeline.ts";

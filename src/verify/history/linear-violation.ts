@@ -1,6 +1,6 @@
 /** Finds the first result that makes the history of a key impossible. */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import type { HistoryOperation } from "./history-operation.ts";
 import { type KeyHistory, keyHistory } from "./linear-key-history.ts";
 import { holdingText, reasonsOf } from "./linear-reason.ts";

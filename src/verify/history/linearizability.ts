@@ -4,7 +4,7 @@
  * Wing 1990, theorem 1).
  */
 
-import { assert } from "../../assert.ts";
+import { assert } from "../../base/assert.ts";
 import type { HistoryOperation } from "./history-operation.ts";
 import { type KeyHistory, keyHistory } from "./linear-key-history.ts";
 import { type SearchBounds, type SearchOutcome, searchOrder } from "./linear-search.ts";

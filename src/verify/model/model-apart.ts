@@ -1,4 +1,4 @@
-import { type ErrorCode, type ErrorPlace, UserError } from "../../errors.ts";
+import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
 import type { ModelBegun, ModelProgress, ModelReport, ModelRunOptions } from "./model-run.ts";
 import { startThread } from "../start-thread.ts";
 

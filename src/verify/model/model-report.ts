@@ -1,4 +1,4 @@
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ShownState, ShownViolation } from "../../tla/search/counterexample.ts";
 import type { ModelReport } from "./model-run.ts";
 

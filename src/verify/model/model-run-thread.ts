@@ -1,8 +1,8 @@
 /** Thread that explores a model for `model-apart.ts`. */
 
 import { parentPort, workerData } from "node:worker_threads";
-import { present } from "../../assert.ts";
-import { UserError } from "../../errors.ts";
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ModelAnswer, ModelTask } from "./model-apart.ts";
 import { runModel } from "./model-run.ts";
 

@@ -1,5 +1,5 @@
 import { availableParallelism } from "node:os";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { checksOf } from "../../tla/search/checks.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
 import { checkModel, failedPostcondition, type ModelOptions, type ModelResult } from "../../tla/search/model.ts";

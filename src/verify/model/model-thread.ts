@@ -1,7 +1,7 @@
 /** Thread of `blixard model` that explores its share of each level. `model-threads.ts` controls it. */
 
 import { parentPort, workerData } from "node:worker_threads";
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
 import { SharedSearch } from "../../tla/search/model.ts";
 import { SharedStates } from "../../tla/search/shared-states.ts";

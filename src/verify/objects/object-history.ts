@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { TraceFault } from "../../trace/fault.ts";
-import { decodeText } from "../../text-file.ts";
+import { decodeText } from "../../system/text-file.ts";
 import { type ClientEvent, type ClientRecord, type Unnumbered, readRecords } from "./client-events.ts";
 import { type Data, SyntaxFault, dataText, isList } from "./data.ts";
 import { type ModelName, modelFor, modelNames, modelOf, type ObjectModel } from "./object-models.ts";

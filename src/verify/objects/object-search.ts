@@ -4,7 +4,7 @@
  * does. `../history/linear-search.ts` does the same for the tree of blixard, whose versions allow more shortcuts.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { Timeline } from "../history/linear-timeline.ts";
 import { PlacedSet } from "../history/linear-visited.ts";
 import { dataText } from "./data.ts";

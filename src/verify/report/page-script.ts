@@ -1,4 +1,4 @@
-import { LaneDrawing } from "../../lane-drawing.ts";
+import { LaneDrawing } from "../../trace/lane-drawing.ts";
 
 /**
  * Script of the HTML page for a finding. It draws the visible rows and shows the details of the selected one. It

@@ -1,6 +1,6 @@
 /** Formats a finding as a self-contained HTML page with an interactive space-time diagram of the lines around it. */
 
-import { laneStyle } from "../../lane-drawing.ts";
+import { laneStyle } from "../../trace/lane-drawing.ts";
 import { namesById, shortName } from "../../trace/render.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { TraceFault } from "../../trace/fault.ts";

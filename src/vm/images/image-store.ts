@@ -11,9 +11,9 @@ import { createHash } from "node:crypto";
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs, truncate } from "node:fs/promises";
 import { join } from "node:path";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { ImageBlob } from "../../machine/model/image-record.ts";
-import { writeAll } from "../../write-all.ts";
+import { writeAll } from "../../system/write-all.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */
 export const pieceBytes = 256 * 1024;

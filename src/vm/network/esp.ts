@@ -5,8 +5,8 @@
 
 import { randomBytes, randomInt } from "node:crypto";
 
-import { parseIp } from "../../ip-address.ts";
-import { encryptedPort } from "../../nic.ts";
+import { parseIp } from "../../base/ip-address.ts";
+import { encryptedPort } from "../../machine/model/nic.ts";
 import { runTool } from "./tools.ts";
 
 /** One direction between two machines. The kernel calls it a state. */

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { encryptedPort, tapPrefix } from "../../nic.ts";
+import { encryptedPort, tapPrefix } from "../../machine/model/nic.ts";
 import { probePort } from "./process-messages.ts";
 
 export const networkTable = "bridge blixard";

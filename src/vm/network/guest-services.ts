@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 
 import type { LocalGuest } from "../../machine/model/network-plan.ts";
-import { domainOf } from "../../nic.ts";
+import { domainOf } from "../../machine/model/nic.ts";
 import { answerDhcp, type Lease } from "./dhcp.ts";
 import { answerFromZones, failure, failures, questionOf, type Zone, zoneOf } from "./dns.ts";
 import { framed, type NameForwarder, onMessages } from "./name-forwarder.ts";

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
-import { isOwnAddress } from "../../loopback-address.ts";
+import { isOwnAddress } from "../../base/loopback-address.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import { networkRules, networkTable } from "./filter-rules.ts";
 import { Namespace } from "./namespace.ts";

@@ -4,7 +4,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { tapPrefix } from "../../nic.ts";
+import { tapPrefix } from "../../machine/model/nic.ts";
 import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable } from "./filter-rules.ts";
 import { JoinedNetwork } from "./joined-network.ts";

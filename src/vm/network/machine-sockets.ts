@@ -7,7 +7,7 @@ import { spawn } from "node:child_process";
 import type { Socket as Datagrams } from "node:dgram";
 import type { Server, Socket } from "node:net";
 
-import { programCommand } from "./program-command.ts";
+import { programCommand } from "../../system/program-command.ts";
 
 export interface SocketWish {
   /** `bind` is for UDP, the others for TCP. */
@@ -32,7 +32,7 @@ export function machineSockets(namespace: number): OpenSockets {
     new Promise((resolve) => {
       if (wishes.length === 0) return resolve();
       const left = new Set(wishes.keys());
-      const child = spawn("nsenter", ["--net=/proc/self/fd/4", ...programCommand("socket-program")], {
+      const child = spawn("nsenter", ["--net=/proc/self/fd/4", ...programCommand(import.meta.url, "socket-program")], {
         stdio: ["ignore", "ignore", "inherit", "ipc", namespace],
         ...{ timeout: openMs, killSignal: "SIGKILL" },
       });

@@ -6,9 +6,9 @@
  *     network process┘
  */
 
-import { parseIp } from "../../ip-address.ts";
+import { parseIp } from "../../base/ip-address.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { overlayMtu, tapPrefix } from "../../nic.ts";
+import { overlayMtu, tapPrefix } from "../../machine/model/nic.ts";
 import { sourcePorts } from "./filter-rules.ts";
 
 /** As `ip -json -details address` prints it. */

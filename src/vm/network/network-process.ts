@@ -11,7 +11,7 @@ import { connectIn } from "../run-directory.ts";
 import type { Namespace } from "./namespace.ts";
 import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
-import { programCommand } from "./program-command.ts";
+import { programCommand } from "../../system/program-command.ts";
 
 const answerMs = 30_000;
 const logFile = "process.log";
@@ -102,7 +102,7 @@ export class NetworkProcess {
   }
 
   async #start(words: readonly string[]): Promise<ProcessStatus> {
-    const child = this.#namespace.start([...programCommand("network-program"), ...words], logFile);
+    const child = this.#namespace.start([...programCommand(import.meta.url, "network-program"), ...words], logFile);
     const endMs = performance.now() + answerMs;
     while (child.exitCode === null && child.signalCode === null && performance.now() < endMs) {
       await delay(25);

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
 import type { NetworkMember, PeerProbe } from "../../machine/model/network-plan.ts";
-import { overlayMtu } from "../../nic.ts";
+import { overlayMtu } from "../../machine/model/nic.ts";
 import { probePort } from "./process-messages.ts";
 import { connectWithin } from "./published-ports.ts";
 

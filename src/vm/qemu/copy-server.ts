@@ -17,8 +17,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
-import { UserError } from "../../errors.ts";
-import { syncDirectory } from "../../own-directory.ts";
+import { UserError } from "../../base/errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { volumePath } from "../volume-file.ts";

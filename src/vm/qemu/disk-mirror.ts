@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type Duplex, pipeline } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { OnProgress, RunDir } from "../driver.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";

@@ -9,7 +9,7 @@ import { constants, existsSync, readFileSync } from "node:fs";
 import { access, mkdir, open, readFile, readdir, rename } from "node:fs/promises";
 import { basename, join } from "node:path";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import { type CpioEntry, cpioArchive } from "./cpio-archive.ts";
 import { guestCommands, guestInit } from "./guest-init.ts";

@@ -6,7 +6,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 const optionMagic = Buffer.from("IHAVEOPT");
 const requestMagic = 0x25609513;

@@ -3,11 +3,11 @@
  * options are relative to the run directory, so they need no escaping and are short enough for sockets.
  */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { PublishedPort, VmDisk } from "../../machine/model/records.ts";
-import { macOf, userAddress } from "../../nic.ts";
-import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../volume-layout.ts";
+import { macOf, userAddress } from "../../machine/model/nic.ts";
+import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../machine/model/volume-layout.ts";
 import { arrivingVolume, volumeFile } from "../volume-file.ts";
 import { hostModel, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./qemu-guest-agent.ts";

@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
-import type { Volume } from "../../volume-layout.ts";
+import type { Volume } from "../../machine/model/volume-layout.ts";
 import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";

@@ -9,8 +9,8 @@
 import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
-import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../volume-layout.ts";
+import { UserError } from "../../base/errors.ts";
+import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";

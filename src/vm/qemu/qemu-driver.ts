@@ -6,11 +6,11 @@ import { access, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { ipv4Text, rangeOf } from "../../ip-address.ts";
+import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import {
   domainOf,
   isOnUserNetwork,
@@ -21,7 +21,7 @@ import {
   portNic,
   tapOf,
   userAddress,
-} from "../../nic.ts";
+} from "../../machine/model/nic.ts";
 import { detectAccelerator, emulationArguments } from "./accelerator.ts";
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver } from "../driver.ts";
@@ -42,7 +42,7 @@ import { writeIsolation } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
 import { UserNetwork } from "./user-network.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
 
 export interface QemuDriverOptions {

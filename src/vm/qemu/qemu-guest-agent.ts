@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
 import { type Agent, checkArguments } from "../guest-agent.ts";
 import { type Freeze, freezeResult } from "../freeze-result.ts";

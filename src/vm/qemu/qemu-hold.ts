@@ -12,8 +12,8 @@
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
-import { UserError } from "../../errors.ts";
-import { commonHoles, findHoles, type FoundHoles, Holes } from "../../holes.ts";
+import { UserError } from "../../base/errors.ts";
+import { commonHoles, findHoles, type FoundHoles, Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
 import { freeAt, sparedBytes } from "../volume-transfer.ts";
 import { volumePath } from "../volume-file.ts";

@@ -16,7 +16,7 @@ import { mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { OnProgress, RunDir, VmMemory } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import { connectIn, listenIn } from "../run-directory.ts";

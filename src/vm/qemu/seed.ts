@@ -3,10 +3,10 @@
  * with the label `cidata`. The files are YAML, in which a string may be written as in JSON.
  */
 
-import { ipv4Text, rangeOf } from "../../ip-address.ts";
+import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
 import type { Nic } from "../../machine/model/records.ts";
-import { domainOf, isOnUserNetwork, isOverlay, userAddress } from "../../nic.ts";
+import { domainOf, isOnUserNetwork, isOverlay, userAddress } from "../../machine/model/nic.ts";
 import { isoImage, type IsoFile } from "../images/iso-image.ts";
 
 export const seedFile = "seed.iso";

@@ -9,9 +9,9 @@ import { access, readFile, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { Nic } from "../../machine/model/records.ts";
-import { macOf } from "../../nic.ts";
+import { macOf } from "../../machine/model/nic.ts";
 import type { RunDir } from "../driver.ts";
 import { readJson, uuidOf, writeJson } from "../run-directory.ts";
 

@@ -3,7 +3,7 @@
 import { existsSync, readlinkSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { SharedFolder, VmSpec } from "../../machine/model/records.ts";
 import type { VmCommand } from "../mechanism.ts";
 

@@ -2,7 +2,7 @@
 
 import { type ComponentChildren, h } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { LaneDrawing, laneStyle, type Shape, type Sight } from "../../lane-drawing.ts";
+import { LaneDrawing, laneStyle, type Shape, type Sight } from "../../trace/lane-drawing.ts";
 import type { Step, Timeline } from "../page-data.ts";
 import { authorText } from "../sentence.ts";
 import { clockTime, dayOf, Said } from "./parts.tsx";

@@ -1,6 +1,6 @@
 /** The page of a VM, a service or a task. */
 
-import { fullName } from "../../workload-name.ts";
+import { fullName } from "../../base/workload-name.ts";
 import type { WorkloadPage } from "../page-data.ts";
 import { asSentence, timelineHref } from "../sentence.ts";
 import { useShell } from "./action.ts";

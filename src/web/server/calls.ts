@@ -6,7 +6,7 @@ import type { DaemonSession } from "../../cli/session/daemon-session.ts";
 import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
 import { setVm } from "../../cli/work/vm-set.ts";
 import { assertedBy, parseAssertion } from "../../cli/work/worker-drain.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { VmNameRequest, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { DaemonSession } from "../../cli/session/daemon-session.ts";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 
 /** Connects to the member at an address, or with null to the daemon that the user has named. */

@@ -1,6 +1,6 @@
 /** The fields of a request of the page. */
 
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 export class Fields {
   readonly #values: Readonly<Record<string, unknown>>;

@@ -3,7 +3,7 @@
 import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { createGunzip } from "node:zlib";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 

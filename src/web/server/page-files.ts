@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname } from "node:path";
 import { gzipSync } from "node:zlib";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import { safetyHeaders } from "./guard.ts";
 
 /** It is the same from `src/web/server` and from `dist/web/server`. */

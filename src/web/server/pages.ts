@@ -1,6 +1,6 @@
 /** From the address of a page to its content. It also tells the mirrors what is in sight. */
 
-import { fullName, kindOf, shortName } from "../../workload-name.ts";
+import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import type { Kind, PageData, Update } from "../page-data.ts";
 import { nouns } from "../sentence.ts";
 import type { Landmark } from "../timeline/landmarks.ts";

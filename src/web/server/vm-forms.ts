@@ -14,7 +14,7 @@ import type { VmChange } from "../../cli/work/vm-set.ts";
 import type { PlannedCreate } from "../../node/services/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { settingNames, settingValue } from "../../vm-settings.ts";
+import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import type { PlanData } from "../page-data.ts";
 import { listed } from "../sentence.ts";
 import { formSettings } from "../views/workload-page.ts";

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { UserError } from "../../errors.ts";
+import { UserError } from "../../base/errors.ts";
 import type { WebSettings } from "../views/cluster-state.ts";
 import { Actions, errorOf } from "./actions.ts";
 import { calls } from "./calls.ts";

@@ -3,7 +3,7 @@
 import { userErrorOf } from "../../cli/session/failure.ts";
 import { listWorkloads } from "../../cli/work/workload-list.ts";
 import type { ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
-import { fullName, kindOf, shortName } from "../../workload-name.ts";
+import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import type { Kind } from "../page-data.ts";
 import { workloadKindOf } from "../timeline/event-rows.ts";
 import { kinds } from "../views/cluster-state.ts";

@@ -1,7 +1,7 @@
 /** The level "Events", which needs no traces. */
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import { fullName } from "../../workload-name.ts";
+import { fullName } from "../../base/workload-name.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";

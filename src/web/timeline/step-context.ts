@@ -1,6 +1,6 @@
 /** What the rows of a timeline need besides the lines of traces, and what all of them say about a line. */
 
-import type { Stretch } from "../../lane-drawing.ts";
+import type { Stretch } from "../../trace/lane-drawing.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Step, Timeline } from "../page-data.ts";

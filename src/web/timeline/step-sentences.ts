@@ -2,7 +2,7 @@
 
 import type { VmExit } from "../../machine/model/records.ts";
 import type { TracedEntries, TraceLine } from "../../trace/event.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say, seconds } from "../sentence.ts";
 

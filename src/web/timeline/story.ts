@@ -4,7 +4,7 @@
  */
 
 import type { TracedVmChange, TraceLine } from "../../trace/event.ts";
-import { shortName } from "../../workload-name.ts";
+import { shortName } from "../../base/workload-name.ts";
 import type { Sentence, Step, Timeline } from "../page-data.ts";
 import { bold, listed, say, seconds, timelineHref } from "../sentence.ts";
 import { Bars } from "./bars.ts";

@@ -1,7 +1,7 @@
 /** The timeline with its three levels. Its headline claims only what the check has shown. */
 
 import type { TraceLine } from "../../trace/event.ts";
-import { kindOf, shortName } from "../../workload-name.ts";
+import { kindOf, shortName } from "../../base/workload-name.ts";
 import type { Level, TimelinePage } from "../page-data.ts";
 import { counted, listed, timelineHref } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";

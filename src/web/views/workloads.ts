@@ -3,7 +3,7 @@
 import { formatPublishedPort } from "../../cli/flags/published-port.ts";
 import { formatMebibytes } from "../../cli/flags/size.ts";
 import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
-import { userAddress } from "../../nic.ts";
+import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";

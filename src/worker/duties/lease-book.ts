@@ -4,7 +4,7 @@
  * replicated: a new leader starts without one and gives every worker the full time.
  */
 
-import { present } from "../../assert.ts";
+import { present } from "../../base/assert.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { Pace } from "./pace.ts";

@@ -4,7 +4,7 @@
  * lease is held; this file decides when to ask for it and when to renew it.
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import type { Command, Reply } from "../../machine/model/commands.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import type { LeaseTerms } from "./lease-keeper.ts";

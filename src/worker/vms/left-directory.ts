@@ -5,7 +5,7 @@
 
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { kindOf } from "../../workload-name.ts";
+import { kindOf } from "../../base/workload-name.ts";
 import { isTracked, reportCopy } from "./volume.ts";
 import { log, request, sleep, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";

@@ -2,7 +2,7 @@
 
 import { isMigratingLive, type LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import { getVm } from "../../machine/state/query.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import type { MemoryQuestion } from "./event.ts";
 import { checkDeadline, giveUpMigration, isOpen } from "./live-migration.ts";
 import { request, RequestFailed, sleep, trace, wakeAt } from "./work.ts";

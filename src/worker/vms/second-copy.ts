@@ -10,7 +10,7 @@
  */
 
 import { isExpired } from "../../machine/decisions/lease.ts";
-import { placeSecondCopy } from "../../machine/decisions/schedule.ts";
+import { placeSecondCopy } from "../../machine/decisions/placement.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";

@@ -5,7 +5,7 @@
  * P4).
  */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import { adoptAll } from "./adoption.ts";
 import type { VmEffect, VmEvent } from "./event.ts";
 import { sendMemory } from "./memory-source.ts";

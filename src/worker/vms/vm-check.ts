@@ -1,6 +1,6 @@
 /** Compares the applied state with what runs here, and starts the missing work. */
 
-import { unreachable } from "../../assert.ts";
+import { unreachable } from "../../base/assert.ts";
 import { ranLast } from "../../machine/decisions/live-migration.ts";
 import { isStray, hasUnreportedEnd } from "../../machine/state/vm-mismatch.ts";
 import { requiredActions } from "../../machine/state/required-actions.ts";

@@ -2,12 +2,12 @@
 
 import type { LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
 import { bondOf } from "../../machine/model/bond.ts";
-import { noDeadlineMs } from "../../no-deadline.ts";
+import { noDeadlineMs } from "../../base/no-deadline.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
-import { titleOf } from "../../workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 import { prepareVolume, isTracked, traceDisk } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";

@@ -13,7 +13,7 @@ import { levelOf } from "../../../src/machine/model/level.ts";
 import { listVms } from "../../../src/machine/state/query.ts";
 import { digest, rowsOf, stateFromRows } from "../../../src/machine/state/state.ts";
 import { vmView } from "../../../src/node/services/views.ts";
-import { kindOf, shortName } from "../../../src/workload-name.ts";
+import { kindOf, shortName } from "../../../src/base/workload-name.ts";
 import { readLines, type GoldenPlayer, type Machine } from "../../upgrade/golden-log.ts";
 import {
   atLevel,

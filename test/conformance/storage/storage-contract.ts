@@ -3,8 +3,8 @@
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 
-import { present } from "../../../src/assert.ts";
-import { makeEntry, type Entry } from "../../../src/entry.ts";
+import { present } from "../../../src/base/assert.ts";
+import { makeEntry, type Entry } from "../../../src/base/entry.ts";
 import type { GroupWrite, Row, Storage, StoredIdentity } from "../../../src/storage/storage.ts";
 import { comparableGroups, NaiveStorage } from "./naive-storage.ts";
 

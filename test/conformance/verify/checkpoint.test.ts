@@ -5,7 +5,7 @@
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TraceFault } from "../../../src/trace/fault.ts";
 import { openRun } from "../../../src/trace/merge.ts";
@@ -18,8 +18,8 @@ import { Continuation } from "../../../src/verify/continuation.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const traces = resolve(import.meta.dirname, "../../../traces");
 const specDirectory = ownSpecDirectory();
 
 let directory: string;
@@ -58,7 +58,7 @@ async function inTwoParts(sample: Sample, count: number): Promise<readonly [Verd
 }
 
 test("a checkpoint of a specification with fewer variables is continued, one with others is refused", async () => {
-  const sample = load(join(traces, "accepted/lease-lost-in-a-move"));
+  const sample = load(samplePath("accepted/lease-lost-in-a-move"));
   const first = new Continuation();
   await verify(sample, sample.lines.slice(0, Math.floor(sample.lines.length / 2)), first);
   const { variables, groups } = first.next!;
@@ -76,8 +76,8 @@ const summaryOf = (verdict: Verdict): unknown =>
   verdict.kind === "accepted" ? "accepted" : [verdict.kind, verdict.file, verdict.line, verdict.what];
 
 describe("accepted", () => {
-  test.each(readdirSync(join(traces, "accepted")))("%s", async (name) => {
-    const sample = load(join(traces, "accepted", name));
+  test.each(readdirSync(samplePath("accepted")))("%s", async (name) => {
+    const sample = load(samplePath("accepted", name));
     const whole = new Continuation();
     expect(await verify(sample, sample.lines, whole)).toMatchObject({ kind: "accepted" });
     for (const share of [0.3, 0.8]) {
@@ -91,15 +91,15 @@ describe("accepted", () => {
 });
 
 /** After removed lines, there can be a checkpoint only when the state of each node is known. */
-const withSteps = readdirSync(join(traces, "rejected")).filter(
+const withSteps = readdirSync(samplePath("rejected")).filter(
   (name) =>
     !name.endsWith("-after-removed-lines") &&
-    "event" in (JSON.parse(readFileSync(join(traces, "rejected", name, "verdict.json"), "utf8")) as object),
+    "event" in (JSON.parse(readFileSync(samplePath("rejected", name, "verdict.json"), "utf8")) as object),
 );
 
 describe("rejected", () => {
   test.each(withSteps)("%s", async (name) => {
-    const sample = load(join(traces, "rejected", name));
+    const sample = load(samplePath("rejected", name));
     const whole = await verify(sample, sample.lines, new Continuation());
     const [verdict] = await inTwoParts(sample, Math.floor(whole.lines / 2));
     expect(summaryOf(verdict)).toEqual(summaryOf(whole));
@@ -111,7 +111,7 @@ describe("files", () => {
   const checkAll = async (continuation: Continuation): Promise<Verdict> =>
     checkFiles(findRuns([run()])[0]!, { specDirectory, continuation });
 
-  beforeEach(() => cpSync(join(traces, "accepted/leader-killed"), run(), { recursive: true }));
+  beforeEach(() => cpSync(samplePath("accepted/leader-killed"), run(), { recursive: true }));
 
   test("files before the checkpoint may be removed, and lines after it must follow those that were checked", async () => {
     const sample = load(run());

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { historyOf } from "../../../src/checks/simulated-history.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
-import { checkSessionGuarantees } from "../../../src/verify/history/history-sessions.ts";
+import { checkSessionGuarantees } from "../../histories/history-sessions.ts";
 import type { HistoryOperation } from "../../../src/verify/history/history-operation.ts";
 import { linearizabilityText } from "../../../src/verify/history/linear-report.ts";
 import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";

@@ -15,7 +15,7 @@ import { ensureVolume } from "../../../src/vm/volume-file.ts";
 import { qemuArguments, rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
 import { type AskQemu, QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
-import { disksOf } from "../../../src/volume-layout.ts";
+import { disksOf } from "../../../src/machine/model/volume-layout.ts";
 
 const unlinked = { unlessLinked: (work: () => Promise<void>) => work().then(() => true) };
 

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startDaemon } from "../../../src/node/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { latestCheckpoint } from "../../../src/verify/checkpoint.ts";
-import { eventually } from "../../e2e/eventually.ts";
+import { eventually } from "../../system/eventually.ts";
 import { blixard } from "../cli/captured.ts";
 
 test("the daemon shows its check, names the traces, and records a violation in them", async () => {

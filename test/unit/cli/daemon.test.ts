@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { realClock } from "../../../src/cli/session/clock.ts";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { insecure } from "../../../src/transport/credentials.ts";
 import type { RequestId, VmView } from "../../../src/transport/messages.generated.ts";
 import { type RunningServer, createServer } from "../../../src/transport/server.ts";

@@ -9,7 +9,7 @@ import NodeStart from "../../../src/commands/node/start.ts";
 import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
 import { registry } from "../../../src/program/registry.ts";
-import { UserError, isErrorCode } from "../../../src/errors.ts";
+import { UserError, isErrorCode } from "../../../src/base/errors.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { formatOf } from "../../../src/node/host/concrete.ts";
 import { toStatus } from "../../../src/transport/status.ts";
@@ -135,7 +135,7 @@ test("docs/daemon.md lists every flag of `node start`", () => {
 });
 
 test("docs/errors.md lists every error code with its status", () => {
-  const source = readFileSync(join(root, "src/errors.ts"), "utf8");
+  const source = readFileSync(join(root, "src/base/errors.ts"), "utf8");
   const codes = [...source.matchAll(/^ {2}([A-Z_]+): \{ exit/gm)].map(([, code = ""]) => code);
   const listed = [...textOf("docs/errors.md").matchAll(/^\| `([A-Z_]+)` \| `([A-Z_]+)` \| (\d) \| (yes|no) \|$/gm)].map(
     ([line]) => line,

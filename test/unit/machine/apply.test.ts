@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { InvariantViolation } from "../../../src/assert.ts";
+import { InvariantViolation } from "../../../src/base/assert.ts";
 import { apply, validateCommand } from "../../../src/machine/apply.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../src/machine/envelope.ts";
 import type { Command, Envelope } from "../../../src/machine/model/commands.ts";

@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type EntryKind, makeEntries, packEntries, type Payload } from "../../../src/entry.ts";
+import { type EntryKind, makeEntries, packEntries, type Payload } from "../../../src/base/entry.ts";
 import { draftPut } from "../../../src/machine/draft-put.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../src/machine/envelope.ts";
 

@@ -1,7 +1,7 @@
 /** Requests of other daemons (row P3). */
 
 import { expect, test } from "vitest";
-import { type ErrorCode, UserError } from "../../../src/errors.ts";
+import { type ErrorCode, UserError } from "../../../src/base/errors.ts";
 import { askPeer, fetchSnapshot, peerHandlers, type PeerParts } from "../../../src/node/peers.ts";
 import type { RaftEvent } from "../../../src/raft/event.ts";
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { makeEntries, payloadOf, type Entry } from "../../../src/entry.ts";
+import { makeEntries, payloadOf, type Entry } from "../../../src/base/entry.ts";
 import { RaftLog } from "../../../src/raft/log.ts";
 import { entry } from "./member.ts";
 

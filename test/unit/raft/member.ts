@@ -1,7 +1,7 @@
 /** One member of a group for tests, which pass its events step by step. */
 
-import { makeEntry } from "../../../src/entry.ts";
-import type { Entry, EntryKind } from "../../../src/entry.ts";
+import { makeEntry } from "../../../src/base/entry.ts";
+import type { Entry, EntryKind } from "../../../src/base/entry.ts";
 import { configurationOf, isMember, members, noConfiguration } from "../../../src/raft/configuration.ts";
 import type { Configuration, Member } from "../../../src/raft/configuration.ts";
 import type { Effect, PersistEffect, RaftEvent } from "../../../src/raft/event.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
-import { makeEntry } from "../../../src/entry.ts";
+import { makeEntry } from "../../../src/base/entry.ts";
 import { levelOfMessage } from "../../../src/replica/entry-level.ts";
 import { heartbeat } from "../transport/loopback.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "vitest";
 
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { decodeRecord } from "../../../src/storage/log/log-record.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { comparableGroups } from "../../conformance/storage/naive-storage.ts";

@@ -1,6 +1,6 @@
 /** Returns write number n of `store-in-a-loop.ts`. */
 
-import { makeEntry } from "../../../src/entry.ts";
+import { makeEntry } from "../../../src/base/entry.ts";
 import type { GroupWrite, Storage } from "../../../src/storage/storage.ts";
 
 export function loopWrite(n: number): GroupWrite {

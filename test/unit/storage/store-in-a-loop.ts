@@ -6,7 +6,7 @@
 
 import { writeSync } from "node:fs";
 
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { catchUp, loopWrite } from "./loop-write.ts";
 

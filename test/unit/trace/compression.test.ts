@@ -31,7 +31,7 @@ import type { PlacedLine } from "../../../src/trace/reader.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { TraceUpkeep, type UpkeepReport } from "../../../src/trace/upkeep.ts";
 import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writer.ts";
-import { eventually } from "../../e2e/eventually.ts";
+import { eventually } from "../../system/eventually.ts";
 
 let root: string;
 let directory: string;

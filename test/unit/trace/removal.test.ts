@@ -22,7 +22,7 @@ import { lastRemoved } from "../../../src/trace/removed-files.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { TraceUpkeep, type UpkeepReport } from "../../../src/trace/upkeep.ts";
 import { openTraceWriter } from "../../../src/trace/writer.ts";
-import { eventually } from "../../e2e/eventually.ts";
+import { eventually } from "../../system/eventually.ts";
 
 let directory: string;
 beforeEach(() => {

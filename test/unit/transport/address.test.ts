@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { dialTarget, formatAddress, parseAddress } from "../../../src/transport/address.ts";
 
 describe("an address", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { fc, test as property } from "@fast-check/vitest";
-import { makeEntry } from "../../../src/entry.ts";
+import { makeEntry } from "../../../src/base/entry.ts";
 import type { RaftMessage } from "../../../src/raft/message.ts";
 import { EntryPacker, fromFrame, toFrame } from "../../../src/transport/codec.ts";
 import { type RaftFrame, readRaftFrame, writeRaftFrame } from "../../../src/transport/messages.generated.ts";

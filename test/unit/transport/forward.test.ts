@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import type { PeerHandlers } from "../../../src/transport/transport.ts";
 import { type NodeOfTest, errorOf, startNode, until } from "./loopback.ts";
 

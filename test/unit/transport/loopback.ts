@@ -2,8 +2,8 @@
 
 import { type AddressInfo, type Socket, connect, createServer as createTcpServer } from "node:net";
 import { onTestFinished, vi } from "vitest";
-import { type Entry, makeEntry } from "../../../src/entry.ts";
-import { UserError } from "../../../src/errors.ts";
+import { type Entry, makeEntry } from "../../../src/base/entry.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import type { Member } from "../../../src/raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../../src/raft/message.ts";
 import type { ProgramLevels } from "../../../src/transport/messages.generated.ts";

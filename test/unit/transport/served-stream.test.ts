@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import type { KvWatchRequest, KvWatchResponse } from "../../../src/transport/messages.generated.ts";
 import type { CallContext } from "../../../src/transport/service.ts";

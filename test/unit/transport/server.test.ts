@@ -1,6 +1,6 @@
 import { Client, Metadata, type ServiceError, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import { errorOf, handlersOf, startRelay, startServer, until } from "./loopback.ts";

@@ -4,7 +4,7 @@
  */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import type { SessionRequest } from "../../../src/transport/messages.generated.ts";
 import type { SessionHandler, SessionStream } from "../../../src/transport/service.ts";
 import { type Session, type SessionOptions, openSession } from "../../../src/transport/session.ts";

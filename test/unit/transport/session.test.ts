@@ -1,6 +1,6 @@
 import { Client, Metadata, type ServiceError, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
 import { headerBlock } from "../../../src/transport/http2/header-block.ts";
 import { type SessionRequest, kvMethods } from "../../../src/transport/messages.generated.ts";

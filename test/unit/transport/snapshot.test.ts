@@ -1,6 +1,6 @@
 import { Metadata } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import type { AppliedState, Row } from "../../../src/storage/storage.ts";
 import { openChannel } from "../../../src/transport/channel.ts";
 import { insecure } from "../../../src/transport/credentials.ts";

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { UserError } from "../../../src/errors.ts";
+import { UserError } from "../../../src/base/errors.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { type VmDiskPiece, type VmDiskRequest, vmMethods } from "../../../src/transport/messages.generated.ts";
 import { handlersOf, startServer } from "./loopback.ts";

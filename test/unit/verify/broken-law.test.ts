@@ -8,7 +8,7 @@ import { verdictText } from "../../../src/verify/report/report.ts";
 import { write } from "../../conformance/make-samples.ts";
 import { type Files, find, isEvent, type Line, load } from "../../conformance/sample-files.ts";
 
-const rejected = resolve(import.meta.dirname, "../../../traces/rejected");
+const rejected = resolve(import.meta.dirname, "../../samples/rejected");
 
 test.each([
   ["foreign-vm-launched", "AtMostOneOwnerRunning: n2 and n1 run `paused`."],

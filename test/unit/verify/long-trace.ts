@@ -1,7 +1,7 @@
 /** Generates traces of any length: a real beginning, followed by repeated writes with increasing numbers. */
 
 import { createHash } from "node:crypto";
-import { present } from "../../../src/assert.ts";
+import { present } from "../../../src/base/assert.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 

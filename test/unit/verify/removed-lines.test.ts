@@ -5,7 +5,7 @@
 
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { removeOldFiles } from "../../../src/trace/removal.ts";
 import { errorOf, verifyTraces } from "../../../src/verify/check.ts";
@@ -15,8 +15,8 @@ import { type FollowState, followTraces } from "../../../src/verify/follow/follo
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { blixard } from "../cli/captured.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const samples = resolve(import.meta.dirname, "../../../traces");
 let root: string;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-removed-"));
@@ -28,7 +28,7 @@ const options = (): { paths: string[]; specDirectory: string } => ({ paths: [roo
 
 /** Copies a sample in which these nodes have removed their first files. */
 function cut(sample: string, nodes: readonly string[] = ["n1"]): void {
-  cpSync(join(samples, sample), root, { recursive: true });
+  cpSync(samplePath(sample), root, { recursive: true });
   for (const node of nodes)
     removeOldFiles(join(root, node), { incarnation: 2, part: 1 }, { mostBytes: 0, checkedSeq: 0 });
 }

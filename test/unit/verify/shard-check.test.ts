@@ -17,13 +17,14 @@ import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { ShardCheck } from "../../../src/verify/shard-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import { write } from "../../conformance/make-samples.ts";
-import { type Files, type Line, load, renumber, root as samples, sizeOf } from "../../conformance/sample-files.ts";
+import { type Files, type Line, load, renumber, sizeOf } from "../../conformance/sample-files.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 import { blixard } from "../cli/captured.ts";
 import { writeSlowly } from "./follow/running-nodes.ts";
 
 const specDirectory = ownSpecDirectory();
-const sample = join(samples, "accepted/shards");
-const rejected = (name: string): string => join(samples, "rejected", name);
+const sample = samplePath("accepted/shards");
+const rejected = (name: string): string => samplePath("rejected", name);
 let scratch: string;
 let run: string;
 beforeEach(() => {
@@ -70,7 +71,7 @@ test("each step counts once, however many members tell it, also if threads share
 });
 
 test("a run without shards does not use their specification", async () => {
-  const verdict = await verifyTraces({ paths: [join(samples, "accepted/reads")], specDirectory });
+  const verdict = await verifyTraces({ paths: [samplePath("accepted/reads")], specDirectory });
   expect([verdict.shardSteps, verdict.invariants.includes("OneHome")]).toEqual([undefined, false]);
 });
 

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
 import { checkModel, type ModelResult } from "../../../src/tla/search/model.ts";
@@ -11,8 +11,8 @@ import { type ExportedGroup, exportTla, type TlaExportOptions } from "../../../s
 import { recordText } from "../../../src/verify/tla-export-text.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 import { RingTrace } from "./ring-trace.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const traces = resolve(import.meta.dirname, "../../../traces");
 const scratch = mkdtempSync(join(tmpdir(), "blixard-export-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
@@ -56,7 +56,7 @@ async function explore(directory: string, root = "BlixardTraceFile"): Promise<Mo
 }
 
 test("no field of an exported line has a name that its module knows, about which TLC would warn", async () => {
-  const [group] = await exported([join(traces, "accepted/tasks")]);
+  const [group] = await exported([samplePath("accepted/tasks")]);
   const text = readFileSync(join(group!.directory, "BlixardTraceLines.tla"), "utf8");
   const root = "BlixardTraceLines";
   const lines = loadSpecification({ root, modules: new Map([[root, text]]), parse: await loadGrammar() });
@@ -66,7 +66,7 @@ test("no field of an exported line has a name that its module knows, about which
 });
 
 test("an accepted trace gives one path with one state more than lines", async () => {
-  const sample = join(traces, "accepted/leader-killed");
+  const sample = samplePath("accepted/leader-killed");
   const { steps } = sizeOf(sample);
   const [group] = await exported([sample]);
   expect(group).toMatchObject({ group: "meta", lines: steps });
@@ -92,22 +92,20 @@ test("an accepted trace gives one path with one state more than lines", async ()
 });
 
 test("a damaged trace stops before its end", async () => {
-  const [refused] = await exported([join(traces, "rejected/leader-without-votes")]);
+  const [refused] = await exported([samplePath("rejected/leader-without-votes")]);
   const { depth } = await explore(refused!.directory);
   expect(depth).toBeGreaterThan(100);
   expect(depth).toBeLessThan(refused!.lines + 1);
 });
 
 test("the steps of all shards together are exported, too, and so is one that is not allowed", async () => {
-  const groups = await exported([join(traces, "accepted/shards")]);
+  const groups = await exported([samplePath("accepted/shards")]);
   const together = groups.find(({ group }) => group === "shards")!;
   const recovered = groups.findLast(({ group }) => group.startsWith("shard-2-"))!;
   const whole = ({ lines }: ExportedGroup) => ({ depth: lines + 1, violation: undefined });
   expect(await explore(together.directory, "ShardsTraceFile")).toMatchObject(whole(together));
   expect(await explore(recovered.directory)).toMatchObject(whole(recovered));
-  const refused = (await exported([join(traces, "rejected/locked-keys-leave")])).find(
-    ({ group }) => group === "shards",
-  )!;
+  const refused = (await exported([samplePath("rejected/locked-keys-leave")])).find(({ group }) => group === "shards")!;
   expect((await explore(refused.directory, "ShardsTraceFile")).depth).toBe(refused.lines);
 });
 
@@ -131,8 +129,8 @@ test("existing files are not overwritten, and runs are not mixed", async () => {
   const full = join(scratch, "full");
   mkdirSync(full);
   writeFileSync(join(full, "x"), "");
-  await expect(exported([join(traces, "accepted/leader-killed")], { directory: full })).rejects.toThrow("is not empty");
-  await expect(exported([join(traces, "rejected")])).rejects.toThrow("several runs");
+  await expect(exported([samplePath("accepted/leader-killed")], { directory: full })).rejects.toThrow("is not empty");
+  await expect(exported([samplePath("rejected")])).rejects.toThrow("several runs");
 });
 
 test("values are written in TLA+ syntax", () => {
@@ -144,10 +142,10 @@ test("values are written in TLA+ syntax", () => {
 });
 
 test("an export that fails leaves nothing behind", async () => {
-  const unknownStep = [join(traces, "rejected/unknown-step")];
-  await expect(exported([join(traces, "rejected/header-with-a-new-name")])).rejects.toThrow("has the name");
+  const unknownStep = [samplePath("rejected/unknown-step")];
+  await expect(exported([samplePath("rejected/header-with-a-new-name")])).rejects.toThrow("has the name");
   expect(existsSync(join(scratch, String(directories)))).toBe(false);
-  await expect(exported([join(traces, "rejected/header-with-the-name-of-another-node")])).rejects.toThrow("name");
+  await expect(exported([samplePath("rejected/header-with-the-name-of-another-node")])).rejects.toThrow("name");
   const parent = join(scratch, "new");
   await expect(exported(unknownStep, { directory: join(parent, "deep") })).rejects.toThrow("unknown event");
   expect(existsSync(parent)).toBe(false);

@@ -1,15 +1,15 @@
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 import { blixard } from "../cli/captured.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const traces = resolve(import.meta.dirname, "../../../traces");
-const good = join(traces, "accepted/leader-killed");
-const bad = join(traces, "rejected/leader-without-votes");
+const good = samplePath("accepted/leader-killed");
+const bad = samplePath("rejected/leader-without-votes");
 const { steps } = sizeOf(good);
 /** The place of the false statement. */
 const { at } = JSON.parse(readFileSync(join(bad, "verdict.json"), "utf8")) as { at: string };
@@ -34,7 +34,9 @@ test("the verdict in each form, with the exit status of the verdict", async () =
   const junit = await blixard("verify", good, bad, "--format", "junit");
   expect([junit.exit, junit.stdout]).toEqual([8, expect.stringContaining('tests="2" failures="1"')]);
   const github = await blixard("verify", bad, "--format", "github");
-  expect(github.stdout).toContain(`::error file=traces/rejected/leader-without-votes/${at.replace(":", ",line=")},`);
+  expect(github.stdout).toContain(
+    `::error file=test/samples/rejected/leader-without-votes/${at.replace(":", ",line=")},`,
+  );
 });
 
 test("a path with a line break gives GitHub Actions no command", async () => {
@@ -57,7 +59,7 @@ test("two output formats at once are refused, and so is an unknown one", async (
 });
 
 test("at the time limit the verdicts so far are printed", async () => {
-  const stopped = await blixard("verify", join(traces, "accepted"), "--timeout", "200ms", "--jobs", "1");
+  const stopped = await blixard("verify", samplePath("accepted"), "--timeout", "200ms", "--jobs", "1");
   expect(stopped).toMatchObject({ exit: 5, stderr: expect.stringMatching(/no verdict on \d+ of \d+ runs/) });
 });
 

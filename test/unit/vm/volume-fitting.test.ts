@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { type NewDisk, withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
-import { disksOf, gapsOf, type Volume } from "../../../src/volume-layout.ts";
+import { disksOf, gapsOf, type Volume } from "../../../src/machine/model/volume-layout.ts";
 import { fitVolume, freeGaps } from "../../../src/vm/volume-fitting.ts";
 
 const mebibyte = 1024 * 1024;

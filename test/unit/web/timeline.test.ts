@@ -10,8 +10,7 @@ import { Landmarks } from "../../../src/web/timeline/landmarks.ts";
 import { messageRows } from "../../../src/web/timeline/message-rows.ts";
 import type { StepContext } from "../../../src/web/timeline/step-context.ts";
 import { storyOf } from "../../../src/web/timeline/story.ts";
-
-const traces = join(import.meta.dirname, "../../../traces");
+import { samplePath } from "../../samples/sample-path.ts";
 
 interface Sample {
   readonly lines: readonly TraceLine[];
@@ -21,7 +20,7 @@ interface Sample {
 }
 
 function sampleOf(name: string): Sample {
-  const directory = join(traces, name);
+  const directory = samplePath(name);
   const { at = "", event = "" } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8"));
   const linesIn = (file: string): TraceLine[] =>
     readFileSync(join(directory, file), "utf8")
@@ -84,7 +83,7 @@ async function expectStored(file: string, texts: readonly (readonly [string, rea
 }
 
 test("accepted samples have the stored rows, and no VM has two bars side by side", async () => {
-  const texts = readdirSync(join(traces, "accepted")).map((name) => {
+  const texts = readdirSync(samplePath("accepted")).map((name) => {
     const sample = sampleOf(`accepted/${name}`);
     const rows = vmsIn(sample.lines).flatMap((vm) => {
       const { timeline, isChecked, mayHaveRunTwice } = story(sample, vm);
@@ -98,7 +97,7 @@ test("accepted samples have the stored rows, and no VM has two bars side by side
 });
 
 test("rejected samples show the line in red, among the messages and in the story of its VM", async () => {
-  const texts = readdirSync(join(traces, "rejected")).map((name) => {
+  const texts = readdirSync(samplePath("rejected")).map((name) => {
     const sample = sampleOf(`rejected/${name}`);
     const { lines, context, rejected } = sample;
     if (rejected === undefined || rejected.event === "Header") return [name, []] as const;
@@ -123,7 +122,7 @@ test("a second process of a VM lies beside the first one", () => {
 });
 
 test("whichever node is missing, the reports of the others show no second bar", () => {
-  for (const name of readdirSync(join(traces, "accepted"))) {
+  for (const name of readdirSync(samplePath("accepted"))) {
     const { lines, context } = sampleOf(`accepted/${name}`);
     for (const missing of new Set(lines.map(({ node }) => node))) {
       const others = lines.filter(({ node }) => node !== missing);

@@ -2,10 +2,10 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { TimeZone } from "../../../../src/backup/time-zone.ts";
+import { TimeZone } from "../../../../src/schedule/time-zone.ts";
 import * as flags from "../../../../src/cli/flags/backup-flags.ts";
-import { newFileName, parseFileName } from "../../../../src/cli/work/schedule-folder.ts";
-import { UserError } from "../../../../src/errors.ts";
+import { newFileName, parseFileName } from "../../../../src/backup/schedule-folder.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const berlin = new TimeZone("Europe/Berlin");

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { describe, expect, test } from "vitest";
 import { failureOf } from "../../../../src/cli/session/failure.ts";
-import { UserError, exitStatus } from "../../../../src/errors.ts";
+import { UserError, exitStatus } from "../../../../src/base/errors.ts";
 
 describe("a failure", () => {
   test("shows what failed, where, what to do next, and the code", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { type CheckResult, pollUntil } from "../../../../src/cli/session/poll.ts";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { FakeClock } from "../fake-clock.ts";
 
 function poll(looks: readonly (CheckResult<string> | Error)[], timeoutMs = 1000) {

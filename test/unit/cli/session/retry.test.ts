@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { type RequestKind, withRetries } from "../../../../src/cli/session/retry.ts";
-import { type ErrorCode, UserError } from "../../../../src/errors.ts";
+import { type ErrorCode, UserError } from "../../../../src/base/errors.ts";
 import { FakeClock } from "../fake-clock.ts";
 
 /** Fails with these codes in order, then succeeds. With `forever`, it repeats the last code. */

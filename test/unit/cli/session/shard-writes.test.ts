@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DaemonSession } from "../../../../src/cli/session/daemon-session.ts";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import { startedDaemon } from "../../node/started-daemon.ts";
 import { blixard } from "../captured.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import type { ServiceHandlers } from "../../../../src/transport/service.ts";
 import { handlersOf, startServer } from "../../transport/loopback.ts";
 import { blixard } from "../captured.ts";

@@ -9,7 +9,7 @@ import { checkGoals, type ClusterSurvey } from "../../../../src/cli/work/cluster
 import { stopRefusal } from "../../../../src/cli/work/safe-stop.ts";
 import { exitRefusal } from "../../../../src/cli/work/shard-exit.ts";
 import { upgradeStatus } from "../../../../src/cli/work/upgrade-view.ts";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import {
   type GroupStatus,
   readNodeStatusResponse,

@@ -7,7 +7,7 @@ import { workerAddress } from "../../../../src/machine/model/network-record.ts";
 import type { Nic, PublishedPort, SpecPatch, WorkerOverlay } from "../../../../src/machine/model/records.ts";
 import { shownAddresses } from "../../../../src/machine/model/vm-network.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
-import { macOf } from "../../../../src/nic.ts";
+import { macOf } from "../../../../src/machine/model/nic.ts";
 import { create, MachineLog, name, report, spec, worker } from "../machine-log.ts";
 
 let log: MachineLog;

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { entryKinds } from "../../../../src/entry.ts";
+import { entryKinds } from "../../../../src/base/entry.ts";
 import { apply } from "../../../../src/machine/apply.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";

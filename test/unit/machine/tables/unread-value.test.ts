@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { makeEntries } from "../../../../src/entry.ts";
+import { makeEntries } from "../../../../src/base/entry.ts";
 import { apply } from "../../../../src/machine/apply.ts";
 import type { KvOperation } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";

@@ -1,7 +1,7 @@
 /** Which connections between nodes are encrypted while their cluster gets keys. */
 
 import { expect, test } from "vitest";
-import { makeEntry } from "../../../../src/entry.ts";
+import { makeEntry } from "../../../../src/base/entry.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import { nodeSubject } from "../../../../src/machine/model/credential-record.ts";

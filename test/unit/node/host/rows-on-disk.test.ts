@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { openRows } from "../../../../src/node/host/rows-on-disk.ts";
 
 /** A storage whose rows reach `index` after this number of requests to write them. */

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { makeEntry } from "../../../../src/entry.ts";
+import { makeEntry } from "../../../../src/base/entry.ts";
 import { SnapshotSender } from "../../../../src/node/host/snapshot-sender.ts";
 import { openSqliteStorage } from "../../../../src/storage/sqlite.ts";
 import type { Row, Storage } from "../../../../src/storage/storage.ts";

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { makeLog } from "../../../../src/node/host/log.ts";
 import { TraceCheck } from "../../../../src/node/host/trace-check.ts";
-import { eventually } from "../../../e2e/eventually.ts";
+import { eventually } from "../../../system/eventually.ts";
 
 /** Starts a check whose process prints these lines and ends with `exit`. */
 function checkThatPrints(lines: readonly object[], exit: number): TraceCheck {

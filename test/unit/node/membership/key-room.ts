@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextImmediate, setTimeout as delay } from "node:timers/promises";
 import { onTestFinished } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import type { Envelope, Reply } from "../../../../src/machine/model/commands.ts";
 import { listAuthorities } from "../../../../src/machine/state/query.ts";

@@ -1,5 +1,5 @@
 /**
- * Daemons in one process raise the level of their cluster. `test/e2e/level-raise.test.ts` tests the same with processes
+ * Daemons in one process raise the level of their cluster. `test/system/level-raise.test.ts` tests the same with processes
  * and the first release.
  */
 

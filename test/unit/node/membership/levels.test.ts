@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { makeEntry } from "../../../../src/entry.ts";
+import { makeEntry } from "../../../../src/base/entry.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import { promiseOf } from "../../../../src/node/host/task-promise.ts";

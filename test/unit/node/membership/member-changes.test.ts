@@ -1,7 +1,7 @@
 /** Changes of members: what is refused before the leader is asked, and leaders that fail during a change (row M8). */
 
 import { describe, expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { MemberChanges } from "../../../../src/node/membership/member-changes.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";

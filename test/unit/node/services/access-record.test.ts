@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import { auditLevel } from "../../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";

@@ -7,7 +7,7 @@ import { consoleOf } from "../../../../src/node/services/console-stream.ts";
 import type { VmServiceParts } from "../../../../src/node/services/vm-service-parts.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import type { CallContext } from "../../../../src/transport/service.ts";
-import { eventually } from "../../../e2e/eventually.ts";
+import { eventually } from "../../../system/eventually.ts";
 import { handlersOf, startServer, type ServerOfTest } from "../../transport/loopback.ts";
 
 let root: string;

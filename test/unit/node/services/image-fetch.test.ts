@@ -1,7 +1,7 @@
 /** A file of an image comes from any node that has it (row V1). */
 
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { imageService, type ImageServiceParts } from "../../../../src/node/services/image-service.ts";
 import type { CallContext } from "../../../../src/transport/service.ts";
 import type { ImagePiece } from "../../../../src/transport/messages.generated.ts";

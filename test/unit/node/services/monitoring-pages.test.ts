@@ -1,7 +1,7 @@
 /** What `/livez` and `/readyz` depend on. */
 
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { Registry } from "../../../../src/metrics/registry.ts";
 import { type MonitoringParts, monitoringPages } from "../../../../src/node/services/monitoring-pages.ts";
 

@@ -1,7 +1,7 @@
 /** The session of a client program, on the side of the daemon. */
 
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import type { Answered, Attempt } from "../../../../src/shell/attempts.ts";
 import { kvService } from "../../../../src/node/services/kv-service.ts";

@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { mergedListing } from "../../../../src/node/shards/merged-listing.ts";
 import { parsePosition, positionText } from "../../../../src/node/shards/position.ts";
 

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { makeEntry } from "../../../../src/entry.ts";
+import { makeEntry } from "../../../../src/base/entry.ts";
 import { MemoryDisk } from "../../../../src/sim/disk/memory-disk.ts";
 import type { FoundOnDisk, WriteFate } from "../../../../src/sim/disk/node-disk.ts";
 import type { PlantedBug } from "../../../../src/sim/planted/planted-bug.ts";

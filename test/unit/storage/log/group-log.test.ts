@@ -3,8 +3,8 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 
-import { present } from "../../../../src/assert.ts";
-import { packEntries, type Entry } from "../../../../src/entry.ts";
+import { present } from "../../../../src/base/assert.ts";
+import { packEntries, type Entry } from "../../../../src/base/entry.ts";
 import { GroupLog, type ReadRecord, type RecordPlace } from "../../../../src/storage/log/group-log.ts";
 import type { LogPart, LogRecord } from "../../../../src/storage/log/log-record.ts";
 import { entriesOf } from "../../../conformance/storage/storage-contract.ts";

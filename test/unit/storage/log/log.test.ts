@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 
-import { packEntries } from "../../../../src/entry.ts";
-import * as ownDirectory from "../../../../src/own-directory.ts";
+import { packEntries } from "../../../../src/base/entry.ts";
+import * as ownDirectory from "../../../../src/system/own-directory.ts";
 import { findRecords } from "../../../../src/storage/log/log-reader.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { entriesOf } from "../../../conformance/storage/storage-contract.ts";

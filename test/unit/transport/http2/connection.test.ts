@@ -3,7 +3,7 @@ import { type ClientHttp2Session, type SecureClientSessionOptions, connect as co
 import { connect } from "node:net";
 import { Client, Metadata, type ServiceError, compressionAlgorithms, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import { openChannel } from "../../../../src/transport/channel.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import { insecure } from "../../../../src/transport/credentials.ts";

@@ -1,6 +1,6 @@
 import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { latestCheckpoint, writeCheckpoint } from "../../../../src/verify/checkpoint.ts";
 import { Continuation } from "../../../../src/verify/continuation.ts";
@@ -9,9 +9,9 @@ import { type Followed, type FollowOptions, followTraces } from "../../../../src
 import { sizeOf } from "../../../conformance/sample-files.ts";
 import { blixard } from "../../cli/captured.ts";
 import { writeSlowly } from "./running-nodes.ts";
+import { samplePath } from "../../../samples/sample-path.ts";
 
-const samples = resolve(import.meta.dirname, "../../../../traces");
-const sample = join(samples, "accepted/leader-killed");
+const sample = samplePath("accepted/leader-killed");
 const { steps } = sizeOf(sample);
 
 let directory = "";
@@ -180,9 +180,9 @@ test("the command prints the state and the verdict when its time is up", async (
 
 test("no sample with a mistake is accepted", async () => {
   // Half a line at the end may still be completed.
-  const rejected = readdirSync(join(samples, "rejected")).filter((name) => name !== "torn-tail");
+  const rejected = readdirSync(samplePath("rejected")).filter((name) => name !== "torn-tail");
   for (const name of rejected.filter((_, at) => at % 6 === 0)) {
-    const { verdict } = await following(() => true, { paths: [join(samples, "rejected", name)], patienceMs: 2_000 });
+    const { verdict } = await following(() => true, { paths: [samplePath("rejected", name)], patienceMs: 2_000 });
     expect([name, verdict.kind]).toEqual([name, "rejected"]);
   }
 });

@@ -2,8 +2,8 @@ import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { historyLine, readHistory, writeHistory } from "../../../../src/verify/history/history-lines.ts";
-import { operationProblem } from "../../../../src/verify/history/history-schema.ts";
+import { historyLine, readHistory, writeHistory } from "../../../histories/history-lines.ts";
+import { operationProblem } from "../../../histories/history-schema.ts";
 import { op, put, randomRun, written } from "../linear-history.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "blixard-history-"));

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { HistoryOperation, OperationResult } from "../../../../src/verify/history/history-operation.ts";
-import { checkSessionGuarantees } from "../../../../src/verify/history/history-sessions.ts";
+import { checkSessionGuarantees } from "../../../histories/history-sessions.ts";
 import { absent, found, get, key, op, put, randomRun, remove, written } from "../linear-history.ts";
 
 const stale = { kind: "get", key, stale: true } as const;

@@ -6,7 +6,7 @@ import type { TraceLine } from "../../../../src/trace/event.ts";
 import { openRun } from "../../../../src/trace/merge.ts";
 import { findRuns } from "../../../../src/trace/trace-files.ts";
 import { verifyLines, verifyRuns, type VerifyResult } from "../../../../src/verify/check.ts";
-import { LaneDrawing } from "../../../../src/lane-drawing.ts";
+import { LaneDrawing } from "../../../../src/trace/lane-drawing.ts";
 import { findingPage, type PageOptions } from "../../../../src/verify/report/page.ts";
 import { pageScript } from "../../../../src/verify/report/page-script.ts";
 import { githubAnnotations } from "../../../../src/verify/report/report-github.ts";

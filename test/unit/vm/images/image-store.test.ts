@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { UserError } from "../../../../src/errors.ts";
+import { UserError } from "../../../../src/base/errors.ts";
 import type { ImageBlob } from "../../../../src/machine/model/image-record.ts";
 import { manifestDigest } from "../../../../src/vm/images/image-manifest.ts";
 import { copyDisk, ImageStore, pieceBytes } from "../../../../src/vm/images/image-store.ts";

@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 
 import { ImageStore } from "../../../../src/vm/images/image-store.ts";
 import { provideDisk } from "../../../../src/vm/images/spare-disk.ts";
-import { eventually } from "../../../e2e/eventually.ts";
+import { eventually } from "../../../system/eventually.ts";
 
 const images = mkdtempSync(join(tmpdir(), "blixard-spare-"));
 afterAll(() => rmSync(images, { recursive: true }));

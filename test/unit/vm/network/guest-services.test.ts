@@ -11,7 +11,7 @@ import { questionOf } from "../../../../src/vm/network/dns.ts";
 import { GuestServices } from "../../../../src/vm/network/guest-services.ts";
 import type { OpenSockets } from "../../../../src/vm/network/machine-sockets.ts";
 import { framed, NameForwarder, onMessages } from "../../../../src/vm/network/name-forwarder.ts";
-import { freeAddress } from "../../../e2e/free-port.ts";
+import { freeAddress } from "../../../system/free-port.ts";
 
 const [web, lone] = ["10.100.0.3", "10.100.0.4"];
 const sockets: { close(): unknown }[] = [];

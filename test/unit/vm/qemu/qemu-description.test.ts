@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { isWorkerQemu } from "../../../../src/machine/model/qemu-record.ts";
 import { describeQemu } from "../../../../src/vm/qemu/qemu-description.ts";
 import { qemuDescriber } from "../../../../src/vm/qemu/qemu-driver.ts";
-import { missingForQemu } from "../../../e2e/qemu-here.ts";
+import { missingForQemu } from "../../../system/qemu-here.ts";
 
 const reason = missingForQemu();
 

@@ -1,0 +1,94 @@
+/**
+ * Format of the archive of a VM, which `vm backup` and `vm export` write:
+ *
+ *     {"blixard":"vm", …}     the head: a line of JSON
+ *     pieces                  1 MiB of a file each; compressed if that makes it smaller
+ *     table                   for each MiB of each file: SHA-256, offset of the piece, length of the piece
+ *     {"table", "sha256"}     the end: a line of JSON with the length of the table and the checksum of head and table
+ *
+ * A hash of zeros means that this MiB contains only zeros. A length of 0 means that the piece is in the base, which is
+ * an older archive of the same VM in the same directory.
+ */
+
+import { createHash } from "node:crypto";
+import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+
+export const pieceBytes = 1024 * 1024;
+export const hashBytes = 32;
+/** Size of an entry in the table. */
+export const entryBytes = hashBytes + 10;
+/** The highest bit of a length: the piece is compressed. */
+const compressedBit = 2 ** 31;
+
+export interface ArchiveHead {
+  readonly blixard: "vm";
+  readonly format: 1;
+  readonly id: string;
+  /** Wall clock when the disk was held, in milliseconds since the epoch. */
+  readonly takenMs: number;
+  /** UUID and specification of the VM. */
+  readonly uuid: string;
+  readonly spec: VmSpec;
+  /** Whether the file systems in the guest were frozen. */
+  readonly frozen: boolean;
+  readonly files: readonly ArchivedFile[];
+  /** The image of the VM, if the archive contains it. */
+  readonly image?: { readonly name: string; readonly digest: string; readonly manifest: ImageManifest };
+  readonly base?: { readonly file: string; readonly id: string };
+  /** The schedule that has written it, and the time of its run. */
+  readonly schedule?: { readonly id: string; readonly runMs: number };
+}
+
+/** `disk` is that of the VM; the other files are those of its image. */
+export interface ArchivedFile {
+  readonly part: "disk" | "image-kernel" | "image-initrd" | "image-disk" | "image-iso";
+  readonly bytes: number;
+}
+
+/** Where an archive contains the content of a MiB. */
+export interface Entry {
+  readonly sha256: Buffer;
+  readonly offset: number;
+  readonly length: number;
+  readonly isCompressed: boolean;
+}
+
+export function piecesOf({ bytes }: ArchivedFile): number {
+  return Math.ceil(bytes / pieceBytes);
+}
+
+/** Number of the first entry of each file in the table, and the number of all entries. */
+export function firstEntries(files: readonly ArchivedFile[]): readonly number[] {
+  const first = [0];
+  for (const file of files) first.push((first.at(-1) ?? 0) + piecesOf(file));
+  return first;
+}
+
+export function readEntry(table: Buffer, place: number): Entry {
+  const entry = table.subarray(place * entryBytes, (place + 1) * entryBytes);
+  const length = entry.readUInt32BE(hashBytes + 6);
+  return {
+    sha256: entry.subarray(0, hashBytes),
+    offset: entry.readUIntBE(hashBytes, 6),
+    length: length % compressedBit,
+    isCompressed: length >= compressedBit,
+  };
+}
+
+export function writeEntry(table: Buffer, place: number, { sha256, offset, length, isCompressed }: Entry): void {
+  const entry = table.subarray(place * entryBytes, (place + 1) * entryBytes);
+  entry.set(sha256);
+  entry.writeUIntBE(offset, hashBytes, 6);
+  entry.writeUInt32BE(length + (isCompressed ? compressedBit : 0), hashBytes + 6);
+}
+
+export function isHole(sha256: Buffer): boolean {
+  return sha256.every((byte) => byte === 0);
+}
+
+export function sha256Of(...parts: readonly Uint8Array[]): Buffer {
+  const hash = createHash("sha256");
+  for (const part of parts) hash.update(part);
+  return hash.digest();
+}

@@ -1,0 +1,37 @@
+/** Archives of VMs as answers. */
+
+import type { Answer } from "../cli/terminal/answer.ts";
+import { formatBytes } from "../cli/flags/size.ts";
+import type { VmBackup } from "./vm-backup.ts";
+
+/** A VM that could not be archived. */
+export interface FailedBackup {
+  readonly vm: string;
+  readonly code: string;
+  readonly message: string;
+}
+
+export function vmBackedUp(backup: VmBackup): Answer {
+  return { json: backup, notes: notesOf(backup), text: () => lineOf(backup) };
+}
+
+/** The answer of `vm backup --all`. */
+export function allBackedUp(backups: readonly VmBackup[], failed: readonly FailedBackup[]): Answer {
+  const failures = failed.map(({ vm, message }) => `VM ${vm} was not backed up: ${message}`);
+  return {
+    json: { backups, failed },
+    notes: [...backups.flatMap(notesOf), ...failures],
+    text: () => (backups.length === 0 ? null : backups.map(lineOf).join("\n")),
+  };
+}
+
+function notesOf({ vm, warning }: VmBackup): readonly string[] {
+  return warning === "" ? [] : [`VM ${vm}: ${warning}`];
+}
+
+function lineOf({ vm, file, diskBytes, bytes, frozen, base }: VmBackup): string {
+  const disk = diskBytes === 0 ? "no disk" : `disk of ${formatBytes(diskBytes)}`;
+  const state = frozen ? ", file systems frozen" : "";
+  const built = base === null ? "" : `, needs ${base}`;
+  return `${file}: VM ${vm}, ${disk}, ${formatBytes(bytes)} written${state}${built}`;
+}

@@ -1,0 +1,112 @@
+/**
+ * Writes the archive of a VM to a temporary file, reads and verifies it, and then renames it. So a file with the final
+ * name is always complete.
+ */
+
+import { promisify } from "node:util";
+import { deflateRaw } from "node:zlib";
+import {
+  type ArchivedFile,
+  type ArchiveHead,
+  type Entry,
+  entryBytes,
+  firstEntries,
+  readEntry,
+  sha256Of,
+  writeEntry,
+} from "./archive-format.ts";
+import type { Progress } from "../cli/terminal/progress.ts";
+import type { Draft, FileStore } from "./file-store.ts";
+import { VmArchive } from "./vm-archive.ts";
+
+const deflate = promisify(deflateRaw);
+
+export class ArchiveWriter {
+  readonly #file: Draft;
+  readonly #store: FileStore;
+  readonly #head: ArchiveHead;
+  readonly #headLine: Buffer;
+  readonly #table: Buffer;
+  /** Pieces of the image. The disk of the VM is a changed copy of the image, so equal pieces are stored once. */
+  readonly #shared = new Map<string, Entry>();
+  #position = 0;
+
+  private constructor(store: FileStore, file: Draft, head: ArchiveHead) {
+    this.#store = store;
+    this.#file = file;
+    this.#head = head;
+    this.#headLine = Buffer.from(`${JSON.stringify(head)}\n`);
+    this.#table = Buffer.alloc((firstEntries(head.files).at(-1) ?? 0) * entryBytes);
+  }
+
+  /** Creates a file that only the user can read. An existing file is replaced only if `replace` is set. */
+  static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
+    return new ArchiveWriter(store, await store.create(path, replace), head);
+  }
+
+  /** Number of bytes written. */
+  get bytes(): number {
+    return this.#position;
+  }
+
+  /** Adds a piece of a file. */
+  async add(part: ArchivedFile["part"], place: number, sha256: Buffer, content: Buffer): Promise<void> {
+    const known = this.#shared.get(sha256.toString("latin1"));
+    if (known !== undefined) return this.#setEntry(part, place, known);
+    const compressed = await deflate(content, { level: 1 });
+    const isCompressed = compressed.length < content.length;
+    const stored = isCompressed ? compressed : content;
+    const offset = await this.#append(stored);
+    const entry = { sha256: Buffer.from(sha256), offset, length: stored.length, isCompressed };
+    this.#setEntry(part, place, entry);
+    if (part === "image-disk") this.#shared.set(sha256.toString("latin1"), entry);
+  }
+
+  /** Records that a piece is in the base. */
+  keep(part: ArchivedFile["part"], place: number, sha256: Buffer): void {
+    this.#setEntry(part, place, { sha256, offset: 0, length: 0, isCompressed: false });
+  }
+
+  /** Returns the hash of the hashes of `count` pieces. */
+  sectionHash(part: ArchivedFile["part"], first: number, count: number): Buffer {
+    const start = this.#firstOf(part) + first;
+    const hashes = Array.from({ length: count }, (_, slot) => readEntry(this.#table, start + slot).sha256);
+    return sha256Of(...hashes);
+  }
+
+  /**
+   * Verifies the archive as it is stored, and gives it its final name. A schedule deletes older archives after that, so
+   * it also reads what this one needs of its bases.
+   */
+  async finish(progress: Progress): Promise<void> {
+    const sha256 = sha256Of(this.#headLine, this.#table).toString("hex");
+    const end = Buffer.from(`\n${JSON.stringify({ table: this.#table.length, sha256 })}\n`);
+    await this.#append(Buffer.concat([this.#table, end]));
+    await this.#file.publish(async (path) => {
+      const written = await VmArchive.open(path, this.#store);
+      await written.verify(this.#head.schedule !== undefined, progress).finally(() => written.close());
+    });
+  }
+
+  /** Deletes the file unless it is finished. */
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+
+  /** Returns the offset of the data. */
+  async #append(data: Buffer): Promise<number> {
+    if (this.#position === 0) await this.#file.append(this.#headLine);
+    const offset = this.#position || this.#headLine.length;
+    await this.#file.append(data);
+    this.#position = offset + data.length;
+    return offset;
+  }
+
+  #firstOf(part: ArchivedFile["part"]): number {
+    return firstEntries(this.#head.files)[this.#head.files.findIndex((file) => file.part === part)] ?? 0;
+  }
+
+  #setEntry(part: ArchivedFile["part"], place: number, entry: Entry): void {
+    writeEntry(this.#table, this.#firstOf(part) + place, entry);
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * A backup file: lines of JSON. The first is the head, the last the checksum (SHA-256) of all lines before it. The file
+ * gets its final name when it is complete.
+ */
+
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { UserError } from "../base/errors.ts";
+import type { BackupHead, BackupRow } from "../node/services/backup-head.ts";
+import type { BackupChunk } from "../transport/messages.generated.ts";
+import type { Answer } from "../cli/terminal/answer.ts";
+import { directoryStore, type Draft, type FileStore } from "./file-store.ts";
+
+interface Row {
+  readonly table: string;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** The content of a backup. */
+export interface Backup {
+  readonly head: BackupHead;
+  /** The rows of `meta`. */
+  readonly rows: readonly Row[];
+  /** The rows of each of the shards that the head names. */
+  readonly shards: readonly (readonly Row[])[];
+}
+
+/** Writes a file that only its owner can read. An existing file is replaced only if `replace` is set. */
+export async function writeBackup(path: string, chunks: AsyncIterable<BackupChunk>, replace: boolean): Promise<Answer> {
+  const file = await directoryStore().create(path, replace);
+  const { head, rows, bytes } = await writeBackupFile(file, chunks, {}, async () => {});
+  return backedUp(path, head, rows, bytes);
+}
+
+/** `more` is added to the head. */
+export async function writeBackupFile(
+  file: Draft,
+  chunks: AsyncIterable<BackupChunk>,
+  more: object,
+  verify: (path: string) => Promise<void>,
+): Promise<{ readonly head: BackupHead; readonly rows: number; readonly bytes: number }> {
+  try {
+    const hash = createHash("sha256");
+    let [bytes, rows, last] = [0, 0, false];
+    let head: BackupHead | null = null;
+    const line = async (text: string): Promise<void> => {
+      const data = Buffer.from(`${text}\n`);
+      hash.update(data);
+      bytes += data.length;
+      await file.append(data);
+    };
+    for await (const chunk of chunks) {
+      if (chunk.head.length > 0) {
+        head = JSON.parse(chunk.head.toString()) as BackupHead;
+        await line(JSON.stringify({ blixard: "backup", ...head, ...more }));
+        continue;
+      }
+      const page = chunk.rows.toString();
+      rows += (JSON.parse(page) as unknown[]).length;
+      if (!chunk.last) await line(page);
+      last = chunk.last;
+    }
+    if (head === null || !last)
+      throw new UserError("UNREACHABLE", "the backup ended before its last page", { next: "Try again." });
+    await file.append(Buffer.from(`${JSON.stringify({ rows, sha256: hash.digest("hex") })}\n`));
+    await file.publish(verify);
+    return { head, rows, bytes };
+  } finally {
+    await file.close();
+  }
+}
+
+function backedUp(path: string, head: BackupHead, rows: number, bytes: number): Answer {
+  const { clusterId, epoch, level = 1, group, index, term, shards } = head;
+  const more = shards === undefined ? "" : ` and of ${shards.length === 1 ? "1 shard" : `${shards.length} shards`}`;
+  const listed = shards?.map(({ group: id, ...applied }, at) => ({ group: `shard-${at + 1}`, id, ...applied }));
+  return {
+    json: { file: path, clusterId, epoch, level, group, index, term, rows, bytes, ...(listed && { shards: listed }) },
+    notes: ["the backup contains no disks of VMs; write them with `blixard vm backup --all DIRECTORY`"],
+    text: () => `${path}: ${rows} rows of group ${group} at index ${index}${more}, level ${level}, ${bytes} bytes`,
+  };
+}
+
+/** Reads and verifies a whole backup. `UserError BACKUP_DAMAGED` says what is wrong. */
+export async function readBackup(path: string, store?: FileStore): Promise<Backup> {
+  const damaged = (what: string): UserError => {
+    return new UserError("BACKUP_DAMAGED", `${path} cannot be restored: ${what}`, {
+      next: "Nothing was changed. Use another backup.",
+    });
+  };
+  // A path of a user may be a pipe, which has no size.
+  const file = await store?.open(path);
+  const data = await (file?.read(0, file.bytes).finally(() => file.close()) ?? readFile(path));
+  const body = data.subarray(0, data.lastIndexOf(10, data.length - 2) + 1);
+  const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
+  if (body.length === 0 || typeof end?.sha256 !== "string") throw damaged("its end is missing");
+  if (createHash("sha256").update(body).digest("hex") !== end.sha256) throw damaged("its checksum is wrong");
+  const lines = linesOf(body);
+  const head = parsed(lines.next().value ?? "") as (BackupHead & { blixard?: unknown }) | undefined;
+  if (head?.blixard !== "backup") throw damaged("it is not a backup");
+  if (![1, 2, 3].includes(head.format))
+    throw damaged(`it has format ${String(head.format)}, which this version does not support`);
+  if ((head.format === 3) !== Array.isArray(head.shards)) throw damaged("its head does not say which shards it has");
+  const groups: [Row[], ...Row[][]] = [[], ...(head.shards ?? []).map(() => [])];
+  for (const line of lines)
+    for (const [table, key, value, shard = 0] of parsed(line) as BackupRow[])
+      groups[shard]?.push({ table, key, value });
+  const count = groups.reduce((sum, { length }) => sum + length, 0);
+  if (count !== end.rows) throw damaged(`it has ${count} rows, not ${String(end.rows)}`);
+  const [rows, ...shards] = groups;
+  const lacking = shards.findIndex((some) => !some.some(({ table }) => table === "share"));
+  if (lacking !== -1) throw damaged(`it lacks the rows of shard-${lacking + 1}`);
+  return { head, rows, shards };
+}
+
+/** All lines together may be longer than a string can be. */
+function* linesOf(body: Buffer): Generator<string, undefined> {
+  for (let start = 0, end = body.indexOf(10); end !== -1; start = end + 1, end = body.indexOf(10, start))
+    yield body.toString("utf8", start, end);
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,97 @@
+/** `backup test`: restores a VM beside its original, waits until it is up, and deletes it. */
+
+import { randomInt, randomUUID } from "node:crypto";
+import { UserError } from "../base/errors.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { userErrorOf } from "../cli/session/failure.ts";
+import type { FoundBackup } from "./backup-search.ts";
+import { VmArchive } from "./vm-archive.ts";
+import { restoreVm } from "./vm-restore.ts";
+import { startWaitMs, waitForVm } from "../cli/work/vm-wait.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+
+export interface TestedBackup {
+  readonly vm: string;
+  readonly file: string;
+  readonly takenMs: number;
+  /** Name of the VM that was created and deleted. */
+  readonly copy: string;
+  readonly upAfterMs: number;
+}
+
+/** The settings that a guest needs to boot. All others could reach the original, or take something away from it. */
+const keptFields = [
+  ...(["driver", "cpus", "cpu", "memoryMib", "diskMib", "disks", "image", "imageDigest"] as const),
+  ...(["boot", "bootDeadlineMs", "cloudInit"] as const),
+];
+
+/** Schedules for all VMs leave out those with this label. */
+export function isolatedSpec(spec: VmSpec): VmSpec {
+  const kept = Object.fromEntries(keptFields.flatMap((field) => (field in spec ? [[field, spec[field]]] : [])));
+  return {
+    ...kept,
+    name: spec.name,
+    labels: ["backup-test=yes"],
+    ...(spec.driver === "qemu" && { offline: true }),
+  } as never;
+}
+
+/** Prefers the VMs that exist, because the backups of deleted ones stay in the target. */
+export async function randomVm(daemon: DaemonSession, files: readonly FoundBackup[]): Promise<string> {
+  const saved = new Set(files.map(({ vm }) => vm).filter((vm) => vm !== ""));
+  const present = (await listWorkloads(daemon, "vm", true)).vms.map(({ name }) => name).filter((vm) => saved.has(vm));
+  const names = present.length > 0 ? present : [...saved];
+  if (names.length > 0) return names[randomInt(names.length)] as string;
+  throw new UserError("NOT_FOUND", "there is no backup of a VM", { next: "See `blixard backup list`." });
+}
+
+export interface TestSessions {
+  readonly daemon: DaemonSession;
+  /** Returns the daemon for a wait of this length. */
+  readonly waiting: (defaultMs: number) => DaemonSession;
+  /** Has its own time limit, so that the copy is deleted also after a timeout. */
+  readonly cleaning: DaemonSession;
+}
+
+export async function testBackup(
+  { daemon, waiting, cleaning }: TestSessions,
+  found: FoundBackup,
+): Promise<TestedBackup> {
+  const { vm, file, takenMs, store } = found;
+  const copy = `backup-test-${randomUUID().slice(0, 8)}`;
+  const archive = await VmArchive.open(file, store);
+  const interrupted = (signal: NodeJS.Signals): void =>
+    void deleteCopy(cleaning, copy).finally(() => process.kill(process.pid, signal));
+  process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
+  try {
+    const options = { name: copy, node: "", start: true, publish: false, address: false, adapt: isolatedSpec };
+    const created = await restoreVm(daemon, archive, options);
+    const startMs = performance.now();
+    await waitForVm(waiting(startWaitMs(archive.head.spec.bootDeadlineMs)), copy, "running", created);
+    return { vm, file, takenMs, copy, upAfterMs: Math.round(performance.now() - startMs) };
+  } catch (thrown) {
+    const error = userErrorOf(thrown);
+    if (error === null) throw thrown;
+    throw new UserError(error.code, `the test of ${file} has failed: ${error.message}`, {
+      next: `To examine it, restore VM ${vm} under another name with \`blixard vm restore\`.`,
+    });
+  } finally {
+    await deleteCopy(cleaning, copy).finally(() => archive.close());
+    process.off("SIGINT", interrupted).off("SIGTERM", interrupted);
+  }
+}
+
+async function deleteCopy(daemon: DaemonSession, name: string): Promise<void> {
+  try {
+    const deleted = await daemon.write((asked, request, options) => asked.vm.delete({ request, name }, options));
+    await waitForVm(daemon, name, "gone", deleted);
+  } catch (thrown) {
+    const error = userErrorOf(thrown);
+    if (error === null) throw thrown;
+    if (error.code === "NOT_FOUND") return;
+    throw new UserError(error.code, `VM ${name} of the test may still exist: ${error.message}`, {
+      next: `See \`blixard vm status ${name}\`.`,
+    });
+  }
+}

@@ -1,0 +1,27 @@
+/** `backup run --wait`. */
+
+import { setTimeout as delay } from "node:timers/promises";
+import type { BackupView, ListBackupsResponse } from "../transport/messages.generated.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { Progress } from "../cli/terminal/progress.ts";
+import { listBackups, noSchedule } from "./backup-search.ts";
+
+const pauseMs = 300;
+
+/** Waits neither for a worker that does not answer, nor for further attempts after a failure. */
+export async function waitForRun(daemon: DaemonSession, name: string): Promise<ListBackupsResponse> {
+  const progress = new Progress();
+  const isOpen = ({ state, isBlocked }: BackupView): boolean =>
+    state === "running" || (state === "waiting" && !isBlocked);
+  for (; ; await delay(pauseMs)) {
+    const listed = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
+    const { schedules, backups } = listed;
+    if (schedules.every((schedule) => schedule.name !== name)) throw noSchedule(name);
+    const open = backups.filter(isOpen).length;
+    if (open > 0) progress.show(`schedule ${name}`, `${backups.length - open} of ${backups.length} have ended`);
+    else {
+      progress.end();
+      return listed;
+    }
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * The folder of a schedule in its target. The names of its files say all that a search needs:
+ *
+ *     db.2026-03-02T01-00-00Z.6f1c09ab.e2d4a7c0.vmbackup      VM, time, start of the uuid of the VM, random
+ *     cluster.2026-03-02T01-00-00Z.00000000.51b3f8d2.backup   the state of the cluster
+ *
+ * The random part keeps a worker that has lost its turn from replacing the file of its successor.
+ */
+
+import { randomUUID } from "node:crypto";
+import type { S3Access } from "../machine/model/schedule-record.ts";
+import { directoryStore, type FileStore } from "./file-store.ts";
+
+export interface FileName {
+  /** "" for the state of the cluster. */
+  readonly vm: string;
+  /** In whole seconds. */
+  readonly takenMs: number;
+  /** See `tagOf`. */
+  readonly tag: string;
+}
+
+const nameForm = /^([a-z0-9-]+)\.(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z\.([\da-f]{8})\.[\da-f]{8}\.(vm)?backup$/;
+
+/** `uuid` is "" for the state of the cluster. */
+export function tagOf(uuid: string): string {
+  return uuid.slice(0, 8).padEnd(8, "0");
+}
+
+/** `2026-03-02T07-30-00Z` */
+export function stampOf(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/\.\d+/, "").replaceAll(":", "-");
+}
+
+export function newFileName({ vm, takenMs, tag }: FileName): string {
+  return [vm || "cluster", stampOf(takenMs), tag, randomUUID().slice(0, 8), vm ? "vmbackup" : "backup"].join(".");
+}
+
+/** Returns null for a name that no schedule gives. */
+export function parseFileName(name: string): FileName | null {
+  const [, vm = "", hour, minute, second, tag = "", ofVm] = nameForm.exec(name) ?? [];
+  const takenMs = Date.parse(`${hour}:${minute}:${second}Z`);
+  return tag === "" || Number.isNaN(takenMs) ? null : { vm: ofVm === undefined ? "" : vm, takenMs, tag };
+}
+
+/** Without `s3` the path is a directory. Only commands that use S3 load its client. */
+export async function storeFor(path: string, s3?: S3Access, beforeChange?: () => Promise<void>): Promise<FileStore> {
+  if (s3 === undefined) return directoryStore(beforeChange);
+  return new (await import("./s3-store.ts")).S3Store(path, s3, beforeChange);
+}

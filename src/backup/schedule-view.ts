@@ -1,0 +1,159 @@
+/** Schedules and their backups as answers. */
+
+import { TimeZone } from "../schedule/time-zone.ts";
+import type {
+  BackupView,
+  ListBackupsResponse,
+  ScheduleResponse,
+  ScheduleView,
+} from "../transport/messages.generated.ts";
+import { formatBackupTime, formatDayTimes, formatKeep } from "../cli/flags/backup-flags.ts";
+import { formatDuration } from "../cli/flags/duration.ts";
+import { formatBytes } from "../cli/flags/size.ts";
+import type { Answer } from "../cli/terminal/answer.ts";
+import type { Paint } from "../cli/terminal/paint.ts";
+import type { FoundBackup } from "./backup-search.ts";
+import type { TestedBackup } from "./backup-test.ts";
+import { freshnessJson, freshnessNotes } from "../cli/views/freshness.ts";
+import { type Cell, renderTable } from "../cli/views/table.ts";
+
+const mostWarnings = 10;
+const zones = new Map<string, TimeZone>();
+
+function timeIn(zone: string, timeMs: number): string {
+  const known = zones.get(zone) ?? new TimeZone(zone);
+  zones.set(zone, known);
+  return formatBackupTime(timeMs, known);
+}
+
+function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
+  return {
+    ...{ name, vms: all ? "all" : vms, cluster, at: formatDayTimes(minutes), zone, to, local },
+    ...{ endpoint: rest.endpoint || null, region: rest.region || null },
+    ...{ keep: formatKeep(keep ?? {}), nextRunMs: rest.nextRunMs },
+  };
+}
+
+function backupJson({ schedule, vm, state, runMs, worker, problem, why, file, takenMs, bytes }: BackupView) {
+  return {
+    ...{ schedule, vm: vm || null, state, runMs, worker: worker || null, problem: problem || null, why: why || null },
+    lastGood: file === "" ? null : { file, takenMs, bytes },
+  };
+}
+
+export function scheduled(name: string, { index, changed, schedule }: ScheduleResponse): Answer {
+  const next = schedule === null ? "" : `; next run ${timeIn(schedule.zone, schedule.nextRunMs)} in ${schedule.zone}`;
+  return {
+    json: { name, ...(schedule && scheduleJson(schedule)), index, changed },
+    text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}`,
+    notes: changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : [],
+  };
+}
+
+export function backupList({ schedules, backups, freshness }: ListBackupsResponse): Answer {
+  const none = schedules.length === 0 ? ["there is no schedule; see `blixard backup schedule --help`"] : [];
+  return {
+    json: {
+      schedules: schedules.map(scheduleJson),
+      backups: backups.map(backupJson),
+      freshness: freshnessJson(freshness),
+    },
+    notes: [...freshnessNotes(freshness), ...none, ...backups.flatMap(problemLine)],
+    text: (paint) =>
+      [scheduleTable(schedules, paint), ...(backups.length === 0 ? [] : [backupTable(backups, schedules, paint)])].join(
+        "\n\n",
+      ),
+  };
+}
+
+/** The answer of `backup run --wait`. */
+export function runEnded({ schedules, backups }: ListBackupsResponse): Answer {
+  return {
+    json: { backups: backups.map(backupJson) },
+    notes: backups.flatMap(problemLine),
+    text: (paint) => backupTable(backups, schedules, paint),
+  };
+}
+
+function scheduleTable(schedules: readonly ScheduleView[], paint: Paint): string {
+  return renderTable<ScheduleView>(
+    [
+      { heading: "SCHEDULE", cell: ({ name }) => name },
+      {
+        heading: "OF",
+        cell: (it) => [...(it.all ? ["all VMs"] : it.vms), ...(it.cluster ? ["(cluster)"] : [])].join(", "),
+      },
+      { heading: "AT", cell: ({ minutes, zone }) => `${formatDayTimes(minutes)} ${zone}` },
+      { heading: "TO", cell: ({ to }) => to },
+      { heading: "KEEP", cell: ({ keep }) => formatKeep(keep ?? {}) },
+      { heading: "NEXT", cell: ({ zone, nextRunMs }) => timeIn(zone, nextRunMs) },
+    ],
+    schedules,
+    paint,
+  );
+}
+
+function backupTable(backups: readonly BackupView[], schedules: readonly ScheduleView[], paint: Paint): string {
+  const zoneOf = (schedule: string): string => schedules.find(({ name }) => name === schedule)?.zone ?? "UTC";
+  return renderTable<BackupView>(
+    [
+      { heading: "SCHEDULE", cell: ({ schedule }) => schedule },
+      { heading: "VM", cell: ({ vm }) => vm || "(cluster)" },
+      { heading: "STATE", cell: stateCell },
+      { heading: "LAST GOOD", cell: (it) => (it.file === "" ? null : timeIn(zoneOf(it.schedule), it.takenMs)) },
+      { heading: "SIZE", cell: ({ file, bytes }) => (file === "" ? null : formatBytes(bytes)), right: true },
+    ],
+    backups.toSorted((one, other) => one.schedule.localeCompare(other.schedule) || one.vm.localeCompare(other.vm)),
+    paint,
+  );
+}
+
+function stateCell({ state, worker, problem }: BackupView): Cell {
+  if (state === "running") return `running on ${worker}`;
+  return problem !== "" ? { text: problem, tone: "bad" } : state === "done" ? { text: "good", tone: "good" } : state;
+}
+
+function problemLine({ schedule, vm, problem, why }: BackupView): readonly string[] {
+  const what = `the backup of ${vm === "" ? "the state of the cluster" : `VM ${vm}`} by schedule ${schedule}`;
+  return problem === "" ? [] : [`${what} ${problem === "failed" ? "has failed" : "is missing"}: ${why}`];
+}
+
+/** The lines of `cluster health`. */
+export function backupWarnings(backups: readonly BackupView[]): readonly string[] {
+  const lines = backups.flatMap(problemLine);
+  if (lines.length <= mostWarnings) return lines;
+  return [...lines.slice(0, mostWarnings), "further backups have failed or are missing; see `blixard backup list`"];
+}
+
+export function fileList(found: readonly FoundBackup[]): Answer {
+  const files = found.toSorted((one, other) => one.vm.localeCompare(other.vm) || one.takenMs - other.takenMs);
+  return {
+    json: { files: files.map(({ vm, takenMs, bytes, file }) => ({ vm: vm || null, takenMs, bytes, file })) },
+    notes: files.length === 0 ? ["there is no file of a schedule"] : [],
+    text: (paint) =>
+      renderTable<FoundBackup>(
+        [
+          { heading: "VM", cell: ({ vm }) => vm || "(cluster)" },
+          { heading: "TAKEN", cell: ({ zone, takenMs }) => timeIn(zone, takenMs) },
+          { heading: "SIZE", cell: ({ bytes }) => formatBytes(bytes), right: true },
+          { heading: "FILE", cell: ({ file }) => file },
+        ],
+        files,
+        paint,
+      ),
+  };
+}
+
+/** Says which backup a time has chosen. */
+export function chosenLine({ file, zone, takenMs }: FoundBackup): string {
+  return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
+}
+
+export function backupTested(tested: TestedBackup): Answer {
+  const { vm, copy, upAfterMs } = tested;
+  return {
+    json: tested,
+    text: () =>
+      `the backup of VM ${vm} works: its copy ${copy} was up after ${formatDuration(upAfterMs)}, and is deleted`,
+  };
+}

@@ -1,0 +1,202 @@
+/**
+ * Writes one backup of a schedule on a worker, and then deletes those that have expired.
+ *
+ * The worker may lose its turn at any moment, also between a check and a write. That does no harm: no file is ever
+ * replaced, and it deletes only files that it has listed before it confirmed its turn. A later turn builds on the
+ * newest file or on none, and these files are neither the newest nor needed by it.
+ */
+
+import { once } from "node:events";
+import { basename } from "node:path";
+import { createInterface } from "node:readline";
+import type { BackupJob, BackupOutcome } from "../schedule/job.ts";
+import { expiredFiles, type KnownFile } from "../schedule/retention.ts";
+import { TimeZone } from "../schedule/time-zone.ts";
+import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
+import type { BackupFile } from "../machine/model/schedule-record.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { systemErrorOf } from "../cli/session/failure.ts";
+import { Progress } from "../cli/terminal/progress.ts";
+import type { ArchiveHead } from "./archive-format.ts";
+import { readBackup, writeBackupFile } from "./backup-file.ts";
+import { type FileStore, firstLine, isMissing } from "./file-store.ts";
+import { newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
+import { prepareFolder } from "./share-check.ts";
+import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
+import { writeArchive } from "./vm-backup.ts";
+
+/** A longer chain would keep `--keep` from deleting its files. */
+const longestChain = 7;
+/** An election must not waste a backup that has taken hours. */
+const confirmMs = 60_000;
+
+interface FoundFile extends KnownFile {
+  readonly bytes: number;
+  readonly runMs: number;
+}
+
+/** The daemon holds the other end of stdin, which is closed however it ends. It takes progress as a sign of life. */
+export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutcome> {
+  const exit = (): never => process.exit(exitStatus.failed);
+  const input = createInterface(process.stdin).once("close", exit);
+  const [line] = (await once(input, "line")) as [string];
+  try {
+    return await runJob(daemon, JSON.parse(line) as BackupJob, new Progress());
+  } catch (thrown) {
+    const error = systemErrorOf(thrown) ?? thrown;
+    return { failure: withAdvice(error) };
+  } finally {
+    input.off("close", exit);
+    process.stdin.destroy();
+  }
+}
+
+export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Progress): Promise<BackupOutcome> {
+  const { to, s3 } = job.settings;
+  const confirm = (): Promise<void> => confirmTurn(daemon, job);
+  await confirm();
+  if (s3 === undefined) await prepareFolder(job);
+  const turn = new Turn({ daemon, job, progress, confirm, store: await storeFor(to, s3, confirm) });
+  const outcome = await turn.backUp();
+  try {
+    await turn.deleteExpired(basename(outcome.good.file));
+    return outcome;
+  } catch (error) {
+    const why = withAdvice(systemErrorOf(error) ?? error);
+    return { ...outcome, failure: `the backup was written, but older ones were not deleted: ${why}` };
+  }
+}
+
+async function confirmTurn(daemon: DaemonSession, { key, turn }: BackupJob): Promise<void> {
+  const { backups } = await daemon.read(
+    (asked, options) => asked.cluster.listBackups({ read: { consistent: true }, prefix: key }, options),
+    confirmMs,
+  );
+  if (backups.some((backup) => backup.key === key && backup.turn === turn)) return;
+  throw new UserError("CONFLICT", "this worker has lost its turn for the backup");
+}
+
+interface TurnParts {
+  readonly daemon: DaemonSession;
+  readonly job: BackupJob;
+  readonly progress: Progress;
+  readonly store: FileStore;
+  readonly confirm: () => Promise<void>;
+}
+
+type Written = BackupOutcome & { readonly good: BackupFile };
+
+class Turn {
+  readonly #parts: TurnParts;
+  readonly #folder: string;
+  readonly #tag: string;
+
+  constructor(parts: TurnParts) {
+    const { settings, schedule, vm } = parts.job;
+    this.#parts = parts;
+    this.#folder = `${settings.to}/${schedule}`;
+    this.#tag = tagOf(vm?.uuid ?? "");
+  }
+
+  async backUp(): Promise<Written> {
+    const { job, store, confirm } = this.#parts;
+    const own = (await this.#files()).filter(({ isOwn }) => isOwn).sort((one, other) => other.takenMs - one.takenMs);
+    const remnants = (await store.remnants(this.#folder)).filter(({ name }) => this.#isOfSubject(name));
+    await confirm();
+    for (const remnant of remnants) await remnant.remove();
+    // An earlier turn may have ended between its file and its report.
+    for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs)) {
+      const file = this.#pathOf(name);
+      if ((await this.#verify(file).catch(ignoreDamage)) !== null) return { good: { file, takenMs, bytes } };
+    }
+    if (job.vm === null) return this.#writeState();
+    const [latest] = own;
+    const written = await this.#writeVm(job.vm, latest?.name).catch(latest === undefined ? undefined : ignoreDamage);
+    if (written !== null) return written;
+    const note = `it is a full backup, because ${latest?.name} or a file on which that builds is damaged`;
+    return { ...(await this.#writeVm(job.vm)), note };
+  }
+
+  async deleteExpired(good: string): Promise<void> {
+    const { job, store, confirm, progress } = this.#parts;
+    const { keep, zone } = job.settings;
+    for (const name of expiredFiles(await this.#files(), good, keep, new TimeZone(zone))) {
+      progress.show("deleting", name);
+      await confirm();
+      await store.remove(this.#pathOf(name));
+    }
+  }
+
+  async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {
+    const { daemon, job, store, progress } = this.#parts;
+    const backup = await writeArchive(daemon, vm, progress, async (held, takenMs) => {
+      if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
+      return {
+        ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs } },
+        path: this.#pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
+        base: latest === undefined ? null : await this.#openBase(latest),
+      };
+    });
+    const { file, takenMs, bytes, warning } = backup;
+    return { good: { file, takenMs, bytes }, ...(warning !== "" && { note: warning }) };
+  }
+
+  async #openBase(name: string): Promise<VmArchive | null> {
+    const base = await VmArchive.open(this.#pathOf(name), this.#parts.store);
+    if (base.length < longestChain) return base;
+    await base.close();
+    return null;
+  }
+
+  async #writeState(): Promise<Written> {
+    const { daemon, job, store } = this.#parts;
+    const takenMs = Date.now();
+    const file = this.#pathOf(newFileName({ vm: "", takenMs, tag: this.#tag }));
+    const chunks = daemon.stream((asked, options) => asked.cluster.backup({ read: { consistent: true } }, options));
+    const more = { takenMs, schedule: { id: job.scheduleId, runMs: job.runMs } };
+    const { bytes } = await writeBackupFile(await store.create(file, false), chunks, more, (at) => this.#verify(at));
+    return { good: { file, takenMs, bytes } };
+  }
+
+  async #verify(path: string): Promise<void> {
+    const { job, store, progress } = this.#parts;
+    if (job.vm === null) return void (await readBackup(path, store));
+    const archive = await VmArchive.open(path, store);
+    await archive.verify(true, progress).finally(() => archive.close());
+  }
+
+  /** Returns the files of this VM, and those of `vm backup`, which may build on them. */
+  async #files(): Promise<readonly FoundFile[]> {
+    const { job, store, progress } = this.#parts;
+    const files: FoundFile[] = [];
+    for (const { name, bytes, isFolder } of await store.list(this.#folder)) {
+      const isOfSubject = this.#isOfSubject(name);
+      if (isFolder || !(isOfSubject || (name.endsWith(archiveEnding) && parseFileName(name) === null))) continue;
+      progress.show("reading", name);
+      const { takenMs = 0, base, schedule, uuid } = await this.#headOf(name);
+      const isOwn = isOfSubject && schedule?.id === job.scheduleId && uuid === job.vm?.uuid;
+      files.push({ name, bytes, takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0 });
+    }
+    return files;
+  }
+
+  /** Returns nothing of a file that is gone or has no head. */
+  async #headOf(name: string): Promise<Partial<ArchiveHead>> {
+    try {
+      const file = await this.#parts.store.open(this.#pathOf(name));
+      return JSON.parse((await firstLine(file).finally(() => file.close())).toString()) ?? {};
+    } catch (error) {
+      if (error instanceof SyntaxError || isMissing(error)) return {};
+      throw error;
+    }
+  }
+
+  #isOfSubject(name: string): boolean {
+    const parsed = parseFileName(name);
+    return parsed?.tag === this.#tag && (parsed.vm === "") === (this.#parts.job.vm === null);
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#folder}/${name}`;
+  }
+}

@@ -1,0 +1,39 @@
+/** Keeps backups off the disk of the worker when their share is not mounted. */
+
+import { mkdir, stat } from "node:fs/promises";
+import type { BackupJob } from "../schedule/job.ts";
+import { UserError } from "../base/errors.ts";
+import { syncDirectory } from "../system/own-directory.ts";
+import { isMissing } from "./file-store.ts";
+
+type Target = Pick<BackupJob, "schedule" | "isUsed" | "dataDir"> & {
+  readonly settings: Pick<BackupJob["settings"], "to" | "local">;
+};
+
+/**
+ * An empty mount point is usually on the root file system. If it is on another local one, the missing folder shows it:
+ * only the first backup of a schedule creates that.
+ */
+export async function prepareFolder({ schedule, settings: { to, local }, isUsed, dataDir }: Target): Promise<void> {
+  const folder = `${to}/${schedule}`;
+  const target = await stat(to).catch(nullIfMissing);
+  if (target?.isDirectory() !== true)
+    throw new UserError("NOT_FOUND", `this worker has no directory ${to}`, { next: "Mount the share there." });
+  const ownDevices = await Promise.all(["/", dataDir].map(async (path) => (await stat(path)).dev));
+  if (!local && ownDevices.includes(target.dev))
+    throw new UserError("WRONG_STATE", `${to} is on a disk of this worker, so its share is not mounted`, {
+      next: "Mount it, or give --local to `blixard backup schedule`.",
+    });
+  if ((await stat(folder).catch(nullIfMissing)) !== null) return;
+  if (isUsed)
+    throw new UserError("WRONG_STATE", `${folder} with the earlier backups is missing on this worker`, {
+      next: "Mount the share. If the target is new or empty on purpose, create this folder.",
+    });
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await syncDirectory(to);
+}
+
+function nullIfMissing(error: unknown): null {
+  if (isMissing(error)) return null;
+  throw error;
+}

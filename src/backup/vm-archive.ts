@@ -1,0 +1,238 @@
+/** Reads archives of VMs. Everything that it returns has been verified. */
+
+import { readdir } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { inflateRaw } from "node:zlib";
+import { UserError } from "../base/errors.ts";
+import { userErrorOf } from "../cli/session/failure.ts";
+import { type Progress, shareDone } from "../cli/terminal/progress.ts";
+import {
+  type ArchivedFile,
+  type ArchiveHead,
+  type Entry,
+  entryBytes,
+  firstEntries,
+  hashBytes,
+  isHole,
+  pieceBytes,
+  piecesOf,
+  readEntry,
+  sha256Of,
+} from "./archive-format.ts";
+import { beside, directoryStore, type FileStore, firstLine, isMissing, type StoredFile } from "./file-store.ts";
+
+const inflate = promisify(inflateRaw);
+const endLimitBytes = 256;
+/** Maximum number of archives that build on one another. */
+const longestChain = 1_000;
+
+/** Suffix of the file names that `vm backup` chooses in a directory. */
+export const archiveEnding = ".vmbackup";
+
+export class VmArchive {
+  readonly path: string;
+  readonly head: ArchiveHead;
+  readonly #file: StoredFile;
+  readonly #table: Buffer;
+  readonly #base: VmArchive | null;
+
+  private constructor(path: string, file: StoredFile, head: ArchiveHead, table: Buffer, base: VmArchive | null) {
+    this.path = path;
+    this.#file = file;
+    this.head = head;
+    this.#table = table;
+    this.#base = base;
+  }
+
+  /** Opens an archive with all archives on which it builds. Throws `BACKUP_DAMAGED` if one is damaged or missing. */
+  static async open(path: string, store = directoryStore(), chain = 1): Promise<VmArchive> {
+    const file = await store.open(path);
+    try {
+      const { head, bytes: headLine } = await readHead(file, path);
+      const table = await readTable(file, path, head, headLine);
+      return new VmArchive(path, file, head, table, await openBase(path, head, store, chain));
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#file.close();
+    await this.#base?.close();
+  }
+
+  /** Number of archives that are needed to restore this one. */
+  get length(): number {
+    return 1 + (this.#base?.length ?? 0);
+  }
+
+  fileOf(part: ArchivedFile["part"]): ArchivedFile | undefined {
+    return this.head.files.find((file) => file.part === part);
+  }
+
+  /** Returns the hashes of `count` pieces of a file, with zeros behind its end. */
+  hashesOf(part: ArchivedFile["part"], first: number, count: number): Buffer {
+    const hashes = Buffer.alloc(count * hashBytes);
+    for (let slot = 0; slot < count; slot += 1)
+      this.#entryOf(part, first + slot)?.sha256.copy(hashes, slot * hashBytes);
+    return hashes;
+  }
+
+  /** Returns a piece of a file; null if it contains only zeros. */
+  async read(part: ArchivedFile["part"], place: number): Promise<Buffer | null> {
+    const entry = this.#entryOf(part, place);
+    if (entry === null) throw damaged(this.path, `it has no MiB ${place} of the ${part}`);
+    return isHole(entry.sha256) ? null : this.#content(part, place, entry.sha256);
+  }
+
+  /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
+  async verify(withBases: boolean, progress: Progress): Promise<void> {
+    for (const file of this.head.files)
+      for (let place = 0; place < piecesOf(file); place += 1) {
+        progress.show(`verifying the ${file.part}`, shareDone(place * pieceBytes, file.bytes));
+        if (withBases || (this.#entryOf(file.part, place)?.length ?? 0) > 0) await this.read(file.part, place);
+      }
+  }
+
+  #entryOf(part: ArchivedFile["part"], place: number): Entry | null {
+    const at = this.head.files.findIndex((file) => file.part === part);
+    const file = this.head.files[at];
+    if (file === undefined || place >= piecesOf(file)) return null;
+    return readEntry(this.#table, (firstEntries(this.head.files)[at] ?? 0) + place);
+  }
+
+  async #content(part: ArchivedFile["part"], place: number, sha256: Buffer): Promise<Buffer> {
+    const entry = this.#entryOf(part, place);
+    const wrong = damaged(this.path, `its content is wrong at MiB ${place} of the ${part}`);
+    if (entry === null || !entry.sha256.equals(sha256)) throw wrong;
+    if (entry.length === 0) {
+      if (this.#base === null) throw wrong;
+      return this.#base.#content(part, place, sha256);
+    }
+    const stored = await this.#file.read(entry.offset, entry.length);
+    const content = entry.isCompressed
+      ? await inflate(stored, { maxOutputLength: pieceBytes }).catch(() => Buffer.alloc(0))
+      : stored;
+    if (sha256Of(content).equals(sha256)) return content;
+    throw wrong;
+  }
+}
+
+/**
+ * Returns the latest readable archive of the VM `uuid` in the directory of `file`; null if there is none. `file` itself
+ * does not count, because it may be about to be replaced.
+ */
+export async function latestArchive(file: string, uuid: string): Promise<VmArchive | null> {
+  const found = (await archivesBeside(file)).filter(({ head }) => head.uuid === uuid);
+  for (const { path } of found.sort((one, other) => other.head.takenMs - one.head.takenMs)) {
+    const archive = await VmArchive.open(path).catch(ignoreDamage);
+    if (archive !== null) return archive;
+  }
+  return null;
+}
+
+/** Throws if another archive builds on the one at `file`, which would be lost with it. */
+export async function refuseNeeded(file: string): Promise<void> {
+  const needing = (await archivesBeside(file)).find(({ head }) => head.base?.file === basename(file));
+  if (needing === undefined) return;
+  throw new UserError("CONFLICT", `${needing.path} builds on ${file}, so that file cannot be replaced`, {
+    next: "Name another file.",
+  });
+}
+
+interface FoundArchive {
+  readonly path: string;
+  readonly head: ArchiveHead;
+}
+
+/** Returns the archives that `vm backup` has written to the directory of `file`, without `file`. */
+async function archivesBeside(file: string): Promise<readonly FoundArchive[]> {
+  const found: FoundArchive[] = [];
+  for (const name of await readdir(dirname(file))) {
+    if (!name.endsWith(archiveEnding) || name === basename(file)) continue;
+    const path = join(dirname(file), name);
+    const head = await headAt(path);
+    if (head !== null) found.push({ path, head });
+  }
+  return found;
+}
+
+async function headAt(path: string): Promise<ArchiveHead | null> {
+  const file = await directoryStore().open(path);
+  try {
+    return (await readHead(file, path)).head;
+  } catch (error) {
+    return ignoreDamage(error);
+  } finally {
+    await file.close();
+  }
+}
+
+export function ignoreDamage(error: unknown): null {
+  if (userErrorOf(error)?.code === "BACKUP_DAMAGED") return null;
+  throw error;
+}
+
+async function openBase(
+  path: string,
+  { base }: ArchiveHead,
+  store: FileStore,
+  chain: number,
+): Promise<VmArchive | null> {
+  if (base === undefined) return null;
+  const at = beside(path, basename(base.file));
+  if (chain >= longestChain) throw damaged(path, `it builds on more than ${longestChain} others`);
+  const opened = await VmArchive.open(at, store, chain + 1).catch((error: unknown) => {
+    throw isMissing(error) ? damaged(path, `it builds on ${at}, which is missing`) : error;
+  });
+  if (opened.head.id === base.id) return opened;
+  await opened.close();
+  throw damaged(path, `it builds on another archive than the one that is at ${at}`);
+}
+
+async function readHead(
+  file: StoredFile,
+  path: string,
+): Promise<{ readonly head: ArchiveHead; readonly bytes: Buffer }> {
+  const bytes = await firstLine(file);
+  const head = parsed(bytes) as ArchiveHead | undefined;
+  if ((head?.blixard as string | undefined) === "backup")
+    throw new UserError("INVALID_ARGUMENT", `${path} is a backup of the state of a cluster, not of a VM`, {
+      next: "See `blixard cluster restore`.",
+    });
+  if (head?.blixard !== "vm") throw damaged(path, "it is not an archive of a VM");
+  if (head.format !== 1)
+    throw damaged(path, `it has format ${String(head.format)}, which this version does not support`);
+  return { head, bytes };
+}
+
+/** Reads the table, and verifies it together with the head. A file that was cut off has no end. */
+async function readTable(file: StoredFile, path: string, head: ArchiveHead, headLine: Buffer): Promise<Buffer> {
+  const size = file.bytes;
+  const tail = await file.read(Math.max(0, size - endLimitBytes), endLimitBytes);
+  const line = tail.subarray(tail.lastIndexOf(10, tail.length - 2) + 1);
+  const end = (line.at(-1) === 10 ? parsed(line) : undefined) as { table?: unknown; sha256?: unknown } | undefined;
+  if (typeof end?.table !== "number" || !(end.table >= 0 && end.table < size))
+    throw damaged(path, "its end is missing");
+  const table = await file.read(Math.max(0, size - line.length - 1 - end.table), end.table);
+  const isWhole = sha256Of(headLine, table).toString("hex") === end.sha256;
+  if (!isWhole || table.length !== (firstEntries(head.files).at(-1) ?? 0) * entryBytes)
+    throw damaged(path, "its checksum is wrong");
+  return table;
+}
+
+function parsed(line: Buffer): unknown {
+  try {
+    return JSON.parse(line.toString()) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function damaged(path: string, what: string): UserError {
+  return new UserError("BACKUP_DAMAGED", `${path} cannot be used: ${what}`, {
+    next: "Nothing was changed. Use another archive.",
+  });
+}

@@ -1,0 +1,231 @@
+/** `vm backup` and `vm export`: read a VM from a daemon, and write its archive. */
+
+import { randomUUID } from "node:crypto";
+import { stat } from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
+import { UserError } from "../base/errors.ts";
+import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { HeldDisk } from "../transport/messages.generated.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { type ArchivedFile, type ArchiveHead, hashBytes, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
+import { ArchiveWriter } from "./archive-writer.ts";
+import { directoryStore, type FileStore, isMissing } from "./file-store.ts";
+import { refuseExisting } from "./new-file.ts";
+import { stampOf } from "./schedule-folder.ts";
+import { archiveEnding, latestArchive, refuseNeeded, type VmArchive } from "./vm-archive.ts";
+
+/** Number of pieces in one request to the worker. */
+const sectionPieces = 256;
+
+export interface BackupOptions {
+  readonly vm: string;
+  /** A file, or a directory in which the file gets a name with the time. */
+  readonly path: string;
+  /** Write only what has changed since the latest archive of this VM in the same directory. */
+  readonly incremental?: boolean;
+  /** Include the image of the VM. */
+  readonly withImage?: boolean;
+  readonly replace?: boolean;
+}
+
+export interface VmBackup {
+  readonly vm: string;
+  readonly uuid: string;
+  readonly file: string;
+  readonly takenMs: number;
+  readonly diskBytes: number;
+  /** Size of the file. */
+  readonly bytes: number;
+  /** Whether the file systems in the guest were frozen. */
+  readonly frozen: boolean;
+  /** The archive on which this one builds. */
+  readonly base: string | null;
+  /** What the user should know about the consistency of the archive, or "". */
+  readonly warning: string;
+}
+
+type ImagePart = "kernel" | "initrd" | "disk" | "iso";
+type ArchivedImage = NonNullable<ArchiveHead["image"]>;
+
+/** Where and how an archive is written. */
+interface Destination extends Pick<BackupOptions, "path" | "withImage" | "replace">, Pick<ArchiveHead, "schedule"> {
+  readonly store: FileStore;
+  readonly base: VmArchive | null;
+}
+
+export async function backUpVm(
+  daemon: DaemonSession,
+  options: BackupOptions,
+  progress = new Progress(),
+): Promise<VmBackup> {
+  const { vm, path, replace = false } = options;
+  const isDirectory = await stat(path).then(
+    (it) => it.isDirectory(),
+    () => false,
+  );
+  if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
+  return writeArchive(daemon, vm, progress, async (held, takenMs) => {
+    const file = isDirectory ? join(path, `${vm}-${stampOf(takenMs)}${archiveEnding}`) : path;
+    const base = options.incremental === true ? await latestArchive(resolve(file), held.uuid) : null;
+    return { ...options, store: directoryStore(), path: file, base };
+  });
+}
+
+/** The worker holds the disk while the stream of the daemon is open. */
+export async function writeArchive(
+  daemon: DaemonSession,
+  vm: string,
+  progress: Progress,
+  destinationOf: (held: HeldDisk, takenMs: number) => Promise<Destination>,
+): Promise<VmBackup> {
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm }, options))) {
+    const takenMs = Date.now();
+    const destination = await destinationOf(held, takenMs);
+    const { base } = destination;
+    try {
+      return await new VmReader(daemon, held, base, progress).write(vm, destination, takenMs);
+    } finally {
+      progress.end();
+      await base?.close();
+    }
+  }
+  throw new UserError("UNREACHABLE", `the daemon ended the stream before it described VM ${vm}`, {
+    next: "Try again.",
+  });
+}
+
+class VmReader {
+  readonly #daemon: DaemonSession;
+  readonly #held: HeldDisk;
+  readonly #base: VmArchive | null;
+  readonly #progress: Progress;
+
+  constructor(daemon: DaemonSession, held: HeldDisk, base: VmArchive | null, progress: Progress) {
+    this.#daemon = daemon;
+    this.#held = held;
+    this.#base = base;
+    this.#progress = progress;
+  }
+
+  async write(vm: string, destination: Destination, takenMs: number): Promise<VmBackup> {
+    const { store, path, withImage, schedule, replace = false } = destination;
+    const { uuid, bytes: diskBytes, frozen } = this.#held;
+    let { warning } = this.#held;
+    const spec = JSON.parse(this.#held.spec) as VmSpec;
+    const withoutImage = (error: unknown): null => {
+      // For a schedule, a disk without its image is better than no backup.
+      if (schedule === undefined || !isMissing(error)) throw error;
+      warning = [warning, `it lacks the image ${spec.image}, which was removed`].filter(Boolean).join("; ");
+      return null;
+    };
+    const image = withImage === true ? await this.#imageOf(spec).catch(withoutImage) : null;
+    const base = this.#base;
+    const head: ArchiveHead = {
+      ...{ blixard: "vm", format: 1, id: randomUUID(), takenMs, uuid, spec, frozen },
+      files: [...imageFiles(image), ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
+      ...(image === null ? {} : { image }),
+      ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
+      ...(schedule === undefined ? {} : { schedule }),
+    };
+    const writer = await ArchiveWriter.create(store, path, head, replace);
+    try {
+      for (const file of head.files)
+        if (file.part === "disk") await this.#copyDisk(writer, file);
+        else await this.#copyImageFile(writer, file, image);
+      await writer.finish(this.#progress);
+    } finally {
+      await writer.close();
+    }
+    return { vm, uuid, file: path, takenMs, diskBytes, bytes: writer.bytes, frozen, warning, base: base?.path ?? null };
+  }
+
+  async #copyDisk(writer: ArchiveWriter, file: ArchivedFile): Promise<void> {
+    const pieces = piecesOf(file);
+    for (let first = 0; first < pieces; first += sectionPieces) {
+      this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(first * pieceBytes, file.bytes));
+      await this.#copySection(writer, first, Math.min(sectionPieces, pieces - first));
+    }
+  }
+
+  async #copySection(writer: ArchiveWriter, first: number, count: number): Promise<void> {
+    const { id, nodeId } = this.#held;
+    const known = this.#base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes);
+    for (let slot = 0; slot < count; slot += 1)
+      writer.keep("disk", first + slot, known.subarray(slot * hashBytes, (slot + 1) * hashBytes));
+    const section = { id, nodeId, first, hashes: known };
+    let isWhole = false;
+    for await (const piece of this.#daemon.stream((asked, options) => asked.vm.readHeldDisk(section, options))) {
+      const { kind, place, sha256, data } = piece;
+      if (kind === "chunk" && (place < first || place >= first + count)) throw brokenOff(this.#nameOf());
+      if (kind === "chunk" && data.length === 0) writer.keep("disk", place, sha256);
+      else if (kind === "chunk") await writer.add("disk", place, sha256, data);
+      isWhole ||= kind === "end" && sha256.equals(writer.sectionHash("disk", first, count));
+    }
+    if (!isWhole) throw brokenOff(this.#nameOf());
+  }
+
+  async #copyImageFile(writer: ArchiveWriter, file: ArchivedFile, image: ArchivedImage | null): Promise<void> {
+    const sha256 = blobOf(image, file.part)?.sha256 ?? "";
+    if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256) {
+      for (let place = 0; place < piecesOf(file); place += 1)
+        writer.keep(file.part, place, this.#base.hashesOf(file.part, place, 1));
+      return;
+    }
+    let place = 0;
+    let rest: Buffer = Buffer.alloc(0);
+    const add = async (content: Buffer): Promise<void> => {
+      const hash = content.some((byte) => byte !== 0) ? sha256Of(content) : Buffer.alloc(hashBytes);
+      if (hash.some((byte) => byte !== 0)) await writer.add(file.part, place, hash, content);
+      else writer.keep(file.part, place, hash);
+      place += 1;
+    };
+    const fetched = this.#daemon.stream((asked, options) =>
+      asked.image.fetch({ sha256, offset: 0, anywhere: true }, options),
+    );
+    for await (const { data } of fetched) {
+      rest = Buffer.concat([rest, data]);
+      for (; rest.length >= pieceBytes; rest = rest.subarray(pieceBytes)) await add(rest.subarray(0, pieceBytes));
+      this.#progress.show(`reading image ${image?.name}`, shareDone(place * pieceBytes, file.bytes));
+    }
+    if (rest.length > 0) await add(rest);
+    if (place !== piecesOf(file)) throw brokenOff(this.#nameOf());
+  }
+
+  /** The built-in image is not archived, because every worker creates it itself. */
+  async #imageOf({ image: name, imageDigest, driver }: VmSpec): Promise<ArchivedImage | null> {
+    if (driver !== "qemu" || name === "default") return null;
+    const { images } = await this.#daemon.read((asked, options) =>
+      asked.image.list({ read: { consistent: true } }, options),
+    );
+    // The image has another name if there is a newer version.
+    const found = images.find((image) =>
+      imageDigest === undefined ? image.name === name : image.digest === imageDigest,
+    );
+    if (found !== undefined)
+      return { name, digest: found.digest, manifest: JSON.parse(found.manifest) as ImageManifest };
+    throw new UserError("NOT_FOUND", `the image ${name} of VM ${this.#nameOf()} was removed from the catalogue`, {
+      next: "Import it again under the same name, or use `blixard vm backup`, which contains no image.",
+    });
+  }
+
+  #nameOf(): string {
+    return (JSON.parse(this.#held.spec) as VmSpec).name;
+  }
+}
+
+function blobOf(image: ArchivedImage | null, part: ArchivedFile["part"]) {
+  return image?.manifest[part.replace("image-", "") as ImagePart];
+}
+
+function imageFiles(image: ArchivedImage | null): readonly ArchivedFile[] {
+  return (["image-kernel", "image-initrd", "image-disk", "image-iso"] as const).flatMap((part) => {
+    const blob = blobOf(image, part);
+    return blob === undefined ? [] : [{ part, bytes: blob.bytes }];
+  });
+}
+
+function brokenOff(vm: string): UserError {
+  return new UserError("UNREACHABLE", `the daemon sent only a part of VM ${vm}`, { next: "Try again." });
+}

@@ -1,0 +1,69 @@
+/** `vm clone`: creates a VM with a copy of the disk of another one, as it is at one moment. */
+
+import { UserError } from "../base/errors.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { HeldDisk, VmResponse } from "../transport/messages.generated.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { hashBytes, pieceBytes } from "./archive-format.ts";
+import { createVmWithVolume, renamed, type SendPiece } from "../cli/work/volume-sending.ts";
+
+const sectionPieces = 64;
+const copyingStep = "copying the disk";
+
+export interface CloneOptions {
+  readonly vm: string;
+  readonly name: string;
+  /** The worker whose copy of the disk to use; empty: use the disk itself. */
+  readonly from: string;
+  readonly node: string;
+  readonly publish: boolean;
+  readonly start: boolean;
+}
+
+export interface Clone {
+  readonly created: VmResponse;
+  /** What the user should know about the consistency of the copy, or "". */
+  readonly warning: string;
+}
+
+export async function cloneVm(daemon: DaemonSession, options: CloneOptions, progress = new Progress()): Promise<Clone> {
+  const { vm, name, from, node, publish, start } = options;
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm, node: from }, options))) {
+    const spec = renamed(JSON.parse(held.spec) as VmSpec, name, { publish, address: false });
+    const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
+    const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, like: held, onCopied };
+    try {
+      const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
+      return { created, warning: held.warning };
+    } finally {
+      progress.end();
+    }
+  }
+  throw new UserError("UNREACHABLE", `the daemon ended the stream before it described VM ${vm}`, {
+    next: "Try again.",
+  });
+}
+
+/** Sends the disk to another worker. */
+async function copyDisk(
+  daemon: DaemonSession,
+  { id, nodeId, bytes }: HeldDisk,
+  send: SendPiece,
+  progress: Progress,
+): Promise<void> {
+  const pieces = Math.ceil(bytes / pieceBytes);
+  for (let first = 0; first < pieces; first += sectionPieces) {
+    progress.show(copyingStep, shareDone(first * pieceBytes, bytes));
+    // These are the hashes of zeros, so the worker sends only pieces that contain data.
+    const hashes = Buffer.alloc(Math.min(sectionPieces, pieces - first) * hashBytes);
+    let isWhole = false;
+    for await (const piece of daemon.stream((asked, options) =>
+      asked.vm.readHeldDisk({ id, nodeId, first, hashes }, options),
+    )) {
+      if (piece.kind === "chunk") await send(piece.place, piece.sha256, piece.data);
+      isWhole ||= piece.kind === "end";
+    }
+    if (!isWhole) throw new UserError("UNREACHABLE", "the daemon sent only a part of the disk", { next: "Try again." });
+  }
+}

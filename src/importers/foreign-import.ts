@@ -1,0 +1,223 @@
+/** `vm import` of a VM that another program describes: libvirt (`virsh dumpxml`), Proxmox VE, or an OVA or OVF file. */
+
+import { existsSync } from "node:fs";
+import { open, stat } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+
+import { UserError } from "../base/errors.ts";
+import { holesOfFile } from "../system/holes.ts";
+import { decodeText } from "../system/text-file.ts";
+import type { VmResponse } from "../transport/messages.generated.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
+import { machine, withRawData } from "./disk-image.ts";
+import { createVmWithVolume, renamed } from "../cli/work/volume-sending.ts";
+import { type Mapped, specFrom } from "./foreign-spec.ts";
+import type { ForeignDisk, ForeignVm } from "./foreign-vm.ts";
+import { libvirtVm } from "./libvirt-domain.ts";
+import { ovfVm } from "./ovf-envelope.ts";
+import { isProxmoxConf, proxmoxVm } from "./proxmox-conf.ts";
+import { readXml } from "./xml-file.ts";
+
+export interface ForeignOptions {
+  readonly name?: string | undefined;
+  /** Files by the device or the source of the disk. */
+  readonly files: ReadonlyMap<string, string>;
+  /** Directory with disks that are not where the description says. */
+  readonly directory?: string | undefined;
+  readonly networks: ReadonlyMap<string, string>;
+  /** Keep the MAC addresses. */
+  readonly address: boolean;
+  /** Ends the conversion of the disks. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A description is text, and much smaller. */
+const largestBytes = 4 * 1024 * 1024;
+
+/** Reads the description of a VM; null if the file is something else, such as an archive of `vm export`. */
+export async function readForeignVm(path: string): Promise<ForeignVm | null> {
+  const file = await open(path, "r");
+  let bytes: Buffer;
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(largestBytes), 0, largestBytes, 0);
+    bytes = buffer.subarray(0, bytesRead);
+  } finally {
+    await file.close();
+  }
+  const start = bytes
+    .subarray(0, 64)
+    .toString("latin1")
+    .replaceAll("\0", "")
+    .replace(/^[^\x20-\x7e\s]+/, "")
+    .trimStart();
+  if (start.startsWith("{") || !/^[<#a-z[]/.test(start)) return null;
+  const text = decodeText(bytes, path);
+  if (start.startsWith("<")) {
+    const root = readXml(text, path);
+    return root.name === "Envelope" ? ovfVm(root, path) : libvirtVm(root, path);
+  }
+  return isProxmoxConf(text) ? proxmoxVm(text, path) : null;
+}
+
+/** A disk of the description with the file that has its content. */
+interface FoundDisk {
+  readonly disk: ForeignDisk;
+  readonly path: string;
+}
+
+/** Finds the files of all disks. Throws `NOT_FOUND` with all that are missing. */
+export function findDisks(
+  vm: ForeignVm,
+  description: string,
+  { files, directory }: ForeignOptions,
+): readonly FoundDisk[] {
+  const unknown = [...files.keys()].find(
+    (key) => !vm.disks.some(({ device, source }) => key === device || key === source),
+  );
+  const known = vm.disks.map(({ device }) => device).join(", ") || "none";
+  if (unknown !== undefined)
+    throw new UserError("NOT_FOUND", `${description} has no disk ${unknown}; its disks are: ${known}`);
+  if (vm.disks.length === 0)
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${description} describes a VM without a disk, so there is nothing to boot`,
+    );
+  const missing: ForeignDisk[] = [];
+  const found = vm.disks.flatMap((disk) => {
+    const given = files.get(disk.device) ?? files.get(disk.source);
+    const path = given ?? placesOf(disk, description, directory).find((place) => existsSync(place));
+    if (path === undefined) missing.push(disk);
+    return path === undefined ? [] : [{ disk, path }];
+  });
+  if (missing.length === 0) return found;
+  const names = missing.map(({ device, source }) => `${device} (${source || "no source"})`).join(", ");
+  throw new UserError("NOT_FOUND", `the content of these disks was not found: ${names}`, {
+    next: `Copy it to this machine, and give ${missing.map(({ device }) => `--disk ${device}=FILE`).join(" ")}, or its directory with --disks.`,
+  });
+}
+
+/** Throws `NOT_FOUND` if a bridge is given for a network that the description does not have. */
+function requireNetworks({ nics }: ForeignVm, description: string, { networks }: ForeignOptions): void {
+  const known = new Set(nics.flatMap(({ network, otherName = network }) => [network, otherName]));
+  const unknown = [...networks.keys()].find((name) => !known.has(name));
+  if (unknown === undefined) return;
+  const names = [...known].join(", ") || "none";
+  throw new UserError("NOT_FOUND", `${description} has no network ${unknown}; its networks are: ${names}`, {
+    next: "Give --bridge NETWORK=BRIDGE: first the name in the file, then the bridge of the workers.",
+  });
+}
+
+const endings = ["", ".qcow2", ".raw", ".img", ".vmdk"] as const;
+
+/** Returns where the content of a disk may be: where the description says, or beside it, under the same name. */
+function placesOf({ source }: ForeignDisk, description: string, directory: string | undefined): readonly string[] {
+  if (source === "") return [];
+  const here = dirname(description);
+  const name = basename(source.slice(source.indexOf(":") + 1));
+  const beside = [...(directory === undefined ? [] : [directory]), here].flatMap((folder) =>
+    endings.map((ending) => join(folder, name + ending)),
+  );
+  const isPath = source.startsWith("/") || !source.includes(":");
+  return directory === undefined && isPath ? [resolve(here, source), ...beside] : beside;
+}
+
+/** A raw disk that is ready to be sent. */
+interface ReadyDisk {
+  readonly path: string;
+  readonly bytes: number;
+}
+
+/** Calls `act` with what the VM becomes here and with its disks, which exist only for this call. */
+export async function withForeign(
+  vm: ForeignVm,
+  description: string,
+  options: ForeignOptions,
+  act: (mapped: Mapped, disks: readonly ReadyDisk[]) => Promise<void>,
+): Promise<void> {
+  requireNetworks(vm, description, options);
+  const found = findDisks(vm, description, options);
+  return withDisks(found, options.signal, async (disks, firmware) => {
+    const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));
+    if (firmware === null)
+      throw new UserError("INVALID_ARGUMENT", `${found[0]?.path} has no boot loader, so the VM cannot boot from it`, {
+        next: "Import the kernel, the initrd and the disk with `blixard image import`.",
+      });
+    // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
+    const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
+    const { spec, omitted } = specFrom(vm, { sizesMib, boot }, options);
+    return act({ spec: renamed(spec, spec.name, { publish: true, address: options.address }), omitted }, disks);
+  });
+}
+
+type Firmware = ForeignVm["firmware"] | null;
+
+/** Converts the disks one after the other. `firmware` can start the first one. */
+async function withDisks<T>(
+  found: readonly FoundDisk[],
+  signal: AbortSignal | undefined,
+  use: (disks: readonly ReadyDisk[], firmware: Firmware) => Promise<T>,
+  ready: readonly ReadyDisk[] = [],
+  boot: Firmware = null,
+): Promise<T> {
+  const [next, ...others] = found;
+  if (next === undefined) return use(ready, boot);
+  const { disk, path } = next;
+  if (!(await stat(path)).isFile())
+    throw new UserError("INVALID_ARGUMENT", `${path}, the disk ${disk.device}, is no file`, {
+      next: `Copy it with \`qemu-img convert -O qcow2 ${path} FILE\`, and give --disk ${disk.device}=FILE.`,
+    });
+  const isRaw = disk.isRaw && !/\.(?:qcow2|vmdk|vhdx?|vdi|gz|xz|zst|bz2)$/i.test(path);
+  const useRaw = async ({ path: raw, firmware }: { path: string; firmware: Firmware }): Promise<T> => {
+    const { size: bytes } = await stat(raw);
+    return withDisks(others, signal, use, [...ready, { path: raw, bytes }], ready.length === 0 ? firmware : boot);
+  };
+  return withRawData(path, isRaw, useRaw, signal);
+}
+
+/** Creates the VM, and sends its disks, one behind the other. */
+export async function sendForeign(
+  daemon: DaemonSession,
+  { spec }: Mapped,
+  disks: readonly ReadyDisk[],
+  { node, start }: { readonly node: string; readonly start: boolean },
+  progress = new Progress(),
+): Promise<VmResponse> {
+  const allocated = await Promise.all(disks.map(async ({ path }) => (await stat(path)).blocks * 512));
+  const dataBytes = allocated.reduce((sum, bytes) => sum + bytes, 0);
+  const wanted = { spec, bytes: spec.diskMib * pieceBytes, dataBytes, node, start };
+  const limit = daemon.timeLimit();
+  return createVmWithVolume(daemon, wanted, async (send) => {
+    let first = 0;
+    for (const { path, bytes } of disks) {
+      const file = await open(path, "r");
+      const holes = holesOfFile(() => file);
+      try {
+        for (let place = 0; place * pieceBytes < bytes; place += 1) {
+          progress.show(`sending ${basename(path)}`, shareDone(place * pieceBytes, bytes));
+          limit.throwIfAborted();
+          if (await holes.cover(place * pieceBytes, pieceBytes)) continue;
+          // Behind the end of the file, the piece has zeros.
+          const data = Buffer.alloc(pieceBytes);
+          await readWhole(file, data, place * pieceBytes);
+          if (!data.equals(zeros)) await send(first + place, sha256Of(data), data);
+        }
+      } finally {
+        await file.close();
+      }
+      first += Math.ceil(bytes / pieceBytes);
+    }
+    progress.end();
+  });
+}
+
+const zeros = Buffer.alloc(pieceBytes);
+
+async function readWhole(file: Awaited<ReturnType<typeof open>>, data: Buffer, position: number): Promise<void> {
+  for (let done = 0; done < data.length;) {
+    const { bytesRead } = await file.read(data, done, data.length - done, position + done);
+    if (bytesRead === 0) return;
+    done += bytesRead;
+  }
+}

@@ -1,0 +1,109 @@
+/** Makes the specification of a VM from the description of another program. All functions are pure. */
+
+import { UserError } from "../base/errors.ts";
+import type { DiskBoot } from "../machine/model/image-record.ts";
+import type { Nic, VmDisk, VmSpec } from "../machine/model/records.ts";
+import { type ForeignDisk, type ForeignNic, type ForeignVm, nameFrom, type Omitted } from "./foreign-vm.ts";
+
+export interface Mapping {
+  readonly name?: string | undefined;
+  /** The bridge here for each network of the description; `user` is QEMU's user network. */
+  readonly networks: ReadonlyMap<string, string>;
+}
+
+export interface Mapped {
+  readonly spec: VmSpec;
+  readonly omitted: readonly Omitted[];
+}
+
+/** Sizes of the disks in the order of the description, and how the first one boots. */
+export interface FoundDisks {
+  readonly sizesMib: readonly number[];
+  readonly boot: DiskBoot;
+}
+
+const userNetwork = "user";
+
+export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping: Mapping): Mapped {
+  const omitted: Omitted[] = [];
+  const name = mapping.name ?? nameFrom(vm.name);
+  if (name === "")
+    throw new UserError("INVALID_ARGUMENT", `the name ${JSON.stringify(vm.name)} has no letter from a to z`, {
+      next: "Give a name with --name.",
+    });
+  if (mapping.name === undefined && name !== vm.name)
+    omitted.push({ line: 0, what: `name ${vm.name}`, why: `names have a-z, 0-9 and '-', so the VM is called ${name}` });
+  const { nics, omitted: networks } = nicsFrom(vm.nics, mapping.networks);
+  const disks = disksFrom(vm.disks, sizesMib);
+  const spec: VmSpec = {
+    name: name as VmSpec["name"],
+    driver: "qemu",
+    cpus: vm.cpus,
+    memoryMib: vm.memoryMib,
+    diskMib: sizesMib.reduce((sum, mib) => sum + mib, 0),
+    image: "default" as VmSpec["image"],
+    boot,
+    ...(disks.length > 1 ? { disks } : {}),
+    ...(nics.length === 0 ? {} : { nics }),
+    ...(vm.labels.length === 0 ? {} : { labels: [...vm.labels].sort() }),
+    ...(vm.restartsOnFailure ? { restart: { when: "on-failure", limit: 0, backoffMs: 1_000 } } : {}),
+    ...(vm.description === "" ? {} : { description: shortened(vm.description) }),
+  };
+  return { spec, omitted: [...omitted, ...networks, ...vm.omitted] };
+}
+
+const descriptionBytes = 4_096;
+
+/** A character that is cut in two is left out. */
+function shortened(text: string): string {
+  const bytes = Buffer.from(text);
+  return bytes.length <= descriptionBytes
+    ? text
+    : bytes
+        .subarray(0, descriptionBytes)
+        .toString()
+        .replace(/\ufffd$/, "");
+}
+
+/** Only one interface can be on the user network. It takes the place of networks that are no bridge. */
+function nicsFrom(
+  found: readonly ForeignNic[],
+  networks: ReadonlyMap<string, string>,
+): { readonly nics: readonly Nic[]; readonly omitted: readonly Omitted[] } {
+  const omitted: Omitted[] = [];
+  const nics: Nic[] = [];
+  for (const { network, otherName = network, isBridge, vlan, mac } of found) {
+    const given = networks.get(network) ?? networks.get(otherName);
+    const bridge = given ?? (isBridge ? network : userNetwork);
+    const own = mac === undefined ? {} : { mac };
+    if (bridge !== userNetwork) {
+      nics.push({ bridge, ...(vlan === undefined ? {} : { vlan }), ...own });
+      continue;
+    }
+    const isTaken = nics.some((nic) => nic.bridge === undefined);
+    if (!isTaken) nics.push(own);
+    if (isTaken || (network !== userNetwork && given === undefined))
+      omitted.push({
+        line: 0,
+        what: `network ${network}`,
+        why: `${isTaken ? "a VM is on the user network once" : "the VM is on QEMU's user network"}; give a bridge with --bridge ${network}=NAME`,
+      });
+  }
+  return { nics, omitted };
+}
+
+const diskName = /^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$/;
+
+/** Each disk keeps the serial number that the guest knows, if possible. */
+function disksFrom(found: readonly ForeignDisk[], sizesMib: readonly number[]): readonly VmDisk[] {
+  const names = new Set<string>();
+  let offsetMib = 0;
+  return found.map(({ device, serial = "" }, place) => {
+    const wanted = [serial, place === 0 ? "root" : device.toLowerCase(), `disk${place}`];
+    const name = wanted.find((one) => diskName.test(one) && one !== "seed" && !names.has(one)) ?? `disk-${place}`;
+    names.add(name);
+    const diskMib = sizesMib[place] ?? 0;
+    offsetMib += diskMib;
+    return { name, port: place, offsetMib: offsetMib - diskMib, diskMib };
+  });
+}

@@ -1,0 +1,258 @@
+/**
+ * Reads a VM of libvirt, as `virsh dumpxml` writes it. Each element is carried over, or replaced by what every VM has
+ * here, or listed as omitted. Unknown elements are listed, too.
+ */
+
+import { UserError } from "../base/errors.ts";
+import { bootFirst, type ForeignDisk, type ForeignNic, type ForeignVm, Omissions, reasons } from "./foreign-vm.ts";
+import type { XmlElement } from "./xml-file.ts";
+
+/** What a VM has here in another form, or does not need. */
+const replaced: Readonly<Record<string, readonly string[]>> = {
+  domain: ["devices", "name", "title", "description", "vcpu", "memory", "pm", "resource", "seclabel"],
+  os: ["boot", "bootmenu", "bios", "type", "firmware"],
+  features: ["acpi", "apic", "pae", "smm", "vmport"],
+  devices: ["emulator", "controller", "video", "console", "serial", "rng", "memballoon", "disk", "interface"],
+  disk: ["driver", "source", "target", "boot", "serial", "address", "alias", "backingStore", "mirror"],
+  interface: ["mac", "source", "target", "model", "vlan", "address", "alias", "boot", "rom", "driver"],
+};
+
+const why: Readonly<Record<string, string>> = {
+  uuid: "the VM gets a new one",
+  genid: "the VM gets a new one",
+  nvram: reasons.bootEntries,
+  kernel: "the VM starts with the boot loader of its disk",
+  initrd: "the VM starts with the boot loader of its disk",
+  cmdline: "the VM starts with the boot loader of its disk",
+  hostdev: reasons.passthrough,
+  redirdev: reasons.passthrough,
+  filesystem: reasons.folders,
+  iotune: reasons.limit,
+  bandwidth: reasons.limit,
+  shareable: "a disk belongs to one VM",
+  readonly: "the VM can write to its disks",
+  transient: "what the VM writes is kept",
+  encryption: "disks are not encrypted",
+};
+
+const unitMib: Readonly<Record<string, number>> = {
+  b: 1 / 2 ** 20,
+  bytes: 1 / 2 ** 20,
+  kb: 1e3 / 2 ** 20,
+  k: 1 / 2 ** 10,
+  kib: 1 / 2 ** 10,
+  mb: 1e6 / 2 ** 20,
+  m: 1,
+  mib: 1,
+  gb: 1e9 / 2 ** 20,
+  g: 2 ** 10,
+  gib: 2 ** 10,
+  tb: 1e12 / 2 ** 20,
+  t: 2 ** 20,
+  tib: 2 ** 20,
+};
+
+/** Returns the VM. `path` names the file in errors. */
+export function libvirtVm(root: XmlElement, path: string): ForeignVm {
+  if (root.name === "domstatus") return libvirtVm(root.child("domain") ?? root, path);
+  if (root.name !== "domain")
+    throw new UserError("INVALID_ARGUMENT", `${path} describes no VM of libvirt: it begins with ${root.tag}`, {
+      next: "Write the file with `virsh dumpxml NAME`.",
+    });
+  return new Domain(root, path).vm();
+}
+
+class Domain {
+  readonly #root: XmlElement;
+  readonly #path: string;
+  readonly #omissions = new Omissions();
+
+  constructor(root: XmlElement, path: string) {
+    this.#root = root;
+    this.#path = path;
+  }
+
+  vm(): ForeignVm {
+    this.#refuseOther();
+    const devices = this.#root.child("devices");
+    for (const element of this.#root.children) this.#readSetting(element);
+    for (const element of devices?.children ?? []) this.#readDevice(element);
+    const disks = (devices?.all("disk") ?? []).filter((disk) => this.#isDisk(disk));
+    const nics = (devices?.all("interface") ?? []).map((nic) => this.#nic(nic));
+    const orderOf = (disk: XmlElement): string => disk.child("boot")?.attribute("order") ?? "";
+    const [earliest] = disks
+      .map(orderOf)
+      .filter(Boolean)
+      .sort((one, other) => Number(one) - Number(other));
+    return {
+      name: this.#textOf("name"),
+      description: [this.#textOf("title"), this.#textOf("description")].filter(Boolean).join("\n"),
+      cpus: this.#cpus(),
+      memoryMib: this.#memoryMib(),
+      firmware: this.#firmware(),
+      disks: bootFirst(disks, (disk) => orderOf(disk) === earliest).map((disk) => this.#disk(disk)),
+      nics: nics.filter((nic) => nic !== null),
+      labels: [],
+      restartsOnFailure: this.#textOf("on_crash") === "restart",
+      omitted: this.#omissions.all,
+    };
+  }
+
+  #textOf(name: string): string {
+    return this.#root.child(name)?.text ?? "";
+  }
+
+  #omit(element: XmlElement, reason?: string): void {
+    const value = element.children.length === 0 && element.text !== "" ? element.text : "";
+    this.#omissions.add(element.line, `${element.tag}${value}`, reason ?? why[element.name] ?? reasons.noCounterpart);
+  }
+
+  /** Lists the children that are neither carried over nor replaced. */
+  #omitOthers(parent: XmlElement, known = replaced[parent.name] ?? []): void {
+    for (const child of parent.children) if (!known.includes(child.name)) this.#omit(child);
+  }
+
+  #refuseOther(): void {
+    const type = this.#root.child("os")?.child("type");
+    const arch = type?.attribute("arch") ?? "";
+    const isForeign = arch !== "" && arch !== "x86_64" && arch !== "i686";
+    if (!isForeign && (type === undefined || type.text === "hvm")) return;
+    const what = isForeign ? `a VM for the processor ${arch}` : `no VM with a machine of its own (${type?.text})`;
+    throw new UserError("INVALID_ARGUMENT", `${this.#path}, line ${type?.line}: ${this.#textOf("name")} is ${what}`, {
+      next: "VMs here have x86-64 processors, and boot from a disk.",
+    });
+  }
+
+  #readSetting(element: XmlElement): void {
+    const { name, text } = element;
+    if (name === "os" || name === "features") return this.#omitOthers(element, [...(replaced[name] ?? []), "loader"]);
+    if (name === "metadata") {
+      const own = element.children.filter(({ prefix }) => prefix !== "libosinfo");
+      return own.forEach((child) => this.#omit(child));
+    }
+    if (name === "clock") {
+      if (element.attribute("offset") !== "utc") this.#omit(element, "the clock of the guest begins with UTC");
+      return;
+    }
+    if (name === "cpu") return this.#readProcessor(element);
+    if (name === "currentMemory") {
+      if (mebibytesOf(element) !== this.#memoryMib()) this.#omit(element, "the guest gets all of its memory");
+      return;
+    }
+    const usual = { on_poweroff: ["destroy"], on_reboot: ["restart"], on_crash: ["destroy", "restart"] };
+    if (usual[name as keyof typeof usual]?.includes(text) === true) return;
+    if (replaced["domain"]?.includes(name) !== true || element.prefix !== "") this.#omit(element);
+  }
+
+  #readProcessor(element: XmlElement): void {
+    const mode = element.attribute("mode");
+    if (mode !== "" && !mode.startsWith("host-")) return this.#omit(element, reasons.processor);
+    for (const child of element.children) {
+      const [sockets, dies, ...others] = ["sockets", "dies", "cores", "threads"].map((key) => child.attribute(key));
+      const isFlat = child.name === "topology" && [dies, ...others].every((count) => count === "" || count === "1");
+      if (isFlat && sockets !== undefined) continue;
+      this.#omit(child, child.name === "topology" ? reasons.topology : reasons.processor);
+    }
+  }
+
+  #readDevice(element: XmlElement): void {
+    const { name } = element;
+    const type = element.attribute("type");
+    if (name === "input" && type !== "evdev" && type !== "passthrough") return;
+    if (name === "graphics" && type === "vnc") return;
+    if (name === "graphics") return this.#omit(element, "`vm vnc` shows the screen of a VM");
+    if (name === "audio" && type === "none") return;
+    const target = element.child("target")?.attribute("name") ?? "";
+    if (name === "channel" && (target === "org.qemu.guest_agent.0" || type === "spicevmc")) return;
+    if (replaced["devices"]?.includes(name) !== true) this.#omit(element);
+  }
+
+  #cpus(): number {
+    const count = this.#root.child("vcpu");
+    return Math.max(1, Number(count?.attribute("current") || count?.text || 1));
+  }
+
+  #memoryMib(): number {
+    const memory = this.#root.child("memory") ?? this.#root.child("currentMemory");
+    const mib = memory === undefined ? Number.NaN : mebibytesOf(memory);
+    if (mib > 0) return mib;
+    throw new UserError("INVALID_ARGUMENT", `${this.#path}: the VM ${this.#textOf("name")} has no valid <memory>`);
+  }
+
+  #firmware(): "bios" | "uefi" {
+    const os = this.#root.child("os");
+    const loader = os?.child("loader");
+    if (loader?.attribute("secure") === "yes") this.#omit(loader, "UEFI starts without Secure Boot");
+    return os?.attribute("firmware") === "efi" || loader?.attribute("type") === "pflash" ? "uefi" : "bios";
+  }
+
+  /** Whether it is a hard disk. Lists other drives with a medium. */
+  #isDisk(disk: XmlElement): boolean {
+    const device = disk.attribute("device") || "disk";
+    if (device === "disk" || device === "lun") return true;
+    if (sourceOf(disk) !== "") this.#omit(disk, `${reasons.medium}: ${sourceOf(disk)}`);
+    return false;
+  }
+
+  #disk(disk: XmlElement): ForeignDisk {
+    this.#omitOthers(disk);
+    const target = disk.child("target");
+    const bus = target?.attribute("bus") || "virtio";
+    if (target !== undefined && bus !== "virtio") this.#omit(target, reasons.driver);
+    const serial = disk.child("serial")?.text;
+    return {
+      device: target?.attribute("dev") ?? "",
+      source: sourceOf(disk),
+      isRaw: disk.child("driver")?.attribute("type") === "raw",
+      ...(serial === undefined ? {} : { serial }),
+    };
+  }
+
+  #nic(nic: XmlElement): ForeignNic | null {
+    const [type, source] = [nic.attribute("type"), nic.child("source")];
+    if (type === "hostdev" || type === "vdpa") {
+      this.#omit(nic, reasons.passthrough);
+      return null;
+    }
+    const keys = type === "network" ? ["network", "bridge"] : ["bridge", "network", "dev"];
+    const [network = type, otherName] = keys.map((key) => source?.attribute(key) ?? "").filter(Boolean);
+    this.#omitOthers(nic, [...(replaced["interface"] ?? []), "link"]);
+    const model = nic.child("model");
+    if (model !== undefined && !model.attribute("type").startsWith("virtio")) this.#omit(model, reasons.driver);
+    const link = nic.child("link");
+    if (link?.attribute("state") === "down") this.#omit(link, reasons.link);
+    const mac = nic.child("mac")?.attribute("address").toLowerCase();
+    return {
+      network,
+      ...(otherName === undefined ? {} : { otherName }),
+      isBridge: type === "bridge",
+      ...this.#vlan(nic.child("vlan")),
+      ...(mac === undefined || mac === "" ? {} : { mac }),
+    };
+  }
+
+  #vlan(vlan: XmlElement | undefined): { readonly vlan?: number } {
+    const [tag, ...others] = vlan?.all("tag") ?? [];
+    if (vlan === undefined || tag === undefined) return {};
+    const id = Number(tag.attribute("id"));
+    if (others.length === 0 && vlan.attribute("trunk") !== "yes") return id === 0 ? {} : { vlan: id };
+    this.#omit(vlan, "a network interface has one VLAN");
+    return {};
+  }
+}
+
+/** Returns where the content of a disk is: a path, or a text that no file has. */
+function sourceOf(disk: XmlElement): string {
+  const source = disk.child("source");
+  const pool = source?.attribute("pool") ?? "";
+  if (pool !== "") return `${pool}:${source?.attribute("volume")}`;
+  const protocol = source?.attribute("protocol") ?? "";
+  if (protocol !== "") return `${protocol}:${source?.attribute("name")}`;
+  return ["file", "dev", "dir"].map((key) => source?.attribute(key) ?? "").find(Boolean) ?? "";
+}
+
+/** Returns a size of memory, rounded up. The default unit is KiB. */
+function mebibytesOf(element: XmlElement): number {
+  const unit = unitMib[element.attribute("unit").toLowerCase() || "kib"] ?? Number.NaN;
+  return Math.ceil(Number(element.text || Number.NaN) * unit);
+}

@@ -1,0 +1,270 @@
+/**
+ * Scheduler: chooses a worker for a VM (row W2). It runs inside `apply`, with the room that is actually free (row W3).
+ * The same code places VMs that are created, moved, drained or lost their worker, each time according to their
+ * `PlacementPolicy`.
+ */
+
+import { Affinity } from "./affinity.ts";
+import { refuse, type Refused, type Write } from "../model/decision.ts";
+import { portsTaken } from "../state/ports.ts";
+import { listCopies, copyInSync } from "../state/query.ts";
+import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
+import type { MachineState } from "../state/state.ts";
+import { machineMissing } from "./processor.ts";
+import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
+import { bridgeMissing } from "../model/vm-network.ts";
+import { noUsage, type Usage } from "../state/views.ts";
+import { neededSize, withNextSettings } from "../model/vm-size.ts";
+import type { Phrase } from "../texts/phrase.ts";
+import { usedMib } from "../model/volume-layout.ts";
+import { phrase } from "../texts/wording.ts";
+import { copyKey, type CopyRecord } from "../model/volume-record.ts";
+import { overlayMissing } from "./network-addresses.ts";
+
+/** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
+const explainedLimit = 64;
+
+/**
+ * A place for a VM, or a refusal. `writes` are further rows to write when the place is taken. `waits` is the reason why
+ * a task has no place and waits for one. `waiting` is the same for a VM.
+ */
+export type Placed =
+  | {
+      readonly placement: Placement;
+      readonly writes: readonly Write[];
+      readonly waits?: Phrase;
+      readonly waiting?: VmRecord["waiting"];
+    }
+  | Refused;
+
+/** All workers: those that could take the VM, the best first, then the others by id with the reason. */
+export interface EvaluatedWorkers {
+  readonly able: readonly Able[];
+  readonly unfit: readonly Rejection[];
+}
+
+/** Returns why a worker is rejected although it could start the VM, or null. */
+export type Objection = (worker: WorkerRecord) => Phrase | null;
+
+/** Evaluates all workers. Worker `not`, the present owner, is rejected. */
+export function evaluateWorkers(
+  state: MachineState,
+  spec: VmSpec,
+  not?: NodeId,
+  objection?: Objection,
+): EvaluatedWorkers {
+  const rejected: Rejection[] = [];
+  const able: Able[] = [];
+  const affinity = new Affinity(state, spec);
+  const ranking = new Ranking(state, spec, affinity);
+  for (const node of state.workers.keys()) {
+    const worker = state.workers.get(node) as WorkerRecord;
+    const usage = state.usage.get(node) ?? noUsage;
+    const reason =
+      node === not
+        ? phrase("is-owner")
+        : (unfitReason(state, worker, spec) ??
+          affinity.problem(node) ??
+          ranking.problem(worker) ??
+          objection?.(worker) ??
+          null);
+    if (reason !== null) {
+      rejected.push({ node, reason });
+      continue;
+    }
+    const room = { score: scoreOf(worker, usage, spec), vms: usage.vms };
+    able.push({ node, name: worker.name, ...room, ...ranking.rank(worker, room) });
+  }
+  return { able: able.sort(compareAble), unfit: rejected };
+}
+
+/** Places a VM on the best worker according to its strategy. */
+function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: Objection): Placed {
+  const { able, unfit: rejected } = evaluateWorkers(state, spec, not, objection);
+  const best = able[0];
+  if (best === undefined) return noCapacity(state, spec, rejected);
+  const others = able.slice(1).map((other) => ({ node: other.node, reason: other.words, score: other.score }));
+  const strategy = spec.place?.strategy ?? "most-available";
+  const placement: Placement = {
+    strategy,
+    node: best.node,
+    score: best.score,
+    rejected: [...rejected, ...others].slice(0, explainedLimit),
+    rank: best.words,
+  };
+  return {
+    placement,
+    writes: strategy === "round-robin" ? [{ table: "mark", key: "turn", record: turnAfter(state, best.name) }] : [],
+  };
+}
+
+/** Places a VM on the worker that the user named. Required affinity to other VMs applies there as well. */
+function placeManually(state: MachineState, spec: VmSpec, node: NodeId): Placed {
+  const worker = state.workers.get(node);
+  if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
+  const usage = state.usage.get(node) ?? noUsage;
+  const reason = unfitReason(state, worker, spec) ?? new Affinity(state, spec).problem(node);
+  if (reason !== null) return refuse("NO_CAPACITY", "no-room-there", spec.name, worker.name, node, reason);
+  return { placement: { strategy: "manual", node, score: scoreOf(worker, usage, spec), rejected: [] }, writes: [] };
+}
+
+/** Places a new VM on the named worker, or on the best one. */
+export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
+  return node === undefined ? placeBest(state, spec) : placeManually(state, spec, node);
+}
+
+/** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
+export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
+  const copy = copyInSync(state, vm);
+  if (copy !== undefined && (to ?? copy.node) === copy.node) {
+    const beside = placeBeside(state, vm, copy);
+    if (to !== undefined || !("accepted" in beside)) return beside;
+  }
+  return to === undefined ? placeBest(state, needOf(vm), vm.owner) : placeManually(state, needOf(vm), to);
+}
+
+/** Places a VM on the best other worker to which there is no objection. */
+export function placeUnopposed(state: MachineState, vm: VmRecord, objection: Objection): Placed {
+  return placeBest(state, needOf(vm), vm.owner, objection);
+}
+
+/** Places a VM that has lost its worker. That worker has no lease, so it is not chosen. */
+export function placeAgain(state: MachineState, vm: VmRecord): Placed {
+  return placeBest(state, needOf(vm));
+}
+
+/**
+ * Places a VM that has lost its volume on a worker with an older copy, preferably the latest. Returns null if there is
+ * none.
+ */
+export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
+  const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
+  // The second copy is the latest, whenever it was excluded.
+  const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
+  for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
+    const placed = placeBeside(state, vm, copy);
+    if (!("accepted" in placed)) return placed;
+  }
+  return null;
+}
+
+/** Places a VM on the worker that has this copy of its volume. */
+export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
+  const need = needOf(vm);
+  return placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
+}
+
+/**
+ * Chooses a worker for a new second copy: one on which the VM could start now, or else one with room for the copy; in
+ * another zone if possible. It overwrites no copy that may have data of its own.
+ */
+export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
+  const objection: Objection = ({ node }) => {
+    if (node === vm.owner) return phrase("has-volume");
+    const { isOnly, isForgotten, state: second } = state.copies.get(copyKey(vm.uuid, node)) ?? {};
+    return state.former.has(node) || (isOnly ?? isForgotten ?? second) !== undefined ? phrase("has-other-copy") : null;
+  };
+  const zoneOf = (node: NodeId): unknown => state.workers.get(node)?.labels?.find((label) => label.startsWith("zone="));
+  const need = { ...needOf(vm), ...neededSize(vm) };
+  const ready = evaluateWorkers(state, need, undefined, objection);
+  const { able, unfit } =
+    ready.able.length > 0 ? ready : evaluateWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
+  const best = able.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? able[0];
+  return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
+}
+
+/** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
+function needOf(vm: VmRecord): VmSpec {
+  const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
+  // On another worker, it has another process.
+  return {
+    ...withNextSettings(vm).spec,
+    diskMib: usedMib(vm.spec),
+    ...(runs ? neededSize(vm) : { cpus: 0, memoryMib: 0 }),
+  };
+}
+
+/** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reserved room. */
+export function startProblem(state: MachineState, vm: VmRecord): Refused | null {
+  const worker = state.workers.get(vm.owner);
+  if (state.reservations.has(vm.spec.name) || worker === undefined) return null;
+  const lacks = lacking(freeOn(state, worker, vm.spec.name), { ...vm.spec, diskMib: 0 });
+  if (lacks === null) return null;
+  return refuse("NO_CAPACITY", "no-room-to-start", vm.spec.name, worker.name, worker.node, lacks);
+}
+
+/** Returns the workers that could take the VM if they had enough processors and memory, or only the named one. */
+export function weighForPreemption(
+  state: MachineState,
+  spec: VmSpec,
+  only?: NodeId,
+): { readonly open: readonly WorkerRecord[]; readonly rejected: readonly Rejection[] } {
+  const { able, unfit: rejected } = evaluateWorkers(state, { ...spec, cpus: 0, memoryMib: 0 });
+  const open = able
+    .filter(({ node }) => only === undefined || node === only)
+    .map(({ node }) => state.workers.get(node) as WorkerRecord);
+  return { open, rejected: rejected.slice(0, explainedLimit) };
+}
+
+/**
+ * Returns the resources of a worker that are free for the VM `name`. If another VM waits there for preempted VMs to
+ * end, the resources that it needs are not free, so no other VM can take them.
+ */
+export function freeOn(
+  state: MachineState,
+  worker: WorkerRecord,
+  name: string,
+): Pick<Usage, "cpus" | "memoryMib" | "diskMib"> {
+  const usage = state.usage.get(worker.node) ?? noUsage;
+  let [cpus, memoryMib] = [worker.cpus - usage.cpus, worker.memoryMib - usage.memoryMib];
+  for (const waiting of state.queued) {
+    const vm = state.vms.get(waiting);
+    if (waiting === name || vm?.owner !== worker.node || vm.placement.preempts === undefined) continue;
+    cpus -= vm.spec.cpus;
+    memoryMib -= vm.spec.memoryMib;
+  }
+  return { cpus, memoryMib, diskMib: worker.diskMib - usage.diskMib };
+}
+
+/**
+ * Returns why a worker cannot take a VM, or null. The text follows the name of the worker. No resource is assigned
+ * twice, not even processors.
+ */
+function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+  if (worker.admin !== "active") return phrase("not-active", worker.admin);
+  if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
+  if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
+  const missing =
+    machineMissing(state, worker, spec) ?? bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec);
+  if (missing !== null) return missing;
+  const taken = portsTaken(state, worker.node, spec);
+  if (taken !== null) return taken;
+  return lacking(freeOn(state, worker, spec.name), spec);
+}
+
+export function lacking(
+  { cpus, memoryMib, diskMib }: ReturnType<typeof freeOn>,
+  spec: Pick<VmSpec, "cpus" | "memoryMib" | "diskMib">,
+): Phrase | null {
+  const lacks: Phrase[] = [];
+  if (spec.cpus > cpus) lacks.push(phrase("free-cpus", Math.max(0, cpus), spec.cpus));
+  if (spec.memoryMib > memoryMib) lacks.push(phrase("free-memory", Math.max(0, memoryMib), spec.memoryMib));
+  if (spec.diskMib > diskMib) lacks.push(phrase("free-disk", Math.max(0, diskMib), spec.diskMib));
+  return lacks.length === 0 ? null : phrase("lacks-room", ...lacks);
+}
+
+function scoreOf(worker: WorkerRecord, usage: Usage, spec: VmSpec): number {
+  return worker.memoryMib - usage.memoryMib - spec.memoryMib;
+}
+
+function noCapacity(state: MachineState, spec: VmSpec, rejected: readonly Rejection[]): Refused {
+  if (rejected.length === 0) return refuse("NO_CAPACITY", "no-worker", spec.name);
+  const reasons = reasonsOf(state, rejected);
+  return refuse("NO_CAPACITY", "no-room", spec.name, rejected.length - reasons.length, ...reasons);
+}
+
+function reasonsOf(state: MachineState, rejected: readonly Rejection[]): readonly Phrase[] {
+  return rejected
+    .slice(0, explainedLimit)
+    .map(({ node, reason }) => phrase("worker-unfit", state.workers.get(node)?.name ?? node, node, reason));
+}

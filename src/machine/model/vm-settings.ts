@@ -1,0 +1,216 @@
+/**
+ * The settings of a VM, each stated once. The flags of `vm create` and `vm set`, `apply`, `export`, `vm status`, the
+ * checks of commands and the table in the manual come from here.
+ *
+ * A setting with a `type` is plain: one flag, and one field that has the same name in `VmSpec` and `VmCreateRequest`.
+ * Its row is all that these places need. Other settings also have their flags in `cli/flags/setting-*.ts`, their
+ * check in `machine/decisions/vm-spec.ts` and their conversion in `node/services/requested-spec.ts`.
+ */
+
+import type { CloudInit } from "./cloud-init.ts";
+import type { SpecPatch, VmSpec } from "./records.ts";
+import { nicsOf } from "./nic.ts";
+import { disksOf } from "./volume-layout.ts";
+
+/** What a change needs before the guest has it. With `first-boot`, only a guest that has never booted is sure to. */
+export type Need = "nothing" | "next-start" | "first-boot" | "new-vm";
+
+/** The type of a plain setting. Zero, false and the empty text mean that the VM does not have the setting. */
+export type PlainType =
+  | { readonly kind: "count"; readonly most: number; readonly what: string }
+  | { readonly kind: "duration"; readonly mostMs: number }
+  | { readonly kind: "switch" }
+  | { readonly kind: "name" }
+  | { readonly kind: "choice"; readonly options: readonly string[] }
+  | { readonly kind: "text"; readonly mostBytes: number };
+
+export interface VmSetting {
+  /** The fields that store it. */
+  readonly fields: readonly [keyof VmSpec, ...(keyof VmSpec)[]];
+  /** Its part of the field `cloudInit`. */
+  readonly part?: keyof CloudInit;
+  readonly needs: Need;
+  /** For a setting of the next start: whether the process of this specification can get a new value nevertheless. */
+  readonly isAtOnce?: (spec: VmSpec) => boolean;
+  /** The value that is compared and shown. Default: that of its first field. */
+  readonly value?: (spec: VmSpec) => unknown;
+  /** `apply` keeps it if the file does not name it. Other settings go back to their defaults. */
+  readonly isKept?: true;
+  /** No answer contains its value. */
+  readonly isSecret?: true;
+  /** Only services have it. */
+  readonly isOfServices?: true;
+  /** For the manual: what else a user must know about a change. */
+  readonly remark?: string;
+  readonly type?: PlainType;
+  /** The description of the flag of a plain setting. */
+  readonly help?: string;
+}
+
+const duration = { kind: "duration", mostMs: 86_400_000 } as const;
+const firstBoot = { fields: ["cloudInit"], needs: "first-boot", isKept: true } as const;
+
+const table = {
+  description: {
+    ...{ fields: ["description"], needs: "nothing", isKept: true, type: { kind: "text", mostBytes: 4_096 } },
+    help: "Text for people, which `vm status` shows.",
+  },
+  driver: { fields: ["driver"], needs: "new-vm" },
+  image: {
+    ...{ fields: ["image", "imageDigest"], needs: "next-start" },
+    remark:
+      "A kernel for a kernel, or an ISO image for another one. An image with a disk stays: the disk came from it.",
+  },
+  program: { fields: ["run"], needs: "next-start", isOfServices: true },
+  cpus: { fields: ["cpus"], needs: "next-start" },
+  cpu: {
+    ...{ fields: ["cpu"], needs: "next-start", type: { kind: "choice", options: ["host"] } },
+    help: "Give the guest all features of the processor of its worker. It then moves live only to workers with the same processor. [default: a model that all workers have]",
+  },
+  memory: { fields: ["memoryMib"], needs: "next-start" },
+  disk: {
+    ...{ fields: ["diskMib"], needs: "nothing", isKept: true },
+    value: (spec) => disksOf(spec).find(({ port }) => port === 0)?.diskMib ?? 0,
+    remark: "It only grows. A first disk, and a disk that has another one behind it, wait for the next start.",
+  },
+  volume: {
+    ...{ fields: ["disks"], needs: "nothing", isKept: true },
+    value: (spec) =>
+      disksOf(spec)
+        .filter(({ port, isDetached }) => port !== 0 && isDetached !== true)
+        .map(({ name, diskMib }) => ({ name, diskMib })),
+    remark:
+      "Adds, enlarges or attaches the disks that are named; the others stay. A microVM gets them at its next start.",
+  },
+  replicas: {
+    ...{
+      fields: ["replicas"],
+      needs: "nothing",
+      isKept: true,
+      type: { kind: "count", most: 2, what: "a number of copies" },
+    },
+    help: "Number of workers that have the disks. With 2, the guest writes both copies, and the VM survives the loss of its machine. [default: 1]",
+    remark: "With 1, the second copy is kept as an older one.",
+  },
+  network: {
+    ...{ fields: ["network", "nics"], needs: "next-start", value: (spec) => nicsOf({ ...spec, offline: false }) },
+    remark:
+      "The worker must have the bridges. An address in a network stays unless another one is named. cloud-init sets fixed addresses at the first boot only.",
+  },
+  publish: { fields: ["publish"], needs: "next-start" },
+  offline: {
+    ...{ fields: ["offline"], needs: "next-start", type: { kind: "switch" } },
+    help: "Give the guest no network interface.",
+  },
+  share: { fields: ["folders"], needs: "next-start" },
+  device: { fields: ["devices"], needs: "next-start" },
+  restart: {
+    ...{ fields: ["restart"], needs: "nothing" },
+    value: ({ restart }) => (restart?.when === "never" ? undefined : restart),
+    remark: "`--restart` resets the limit and the delay, unless they are given with it.",
+  },
+  failover: {
+    ...{
+      fields: ["failover"],
+      needs: "next-start",
+      isKept: true,
+      type: { kind: "choice", options: ["never", "lease"] },
+    },
+    isAtOnce: ({ failover }) => failover !== "never",
+    help: "never: the VM is bound to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk that has one copy, else lease]",
+    remark: "`never` applies at once.",
+  },
+  health: {
+    ...{ fields: ["health"], needs: "nothing" },
+    remark: "A check of a port that is published from the next start on waits for this start.",
+  },
+  "boot-deadline": {
+    ...{ fields: ["bootDeadlineMs"], needs: "nothing", type: duration },
+    help: "Time limit for the boot of the guest. [default: 90s]",
+  },
+  "start-within": {
+    ...{ fields: ["startWithinMs"], needs: "nothing", type: duration },
+    help: "If the worker has not confirmed the start after this time, the VM is started on another worker. [default: 5m]",
+  },
+  project: {
+    ...{ fields: ["project"], needs: "nothing", isKept: true, type: { kind: "name" } },
+    help: "Project against whose limits it counts.",
+  },
+  label: { fields: ["labels"], needs: "nothing", value: ({ labels = [] }) => labels },
+  placement: {
+    ...{ fields: ["place"], needs: "nothing" },
+    remark: "The VM stays on its worker. The rules apply when it moves, and to other VMs at once.",
+  },
+  priority: {
+    ...{ fields: ["priority"], needs: "nothing", type: { kind: "count", most: 1_000, what: "a priority" } },
+    help: "Priority of the VM. Higher numbers are more important. [default: 0]",
+  },
+  preempt: {
+    ...{ fields: ["preempt"], needs: "nothing", type: { kind: "switch" } },
+    help: "If there is no room, stop VMs of lower priority. They start on another worker or wait.",
+    remark: "A VM preempts others only when it is created.",
+  },
+  hostname: { ...firstBoot, part: "hostname" },
+  "ssh-key": { ...firstBoot, part: "sshKeys" },
+  "password-file": {
+    ...{ ...firstBoot, part: "passwordHash", isSecret: true },
+    remark: "`apply` cannot compare passwords: it sets one only if the VM has none.",
+  },
+  "user-data": { ...firstBoot, part: "userData", isSecret: true },
+  "meta-data": { ...firstBoot, part: "metaData", isSecret: true },
+  "network-config": { ...firstBoot, part: "networkConfig", isSecret: true },
+} as const satisfies Readonly<Record<string, VmSetting>>;
+
+type Table = typeof table;
+export type SettingName = keyof Table;
+export type PlainName = { [N in SettingName]: Table[N] extends { readonly type: PlainType } ? N : never }[SettingName];
+export type FieldOf<N extends SettingName> = Table[N]["fields"][number];
+
+export const vmSettings: Readonly<Record<SettingName, VmSetting>> = table;
+export const settingNames = Object.keys(table) as readonly SettingName[];
+
+export function isSettingName(name: string): name is SettingName {
+  return Object.hasOwn(table, name);
+}
+
+export interface PlainSetting {
+  readonly name: PlainName;
+  readonly field: FieldOf<PlainName>;
+  readonly type: PlainType;
+  readonly help: string;
+}
+
+export const plainSettings = settingNames.flatMap((name) => {
+  const { fields, type, help } = vmSettings[name];
+  return type === undefined ? [] : [{ name, field: fields[0], type, help } as PlainSetting];
+});
+
+/** Returns whether a process that has this specification gets a new value of the setting. */
+export function changesAtOnce(name: SettingName, spec: VmSpec): boolean {
+  const { needs, isAtOnce } = vmSettings[name];
+  return needs === "nothing" || isAtOnce?.(spec) === true;
+}
+
+/** Returns the value of a setting; null if the VM does not have it. */
+export function settingValue(name: SettingName, spec: VmSpec): unknown {
+  const { fields, part, value } = vmSettings[name];
+  if (value !== undefined) return value(spec) ?? null;
+  return (part === undefined ? spec[fields[0]] : spec.cloudInit?.[part]) ?? null;
+}
+
+/** Returns the settings that differ between two specifications in the form that rows store. */
+export function differingSettings(one: VmSpec, other: VmSpec): readonly SettingName[] {
+  const text = (name: SettingName, spec: VmSpec): string =>
+    JSON.stringify([settingValue(name, spec), name === "image" && spec.imageDigest]);
+  return settingNames.filter((name) => text(name, one) !== text(name, other));
+}
+
+/** Returns the specification with these values. Its other fields keep their order. */
+export function patched(spec: VmSpec, patch: SpecPatch): VmSpec {
+  return Object.fromEntries(Object.entries({ ...spec, ...patch }).filter(([, value]) => value !== null)) as never;
+}
+
+/** Returns the patch that gives these fields the values that they have in `spec`. */
+export function patchOf(spec: VmSpec, fields: readonly (keyof VmSpec)[]): SpecPatch {
+  return Object.fromEntries(fields.map((field) => [field, spec[field] ?? null]));
+}

@@ -1,0 +1,67 @@
+/**
+ * Creates directories that only their owner can enter. The command line uses it for the log file, and the storage for
+ * the data directory.
+ */
+
+import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { dirname } from "node:path";
+import { UserError } from "../base/errors.ts";
+
+/**
+ * Creates `path` and its missing parents with mode 0700. A directory that exists is not changed. Throws `UserError` if
+ * the directory cannot be created. The recursive mkdir of Node.js is not used, because it never returns for a path in
+ * /proc.
+ */
+export function makeOwnDirectory(path: string): void {
+  try {
+    make(path);
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    // The callers report a full disk themselves: they know its consequences.
+    if (code === "ENOSPC" || code === "EDQUOT") throw error;
+    throw new UserError("INVALID_CONFIG", `the data directory ${path} cannot be used (making it: ${code})`, {
+      next: "Name a directory that the daemon's user owns and may write, on a local disk.",
+    });
+  }
+}
+
+function make(path: string): void {
+  const above = dirname(path);
+  try {
+    mkdirSync(path, { mode: 0o700 });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "EEXIST" && statSync(path).isDirectory()) return;
+    if (code !== "ENOENT" || above === path) throw error;
+    make(above);
+    mkdirSync(path, { mode: 0o700 });
+  }
+  syncDirectorySync(above);
+}
+
+/** Syncs `directory`, so that files created, renamed or removed in it survive a power failure. */
+export async function syncDirectory(directory: string): Promise<void> {
+  const handle = await open(directory, "r");
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Synchronous version of `syncDirectory`. Ignores a directory without read permission, which cannot be synced. */
+export function syncDirectorySync(directory: string): void {
+  let descriptor: number;
+  try {
+    descriptor = openSync(directory, "r");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EACCES") return;
+    throw error;
+  }
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -1,0 +1,69 @@
+/** Planted mistakes about second copies. `Replicas.tla` is checked with the same ones. */
+
+import { apply } from "../../../src/machine/apply.ts";
+import type { Command } from "../../../src/machine/model/commands.ts";
+import { copyKey } from "../../../src/machine/model/volume-record.ts";
+import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
+import type { Store } from "../../../src/machine/state/state.ts";
+import { commandOf, periodicallyOnLeader } from "../../../src/sim/planted/reservations.ts";
+import type { VmEffect } from "../../../src/worker/vms/event.ts";
+import { type Mistake, name, uuid, withoutCommand } from "./second-copies.ts";
+
+const exclusionIn = (effect: VmEffect) =>
+  effect.kind === "submit" && effect.command.kind === "volume-exclude" ? effect.command : undefined;
+const isForStart = (effect: VmEffect) => exclusionIn(effect)?.reason === "the VM starts";
+
+/** Changes the row of the second copy before a command is applied. */
+function changingCopy(change: (command: Command | undefined) => object | false): Mistake {
+  return {
+    apply: () => (state, entry) => {
+      const [copy, changed] = [secondCopyOf(state, uuid), change(commandOf(entry))];
+      if (copy !== undefined && changed) (state as Store).copies.set(copyKey(uuid, copy.node), { ...copy, ...changed });
+      return apply(state, entry);
+    },
+  };
+}
+
+/** `rejectedAt` is the line at which `verify` finds the mistake, if a trace shows it. */
+export const copyMistakes: Record<string, Mistake & { readonly rejectedAt?: string }> = {
+  "the guest continues before the exclusion": {
+    vmEffects: ({ host }, effects) => {
+      if (effects.some(exclusionIn)) host.links.unlink(uuid);
+      return effects;
+    },
+  },
+  "the owner trusts its view of the record": {
+    rejectedAt: "UnlinkCopy",
+    vmEffects: ({ id, replica }, effects) =>
+      effects.map((it) =>
+        exclusionIn(it) && !isForStart(it) && !copyInSync(replica!.machine, { uuid }) ? withoutCommand(it, id) : it,
+      ),
+  },
+  "a late report counts": {
+    rejectedAt: "Apply",
+    ...changingCopy((command) => command?.kind === "volume-in-sync" && { sinceIndex: command.since }),
+  },
+  "a copy that is behind takes over": {
+    rejectedAt: "Apply",
+    ...periodicallyOnLeader((_node, state, submit) => {
+      const vm = state.vms.get(name);
+      if (vm !== undefined && state.leases.get(vm.owner)?.held === false)
+        submit({ kind: "vm-reassign", name, uuid, from: vm.owner, generation: vm.generation });
+    }),
+    ...changingCopy((command) => command?.kind === "vm-reassign" && { state: "in-sync" }),
+  },
+  "a VM starts without an exclusion": {
+    rejectedAt: "OpenDisk",
+    vmEffects: ({ id }, effects) => effects.map((it) => (isForStart(it) ? withoutCommand(it, id) : it)),
+  },
+  "a copy is reported before it is durable": { links: "not-synced" },
+  "QEMU connects again": { links: "reconnected" },
+  "the bitmap begins with the exclusion": { links: "marked-from-exclusion" },
+  "the worker of the copy does not end the former link": { links: "not-ended" },
+  "the copy stays in sync after any end": { links: "any-end-is-orderly" },
+  "a guest runs before it is linked": { links: "runs-before-link" },
+};
+
+export function endangersData(problems: readonly string[]): boolean {
+  return problems.some((text) => /lost data|may still write/.test(text));
+}

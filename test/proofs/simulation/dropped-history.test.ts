@@ -1,0 +1,99 @@
+/**
+ * The verifier drops history that no line can refer to (`DropHistory` in `spec/BlixardTrace.tla`). With it, correct
+ * runs are accepted, and damaged lines are rejected as without it.
+ */
+
+import { beforeAll, describe, expect, test } from "vitest";
+import { simulate } from "../../../src/sim/simulate.ts";
+import type { State } from "../../../src/tla/search/state.ts";
+import { FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
+import { GroupChecker } from "../../../src/verify/group-checker.ts";
+import { Laws } from "../../../src/verify/laws.ts";
+import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
+import type { TraceSpecification } from "../../../src/verify/trace-specification.ts";
+import { changesOf, type Line } from "../../unit/verify/line-change.ts";
+import { specDirectory } from "./specification.ts";
+
+const damages = 150;
+/** Number of lines after a damaged one that are checked, too. */
+const linesAfter = 300;
+
+type Frontier = readonly State[];
+
+describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
+  let lines: readonly Line[];
+  let specification: TraceSpecification;
+  let laws: Laws;
+  /** The states before each line, without and with dropped history. */
+  const whole: Frontier[] = [];
+  const reduced: Frontier[] = [];
+  let firstDrop = Infinity;
+
+  const checkerFrom = (states: Frontier | undefined): GroupChecker =>
+    new GroupChecker(specification, laws, 64, states?.length === 0 ? undefined : states);
+
+  beforeAll(async () => {
+    const run = simulate({
+      seed,
+      nodes: 3,
+      seconds: 20,
+      faults: "swarm",
+      leases: true,
+      vmShare: 0.5,
+      programShare: 0.4,
+    });
+    expect(run.problems).toEqual([]);
+    const all = run.lines.flatMap((node) => node.lines as unknown as readonly Line[]);
+    lines = all
+      .filter(({ event }) => event !== "Header")
+      .sort((a, b) => a.clock - b.clock || (a.node < b.node ? -1 : 1));
+    const servers = setOf(new Set(lines.map(({ node }) => node)));
+    specification = await loadTraceSpecification(specDirectory, "BlixardTrace", new Map([["Server", servers]]));
+    laws = new Laws(specification, specification.invariants, specification.properties);
+  });
+
+  test("a correct run is accepted if history is dropped after each line", () => {
+    const [plain, dropping] = [checkerFrom(undefined), checkerFrom(undefined)];
+    for (const [at, line] of lines.entries()) {
+      whole.push(plain.frontier);
+      reduced.push(dropping.frontier);
+      const value = fromJson(line);
+      expect(plain.check(value), `line ${at}`).toBeUndefined();
+      expect(dropping.check(value), `line ${at}, ${line.event}`).toBeUndefined();
+      expect(dropping.dropHistory(), `after line ${at}`).toBeUndefined();
+      if (firstDrop === Infinity && hasDropped(dropping.frontier)) firstDrop = at;
+    }
+    expect(firstDrop).toBeLessThan(lines.length / 2);
+  });
+
+  test("a damaged line is rejected as without dropped history", () => {
+    const places = Array.from(
+      { length: damages },
+      (_, n) => firstDrop + 1 + Math.floor(((lines.length - firstDrop - 1) * n) / damages),
+    );
+    for (const [n, at] of places.entries()) {
+      const changes = [...changesOf(lines[at]!, [{ lines }])].filter(({ field }) => !/^(seq|clock|group)/.test(field));
+      const change = changes[(n * 31) % changes.length]!;
+      const [plain, dropping] = [whole, reduced].map((states) =>
+        firstRejected(checkerFrom(states[at]), change.line, at),
+      );
+      const what = `line ${at}, ${lines[at]!.event}.${change.field}: ${change.value}`;
+      // A report about an unknown VM may concern one that was dropped. The next message contradicts it.
+      if (change.field.endsWith("command.uuid")) expect(dropping, what).toBeDefined();
+      else expect(dropping, what).toBe(plain);
+    }
+  });
+
+  function firstRejected(checker: GroupChecker, damaged: Line, at: number): number | undefined {
+    if (checker.check(fromJson(damaged)) !== undefined) return at;
+    const after = lines.slice(at + 1, at + 1 + linesAfter);
+    const rejected = after.findIndex((line) => checker.check(fromJson(line)) !== undefined);
+    return rejected < 0 ? undefined : at + 1 + rejected;
+  }
+});
+
+/** The tables at the last dropped index replace the outcomes before it. */
+function hasDropped([state]: Frontier): boolean {
+  const outcomes = state?.get("outcomes");
+  return outcomes instanceof FunctionValue && outcomes.get(0) !== undefined;
+}

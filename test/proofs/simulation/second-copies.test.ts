@@ -1,0 +1,140 @@
+/** Disks with a second copy (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
+
+import { expect, test } from "vitest";
+import { drainObstacles } from "../../../src/machine/decisions/drain.ts";
+import { copyInSync } from "../../../src/machine/state/query.ts";
+import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
+import { replaceAfterMs } from "../../../src/worker/vms/second-copy.ts";
+import { awayMs, type Steps } from "./bound-vms.ts";
+import { copyMistakes, endangersData } from "./copy-mistakes.ts";
+import { expectValidResult, verifyResult } from "./valid-result.ts";
+import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./second-copies.ts";
+
+/** Runs these steps to their end, beginning with a VM whose copy is in sync. */
+function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60) {
+  let isOver = false;
+  const script = (parts: SimulationParts): void => {
+    const ops = new CopyOperator(parts);
+    function* all(): Steps {
+      yield* ops.createWithCopy();
+      yield* steps(ops);
+      isOver = true;
+    }
+    ops.run(all());
+  };
+  const result = simulate({
+    nodes,
+    clients: 0,
+    leases: true,
+    seed: 1,
+    seconds,
+    faults: [],
+    script,
+    isOver: () => isOver,
+  });
+  expect([isOver, result.problems]).toEqual([true, []]);
+  return result;
+}
+
+function* stop(ops: CopyOperator): Steps {
+  ops.give({ kind: "vm-stop", name, force: false });
+  while (ops.vm(name)?.observed !== "stopped") yield 20;
+}
+
+test("deaths, cuts, moves and drains by seed lose nothing, and the copy comes back", { timeout: 900_000 }, async () => {
+  let failovers = 0;
+  for (let seed = 1; seed <= 24; seed++) {
+    const { result, counts, faults } = bySeed(seed);
+    if (seed <= 6) await expectValidResult(result);
+    expect(result.problems, `seed ${seed}`).toEqual([]);
+    expect(counts.endsInSync || faults.length > 0, `seed ${seed}`).toBe(true);
+    failovers += counts.failovers;
+  }
+  expect(failovers).toBeGreaterThan(5);
+});
+
+test.each(Object.entries(copyMistakes))("a planted mistake is found: %s", { timeout: 900_000 }, async (_, mistake) => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const { result } = bySeed(seed, mistake);
+    if (!endangersData(result.problems)) continue;
+    if (mistake.rejectedAt !== undefined)
+      expect(await verifyResult(result)).toMatchObject({ kind: "rejected", event: { event: mistake.rejectedAt } });
+    return;
+  }
+  expect.unreachable("no seed endangers the data");
+});
+
+test.each(["runs", "is stopped"])("a copy whose machine stays away is placed anew while the VM %s", (how) => {
+  function* steps(ops: CopyOperator): Steps {
+    if (how !== "runs") yield* stop(ops);
+    const [owner, first] = [ops.ownerOf(name)!, ops.keeper!];
+    first.crash("lost");
+    first.host.losePower();
+    yield replaceAfterMs - 60_000;
+    expect(ops.keeper).toBe(first);
+    yield 120_000;
+    const second = ops.keeper;
+    expect([owner, first]).not.toContain(second);
+    first.start();
+    owner.crash("lost");
+    owner.host.losePower();
+    yield awayMs;
+    ops.give({ kind: "vm-start", name });
+    yield awayMs;
+    expect([ops.ownerOf(name), ops.vm(name)?.observed]).toEqual([second, "running"]);
+    owner.start();
+  }
+  play(steps, 3, 800);
+});
+
+test.each(["runs", "is stopped"])("a drain ends when the copy of a VM that %s is in sync elsewhere", async (how) => {
+  function* steps(ops: CopyOperator): Steps {
+    if (how !== "runs") yield* stop(ops);
+    const { id: node } = ops.keeper!;
+    const reasons = new Set<string>();
+    ops.give({ kind: "worker-admin", node, admin: "draining" });
+    while (ops.machine!.workers.get(node)?.admin !== "drained") {
+      for (const { reason } of drainObstacles(ops.machine!, node, 1)) reasons.add(reason);
+      yield 2;
+    }
+    expect(copyInSync(ops.machine!, { uuid })?.node).not.toBeOneOf([node, undefined]);
+    expect([...reasons].at(-1)).toMatch(/the second copy of VM db is not in sync on n. yet/);
+  }
+  await expectValidResult(play(steps));
+});
+
+test("a copy that has no other place does not hold up a drain", () => {
+  play(function* (ops) {
+    const { id: node } = ops.keeper!;
+    ops.give({ kind: "worker-admin", node, admin: "draining" });
+    while (ops.machine!.workers.get(node)?.admin !== "drained") yield 20;
+    expect(copyInSync(ops.machine!, { uuid })?.node).toBe(node);
+  }, 2);
+});
+
+test("a copy stays in sync through a stop and a start, and then takes over", async () => {
+  const result = play(function* (ops) {
+    const [owner, before] = [ops.ownerOf(name)!, copyInSync(ops.machine!, { uuid })!];
+    yield* stop(ops);
+    ops.give({ kind: "vm-start", name });
+    yield 3_000;
+    expect([ops.vm(name)?.observed, copyInSync(ops.machine!, { uuid })]).toEqual(["running", before]);
+    owner.crash("lost");
+    owner.host.losePower();
+    yield awayMs;
+    expect([ops.ownerOf(name)?.id, ops.vm(name)?.observed]).toEqual([before.node, "running"]);
+    owner.start();
+  });
+  await expectValidResult(result);
+});
+
+test("a VM moves to its copy in sync, and nothing is copied", async () => {
+  const result = play(function* (ops) {
+    const [owner, keeper] = [ops.ownerOf(name), ops.keeper];
+    ops.give({ kind: "vm-migrate", name });
+    while (ops.ownerOf(name) === owner) yield 20;
+    expect(yield* ops.untilInSync()).toBe(true);
+    expect([ops.ownerOf(name), ops.keeper, ops.world.stats.diskCopies]).toEqual([keeper, owner, 0]);
+  });
+  await expectValidResult(result);
+});

@@ -1,0 +1,201 @@
+/** An operator of a VM whose disk has a second copy, who kills and cuts off its workers, and moves it. */
+
+import type { Command } from "../../../src/machine/model/commands.ts";
+import type { Name } from "../../../src/machine/model/records.ts";
+import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
+import type { MachineState } from "../../../src/machine/state/state.ts";
+import type { SimulatedNode } from "../../../src/sim/node/node.ts";
+import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
+import { leaderOf } from "../../../src/sim/world/operator.ts";
+import { recordProblem, type World } from "../../../src/sim/world/world.ts";
+import { awayMs, BondOperator, type Steps } from "./bound-vms.ts";
+import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
+import { simulate } from "../../../src/sim/simulate.ts";
+import type { VmEffect } from "../../../src/worker/vms/event.ts";
+
+export const [name, uuid] = ["db" as Name, "uuid-of-db"];
+
+export class CopyOperator extends BondOperator {
+  readonly world: World;
+  readonly #parts: SimulationParts;
+
+  constructor(parts: SimulationParts) {
+    super(parts);
+    [this.world, this.#parts] = [parts.world, parts];
+  }
+
+  get machine(): MachineState | undefined {
+    return leaderOf(this.world)?.replica?.machine;
+  }
+
+  get keeper(): SimulatedNode | undefined {
+    return this.world.nodes.get((this.machine && secondCopyOf(this.machine, uuid)?.node) ?? "");
+  }
+
+  *createWithCopy(): Steps {
+    const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 64, image: "default" as Name } as const;
+    this.#parts.operator.enqueueCommand({ kind: "vm-create", spec: { ...spec, replicas: 2 }, uuid, start: true });
+    this.run(this.#checkCopies());
+    yield* this.untilInSync();
+  }
+
+  /** Returns whether the VM runs with a copy in sync within this time. */
+  *untilInSync(withinMs = 15_000): Steps<boolean> {
+    for (let ms = 0; ms < withinMs; ms += 50) {
+      yield 50;
+      if (this.vm(name)?.observed === "running" && copyInSync(this.machine!, { uuid }) !== undefined) return true;
+    }
+    return false;
+  }
+
+  /** At all times, a copy that the newest state calls in sync has durably all that the guest has flushed. */
+  *#checkCopies(): Steps {
+    const { nodes, written } = this.world;
+    for (let newest = { index: 0, node: "" }; ; yield 4) {
+      for (const { replica, host } of nodes.values()) {
+        host.volumes.advance(uuid);
+        if (replica !== null && replica.appliedIndex > newest.index)
+          newest = { index: replica.appliedIndex, node: copyInSync(replica.machine, { uuid })?.node ?? "" };
+      }
+      const keeper = nodes.get(newest.node);
+      const [durable = -1, flushed = 0] = [keeper?.host.volumes.fileOf(uuid)?.durable, written.get(uuid)?.flushed];
+      if (keeper !== undefined && durable < flushed)
+        return recordProblem(this.world, `the copy in sync has lost data: ${durable} of ${flushed} records`);
+    }
+  }
+}
+
+type Episode = (operator: CopyOperator, node: SimulatedNode, ms: number) => Steps;
+
+function* commands(operator: CopyOperator, ms: number, ...all: readonly Command[]): Steps {
+  for (const command of all) {
+    operator.give(command);
+    yield Math.min(ms, 1_500);
+  }
+}
+
+const replicas = (count: number): Command => ({ kind: "vm-set", name, settings: { replicas: count } });
+
+/** Each happens to the owner or to the worker of the copy, for a short or a long time. */
+const episodes: readonly Episode[] = [
+  function* powerCut(_operator, node, ms) {
+    node.crash("lost");
+    node.host.losePower();
+    yield ms;
+    node.start();
+  },
+  function* daemonDies(_operator, node, ms) {
+    node.crash("kept");
+    yield ms;
+    node.start();
+  },
+  function* daemonStandsStill(_operator, node, ms) {
+    node.pause();
+    yield ms;
+    node.resume();
+  },
+  function* cutOff(operator, node, ms) {
+    const repair = operator.isolate(node);
+    yield ms;
+    repair();
+  },
+  function* processDies(operator, node, ms) {
+    node.host.links.endServer(uuid);
+    node.host.end(uuid, "crash");
+    yield* commands(operator, ms, { kind: "vm-start", name });
+  },
+  (operator, _node, ms) => commands(operator, ms, { kind: "vm-stop", name, force: false }, { kind: "vm-start", name }),
+  function* restartWhileDaemonDies(operator, node, ms) {
+    operator.give({ kind: "vm-stop", name, force: false });
+    yield 400;
+    operator.give({ kind: "vm-start", name });
+    yield Math.min(ms, 300);
+    node.crash("kept");
+    yield ms;
+    node.start();
+  },
+  (operator, _node, ms) => commands(operator, ms, { kind: "vm-pause", name }, { kind: "vm-resume", name }),
+  (operator, _node, ms) => commands(operator, ms, { kind: "vm-migrate", name }),
+  (operator, _node, ms) => commands(operator, ms, replicas(1), replicas(2)),
+  function* drainWhileStopped(operator, { id: node }, ms) {
+    operator.give({ kind: "vm-stop", name, force: false });
+    yield* commands(operator, ms, { kind: "worker-admin", node, admin: "draining" });
+    yield ms;
+    operator.give({ kind: "worker-admin", node, admin: "active" });
+  },
+  (operator, { id: node }, ms) =>
+    commands(
+      operator,
+      ms,
+      ...(["draining", "active"] as const).map((admin) => ({ kind: "worker-admin", node, admin }) as const),
+    ),
+];
+
+const deaths = episodes.filter((episode) => /^powerCut|Dies$/.test(episode.name));
+
+/** How long a run takes, and which share of its episodes are deaths for certain. */
+export interface CopyPlan {
+  readonly untilMs: number;
+  readonly deathShare: number;
+}
+
+export interface CopyCounts {
+  /** Episodes in which a machine, a daemon or a process died. */
+  deaths: number;
+  failovers: number;
+  endsInSync: boolean;
+}
+
+/** The script of a run in which the seed selects the episodes. Some begin before the copy is in sync again. */
+function secondCopies(parts: SimulationParts, counts: CopyCounts, { untilMs, deathShare }: CopyPlan): CopyOperator {
+  const { chance, scheduler } = parts.world;
+  const [operator, lots, endMs] = [new CopyOperator(parts), chance.stream("copies"), scheduler.nowMs + untilMs];
+  function* steps(): Steps {
+    yield* operator.createWithCopy();
+    while (scheduler.nowMs < endMs) {
+      const owner = operator.ownerOf(name);
+      const node = lots.happens(0.5) ? owner : operator.keeper;
+      const episode = lots.pick(deathShare > 0 && lots.happens(deathShare) ? deaths : episodes);
+      const isUp = node?.state === "up";
+      if (isUp) yield* episode(operator, node, lots.pick([10, 150, 700, awayMs]));
+      if (deaths.includes(episode) && isUp) counts.deaths += 1;
+      if (episodes.indexOf(episode) < 4 && ![owner, undefined].includes(operator.ownerOf(name))) counts.failovers += 1;
+      operator.give({ kind: "vm-start", name });
+      yield* operator.untilInSync(lots.pick([100, 600, 5_000, 5_000]));
+    }
+    yield 3_000;
+    yield* commands(operator, 500, replicas(2), { kind: "vm-start", name });
+    counts.endsInSync = yield* operator.untilInSync();
+  }
+  operator.run(steps());
+  return operator;
+}
+
+export type Mistake = Omit<PlantedBug, "name" | "caughtBy">;
+
+/** Returns the effect with a command that changes nothing. */
+export function withoutCommand(effect: VmEffect, node: string): VmEffect {
+  return effect.kind === "submit" ? { ...effect, command: { kind: "volume-dropped", uuid: "none", node } } : effect;
+}
+
+/**
+ * Runs one seed. Some reports that a copy is in sync reach the log late, as do those of a daemon that has died; its
+ * successor knows as little of them as this worker does.
+ */
+export function copiesBySeed(seed: number, mistake: Mistake = {}, plan: CopyPlan = { untilMs: 40_000, deathShare: 0 }) {
+  const counts: CopyCounts = { deaths: 0, failovers: 0, endsInSync: false };
+  const faults = seed % 3 === 0 ? (["loss", "crash", "pause", "isolate-leader"] as const) : [];
+  let operator: CopyOperator;
+  const delayed = ({ chance, world, id }: SimulatedNode, effect: VmEffect): VmEffect => {
+    if (effect.kind !== "submit" || effect.command.kind !== "volume-in-sync" || !chance.happens(0.15)) return effect;
+    world.scheduler.after(chance.between(1, 600), () => operator.give(effect.command));
+    return withoutCommand(effect, id);
+  };
+  const vmEffects: Mistake["vmEffects"] = (node, effects) =>
+    (mistake.vmEffects?.(node, effects) ?? effects).map((effect) => delayed(node, effect));
+  const planted = { name: "copies", caughtBy: [], ...mistake, vmEffects };
+  const script = (parts: SimulationParts): void => void (operator = secondCopies(parts, counts, plan));
+  const seconds = plan.untilMs / 1_000 + 35;
+  const result = simulate({ nodes: 3, clients: 0, leases: true, seed, seconds, faults, planted, script });
+  return { result, counts, faults };
+}

@@ -1,0 +1,144 @@
+/** Mistakes in the source text of shards and batches, each with a seed in which the simulation finds it. */
+
+import type { ShardOptions } from "../../../src/sim/simulate-shards.ts";
+import type { SourceMistake } from "./planted-sources.ts";
+
+export type ShardMistake = SourceMistake & Partial<ShardOptions>;
+
+/** Short runs with few faults: most mistakes show at a split. */
+export const mistakeRun: ShardOptions = { seed: 1, nodes: 4, seconds: 4, clients: 12, faults: [], hasTraces: false };
+
+const [batch, share] = ["machine/decisions/batch.ts", "machine/decisions/share.ts"];
+
+export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
+  "sessions are not copied": {
+    file: "machine/shard-rows.ts",
+    right: "[...sessionRows(store)]",
+    wrong: "[]",
+    caughtBy: ["AppliedOnce"],
+  },
+  "a shard is founded before shard-part": {
+    seed: 3,
+    file: "machine/state/shards.ts",
+    right: "shareOf(state)?.gave.some((child) => child.shard === shard) === true",
+    wrong: "true",
+    caughtBy: ["OneHome"],
+  },
+  "the parent still answers reads": {
+    file: share,
+    right: 'if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);\n  const isLocked',
+    wrong: "const isLocked",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
+  },
+  "keys are dropped before the shard is open": {
+    file: "shell/keeping-step.ts",
+    right: "Math.min(share.count, layoutOf(meta).count)",
+    wrong: "share.count",
+    caughtBy: ["NothingLost"],
+  },
+  "a second founder is opened": {
+    file: "machine/decisions/shard.ts",
+    right: "if (now.group !== group) return changed(now);",
+    wrong: 'if (now.group !== group) now = { ...now, group, founder: "" };',
+    caughtBy: ["OneHome"],
+    faults: ["duplicate", "late", "lose-disk"],
+    pace: 0.2,
+    seconds: 12,
+    clients: 1,
+  },
+  "a batch is decided before all have locked": {
+    seed: 2,
+    file: batch,
+    right: "const silent = voted.find(({ vote }) => vote === undefined);",
+    wrong: "const silent = undefined;",
+    caughtBy: ["NobodySeesHalf"],
+    faults: ["lose-disk"],
+    pace: 0.2,
+    seconds: 8,
+    clients: 4,
+  },
+  "batch-finish goes only to shards that have locked": {
+    file: "shell/batch-driver.ts",
+    right: "!finished.has(partKey(part))",
+    wrong: '!finished.has(partKey(part)) && part.places.every((at) => batch.outcome.items?.[at].outcome !== "refused")',
+    caughtBy: ["NoLockForEver"],
+  },
+  "locked keys are given away": {
+    seed: 3,
+    file: share,
+    right: "if (locked !== undefined) return",
+    wrong: "if (false) return",
+    caughtBy: ["NoLockForEver", "NobodySeesHalf"],
+  },
+  "the vote of a group that was given up counts": {
+    seed: 12,
+    file: batch,
+    right: "group === part.group && items.length",
+    wrong: "group.startsWith(`shard-${part.shard}-`) && items.length",
+    caughtBy: ["NobodySeesHalf"],
+    faults: ["lose-disk", "late", "duplicate"],
+    pace: 0.1,
+  },
+  "batch-end ignores a new shard": {
+    file: batch,
+    right: "group === null || !groups.includes(group)",
+    wrong: "false",
+    caughtBy: ["NoLockForEver"],
+    faults: ["lose-disk", "late", "duplicate"],
+    pace: 0.1,
+  },
+  "a request that is held back is stored in the session": {
+    file: "machine/apply.ts",
+    right: "if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));",
+    wrong: `if (held !== null) {
+      const [refusal, rows] = [refusalOf(held, index, levelOf(store)), []];
+      if (!mayHaveBegun) rows.push(storeReply(store, envelope, refusal, held, rows));
+      return { ...unwritten(refusal), changes: rows };
+    }`,
+    caughtBy: ["Progress"],
+    seconds: 1,
+    clients: 4,
+  },
+  "batch-lock does not look into the session": {
+    file: batch,
+    right: "command: batch }, index) !== undefined) return accept({});",
+    wrong: "command: batch }, index) === null) return accept({});",
+    caughtBy: ["AppliedOnce"],
+  },
+  "batches with a common key are decided out of order": {
+    seed: 2,
+    file: "shell/batch-driver.ts",
+    right: "before.length === 0",
+    wrong: "true",
+    caughtBy: ["AllOrNothing"],
+  },
+  "a read does not wait for a lock": {
+    file: share,
+    right: "holder !== undefined && state.locks.get(key) === holder",
+    wrong: "false",
+    caughtBy: ["NobodySeesHalf"],
+  },
+  "a recovered shard does not get the outcomes again": {
+    file: "machine/batch-steps.ts",
+    right: "...meta.outcomes.keys().map(Number), ",
+    wrong: "",
+    caughtBy: ["AllOrNothing"],
+    faults: ["lose-disk"],
+    pace: 0.2,
+  },
+  "the begin of a batch is taken for its reply": {
+    seed: 4,
+    file: "machine/apply.ts",
+    right: "mayHaveBegun ? undefined : ",
+    wrong: "",
+    caughtBy: ["AppliedOnce"],
+  },
+  "a shard without keys gets the sessions of meta": {
+    file: "machine/shard-rows.ts",
+    right: "isEmpty ? [] : ",
+    wrong: "",
+    caughtBy: ["AppliedOnce"],
+    faults: ["lose-disk"],
+    pace: 0.1,
+  },
+};

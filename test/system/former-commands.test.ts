@@ -1,0 +1,102 @@
+/**
+ * Runs the commands of the first release with current daemons, and current commands with daemons of the first release.
+ * Each must succeed or fail as before, and its JSON must have all former fields. output.test.ts runs current commands
+ * with current daemons.
+ */
+
+import { existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { registry } from "../../src/program/registry.ts";
+import { formerBuild, level4Commit } from "../upgrade/former-build.ts";
+import { readCompressed, writeCompressed } from "../upgrade/golden-log.ts";
+import { steadyLeader } from "./cluster.ts";
+import { type Answers, differences, formerAnswersFile, missingAnswers, runEveryCommand } from "./every-command.ts";
+import { useRun } from "./run.ts";
+
+const run = useRun();
+const { directory: former = "", missing } = await formerBuild();
+const reason = missing === undefined ? "" : `: skipped, ${missing}`;
+const crossed = test.skipIf(missing !== undefined).concurrent;
+
+const formerCommands =
+  former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
+const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
+/** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */
+const withoutDaemon = [
+  ...["completion", "demo", "model", "simulate"],
+  ...["trace:check-export", "trace:export", "verify", "web"],
+];
+
+/** Commands for clusters with keys, which the first release does not have. */
+const withKeys = [
+  ...["cluster:rotate-ca", "cluster:secure", "context:list", "context:remove", "login"],
+  ...["user:add", "user:remove", "user:set", "user:token"],
+];
+
+interface Programs {
+  readonly commands?: string;
+  readonly daemons?: string;
+  readonly without?: readonly string[];
+}
+
+/**
+ * Runs all commands of the program in `commands` with daemons of the program in `daemons`. The default is the current
+ * program.
+ */
+async function answersOf(name: string, { commands, daemons, without = withoutDaemon }: Programs): Promise<Answers> {
+  const directory = join(run.directory, name);
+  mkdirSync(directory);
+  const cluster = await run.cluster(2, daemons === undefined ? steadyLeader : { program: daemons });
+  return runEveryCommand(cluster, {
+    directory,
+    program: commands,
+    here: commands === undefined,
+    without: commands === undefined ? without : [...without, ...(commands === former ? newCommands : [])],
+  });
+}
+
+const idsIn = (commands: object): readonly string[] =>
+  Object.keys(commands)
+    .filter((id) => !withoutDaemon.includes(id))
+    .sort();
+
+crossed(`commands of the first release work with present daemons${reason}`, async () => {
+  // These commands need no daemon either. They refuse backups and traces of a cluster at a later level.
+  const refusing = ["cluster:restore", "trace:show"];
+  const answers = await answersOf("former-commands", { commands: former, without: [...withoutDaemon, ...refusing] });
+  expect(idsIn(answers)).toEqual(idsIn(formerCommands).filter((id) => !refusing.includes(id)));
+  expect(missingAnswers(answers)).toEqual([]);
+});
+
+crossed(`present commands work with daemons of the first release${reason}`, async () => {
+  const answers = await answersOf("former-daemons", { daemons: former });
+  expect(idsIn(answers)).toEqual(idsIn(registry).filter((id) => !withKeys.includes(id)));
+  expect(missingAnswers(answers)).toEqual([]);
+});
+
+crossed(`the recorded answers are those of the first release${reason}`, async () => {
+  const answers = await answersOf("former-both", { commands: former, daemons: former, without: ["demo"] });
+  if (!existsSync(formerAnswersFile)) {
+    const lines = Object.entries(answers).map(([id, fields]) => `${JSON.stringify(id)}: ${JSON.stringify(fields)}`);
+    writeCompressed(formerAnswersFile, `{\n${lines.join(",\n")}\n}\n`);
+  }
+  expect(missingAnswers(answers)).toEqual([]);
+  expect(differences(answers, JSON.parse(readCompressed(formerAnswersFile)) as Answers)).toEqual([]);
+});
+
+crossed(`answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`, async () => {
+  const { directory: last = "" } = await formerBuild(level4Commit);
+  const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;
+  const without = [...withoutDaemon, ...Object.keys(registry).filter((id) => !Object.hasOwn(known, id))];
+  // Its commands refuse backups and traces of a cluster at a later level, and its daemons report their own level.
+  const refusing = ["cluster:restore", "cluster:upgrade", "trace:show"];
+  const before = await answersOf("last-both", {
+    commands: last,
+    daemons: last,
+    without: [...without, "cluster:upgrade"],
+  });
+  const mixed = await answersOf("last-commands", { commands: last, without: [...without, ...refusing] });
+  const present = await answersOf("present-both", { without });
+  expect([...differences(before, mixed), ...differences(before, present)]).toEqual([]);
+});

@@ -1,0 +1,114 @@
+/**
+ * kill -9 of the leader and of members at each step of a raise. The level either rises or stays, and nothing else
+ * changes.
+ */
+
+import { writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { newestLevel } from "../../src/machine/model/level.ts";
+import { formerBuild } from "../upgrade/former-build.ts";
+import type { Cluster } from "./cluster.ts";
+import { eventually, within } from "./eventually.ts";
+import { type Outcome, succeeded } from "./program.ts";
+import { useRun } from "./run.ts";
+import type { LaunchOptions, TestNode } from "./test-node.ts";
+import { WriteStream } from "./write-stream.ts";
+
+const run = useRun();
+const former = await formerBuild();
+const killer = fileURLToPath(new URL("kill-at-log-line.mjs", import.meta.url));
+
+/** Messages in the log of a daemon by step. */
+const steps = {
+  begun: "raising the level of the cluster",
+  fenced: "older programs refuse this data directory from now on",
+  confirmed: "all members keep older programs out",
+  raised: "the level of the cluster was raised",
+} as const;
+
+const newer: LaunchOptions = { environment: { BLIXARD_RAISE_LEVEL_AFTER: "1h", NODE_OPTIONS: `--import=${killer}` } };
+
+/** Waits for a leader that is connected to all members and knows that their programs support the next level. */
+function readyLeader(cluster: Cluster): Promise<TestNode> {
+  return eventually(
+    async () => {
+      const leader = await cluster.leader();
+      const { members } = await leader.groupStatus();
+      return (
+        members.every(({ id, lostMs, program }) => id === leader.id || (lostMs === 0 && (program?.most ?? 1) > 1)) &&
+        leader
+      );
+    },
+    90_000,
+    "the leader is connected to all members",
+  );
+}
+
+/** Asks `asked` to raise the level, kills each of `nodes` at `step`, and restarts them. */
+async function raiseAndKill(step: keyof typeof steps, nodes: readonly TestNode[], asked: TestNode): Promise<Outcome> {
+  for (const { dataDir } of nodes) writeFileSync(`${dataDir}.kill-at`, steps[step]);
+  const outcome = asked.cli(["cluster", "upgrade", "--finish"]);
+  for (const node of nodes) {
+    const { signal } = await within(node.ended, 60_000, `${node.name} is killed when it logs "${steps[step]}"`);
+    expect(signal).toBe("SIGKILL");
+  }
+  await outcome;
+  for (const node of nodes) await node.start();
+  return outcome;
+}
+
+async function levels({ nodes }: Cluster): Promise<readonly number[]> {
+  return Promise.all(nodes.map(async (node) => (await node.json(["node", "status"])).level as number));
+}
+
+// Simulated nodes crash at the same steps:
+// `test/proofs/simulation/second-level.test.ts`.
+test.skipIf(former.missing !== undefined)(
+  "nodes are killed at each step of a raise, and no acknowledged write is lost",
+  async () => {
+    const cluster = await run.cluster(3, { program: former.directory ?? "" });
+    for (const node of cluster.nodes) {
+      node.launchOptions = newer;
+      await node.restart();
+    }
+    const stream = new WriteStream("raised", cluster.nodes, { lanes: 2, pauseMs: 20 });
+
+    // A paused member is asked for its fence and is killed before it can write it.
+    const leader = await readyLeader(cluster);
+    const [last, asked] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
+    last.pause();
+    const refused = asked.cli(["cluster", "upgrade", "--finish"]);
+    await eventually(() => leader.log.includes(steps.begun), 60_000, `${leader.name} begins to raise the level`);
+    await last.kill9();
+    expect((await refused).stderr).toMatch(new RegExp(`${last.name} (is offline|did not confirm)`));
+    await last.start();
+
+    for (const step of ["begun", "fenced", "confirmed"] as const) {
+      // Only the last node has not yet written its fence.
+      const present = await readyLeader(cluster);
+      const killed = step === "fenced" ? last : present;
+      const other = cluster.nodes.find((node) => node !== killed)!;
+      expect((await raiseAndKill(step, [killed], other)).status, step).not.toBe(0);
+      await stream.more(20);
+      expect(await levels(cluster)).toEqual([1, 1, 1]);
+    }
+
+    const successor = await readyLeader(cluster);
+    const [member, other] = cluster.nodes.filter((node) => node !== successor) as [TestNode, TestNode];
+    await raiseAndKill("raised", [successor, member], other);
+    await stream.more(20);
+    await cluster.leader();
+    expect(succeeded(await other.cli(["cluster", "upgrade", "--finish", "--json"])).json).toEqual({
+      level: newestLevel,
+    });
+    await eventually(
+      async () => (await levels(cluster)).every((level) => level === newestLevel),
+      60_000,
+      "all nodes are at the newest level",
+    );
+    await stream.stop();
+    await cluster.converged();
+    for (const node of cluster.nodes) await stream.check(node);
+  },
+);

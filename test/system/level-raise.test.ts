@@ -1,0 +1,171 @@
+/**
+ * Raises the level of a cluster: on request, automatically, and without an offline member. It also tests the messages
+ * of older programs.
+ */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { newestLevel } from "../../src/machine/model/level.ts";
+import { formerBuild } from "../upgrade/former-build.ts";
+import type { Cluster } from "./cluster.ts";
+import { eventually, within } from "./eventually.ts";
+import { blixard, expectRefusal, succeeded } from "./program.ts";
+import { useRun } from "./run.ts";
+import type { LaunchOptions, TestNode } from "./test-node.ts";
+
+const run = useRun();
+const former = await formerBuild();
+
+/** The current program. It raises the level this long after the last member was upgraded. */
+const newer = (raiseAfter: string): LaunchOptions => ({ environment: { BLIXARD_RAISE_LEVEL_AFTER: raiseAfter } });
+
+async function upgrade(nodes: readonly TestNode[], launchOptions: LaunchOptions): Promise<void> {
+  for (const node of nodes) {
+    if (node.isUp) succeeded(await node.cli(["node", "stop", "--safely"]));
+    await within(node.ended, 60_000, `${node.name} has stopped`);
+    node.launchOptions = launchOptions;
+    await node.start();
+  }
+}
+
+async function levels(cluster: Cluster): Promise<readonly number[]> {
+  return Promise.all(cluster.live.map(async (node) => (await node.json(["node", "status"])).level as number));
+}
+
+const allAt = (cluster: Cluster, level: number): Promise<unknown> =>
+  eventually(
+    async () => (await levels(cluster)).every((one) => one === level),
+    60_000,
+    `all nodes are at level ${level}`,
+  );
+
+test.skipIf(former.missing !== undefined)(
+  "a cluster of the first release is upgraded, one node goes back, another one joins, and the level is raised on request",
+  async () => {
+    const program = former.directory ?? "";
+    const cluster = await run.cluster(3, { program });
+    const [n1, n2, n3] = cluster.nodes as readonly [TestNode, TestNode, TestNode];
+    await n1.json(["kv", "put", "/kept", "yes"]);
+    await upgrade([n1, n2], newer("1h"));
+    const half = await n1.json(["cluster", "upgrade"]);
+    expect(half).toMatchObject({ level: 1, complete: false, missing: ["n3"] });
+    expect(half.members.map(({ most }: { most: number }) => most)).toEqual([newestLevel, newestLevel, 1]);
+    // A node that has just started may still count as offline, which is a reason to refuse, too.
+    const finish = async () => {
+      const outcome = await n1.cli(["cluster", "upgrade", "--finish"]);
+      return !outcome.stderr.includes("is offline") && outcome;
+    };
+    const refused = await eventually(finish, 60_000, "all members are online");
+    expect(refused.stderr).toMatch(/supports level 1 only/);
+    expect(refused.status).toBe(6);
+    // Until the level is raised, every node can return to the former program.
+    await upgrade([n2], { program });
+    await n2.json(["kv", "put", "/both", "ways"]);
+    await cluster.converged();
+    const n4 = await cluster.make("n4");
+    n4.launchOptions = { program };
+    await n4.start();
+    await n4.json(["cluster", "join", n1.address, "--token", (await n1.json(["cluster", "token", "n4"])).token]);
+    await upgrade([n2, n3, n4], newer("1h"));
+    expect(await levels(cluster)).toEqual([1, 1, 1, 1]);
+
+    succeeded(await n3.cli(["cluster", "upgrade", "--finish"]));
+    await allAt(cluster, newestLevel);
+    await cluster.converged();
+    expect((await n2.json(["kv", "get", "/kept", "--consistent"])).value).toBe("yes");
+    // The first release refuses the data by itself and does not damage it.
+    await n1.stop();
+    n1.launchOptions = { program };
+    n1.launch();
+    expect((await within(n1.ended, 60_000, "the former program refuses the data")).status).toBe(6);
+    expect(n1.log).toMatch(/has format \d; this program knows 3/);
+    n1.launchOptions = newer("1h");
+    await n1.start();
+    await cluster.converged();
+    expectRefusal(await run.cli(["node", "unfence", "--data-dir", n1.dataDir]), 6, "DATA_DIR_LOCKED");
+  },
+);
+
+test.skipIf(former.missing !== undefined)(
+  "without an offline member; with the old program it is refused in full words, with the new one it catches up",
+  async () => {
+    const cluster = await run.cluster(3, { program: former.directory ?? "" });
+    const [n1, n2, n3] = cluster.nodes as readonly [TestNode, TestNode, TestNode];
+    await upgrade([n1, n2], newer("1s"));
+    await n3.stop();
+    const refused = await n1.cli(["cluster", "upgrade", "--finish"]);
+    expect(refused.stderr).toMatch(/n3 is offline; .*--finish --without n3/);
+    succeeded(await n1.cli(["cluster", "upgrade", "--finish", "--without", "n3"]));
+    await allAt(cluster, newestLevel);
+
+    n3.launchOptions = { program: former.directory ?? "" };
+    await n3.start();
+    await eventually(
+      async () =>
+        /the cluster is at level \d since \d+ \w+; this node knows 1\. Install blixard \S+ or newer; its data directory can stay\./.test(
+          n3.log,
+        ),
+      60_000,
+      "n3 says why it is refused",
+    );
+    const token = (await n1.json(["cluster", "token", "n4"])).token;
+    const n4 = await cluster.make("n4");
+    n4.launchOptions = { program: former.directory ?? "" };
+    await n4.start();
+    expectRefusal(await n4.cli(["cluster", "join", n1.address, "--token", token]), 6, "CONFLICT", /this node knows 1/);
+    await upgrade([n3], newer("1s"));
+    await cluster.converged(90_000, [n1, n2, n3]);
+    // The failed join has not used up the token.
+    await n4.stop();
+    n4.launchOptions = newer("1s");
+    await n4.start();
+    await n4.json(["cluster", "join", n1.address, "--token", token]);
+    await cluster.converged();
+  },
+);
+
+test.skipIf(former.missing !== undefined)(
+  "the leader raises the level by itself when the last member was upgraded, unless it is held; its death does not matter",
+  async () => {
+    const cluster = await run.cluster(3, { program: former.directory ?? "" });
+    await upgrade(cluster.nodes, newer("10s"));
+    succeeded(await cluster.any.cli(["cluster", "upgrade", "--hold"]));
+    await (await cluster.leader()).kill9();
+    await cluster.leader();
+    const off = cluster.nodes.find(({ isUp }) => !isUp)!;
+    await off.start();
+    const { term } = await (await cluster.leader()).groupStatus();
+    // The test waits for twice the normal time, because there is no other way to see that nothing happens.
+    await new Promise((done) => setTimeout(done, 20_000));
+    expect(await levels(cluster)).toEqual([1, 1, 1]);
+    expect((await cluster.any.groupStatus()).term).toBe(term);
+    succeeded(await cluster.any.cli(["cluster", "upgrade", "--finish"]));
+    await allAt(cluster, newestLevel);
+
+    const other = await run.cluster(3, { program: former.directory ?? "" });
+    await upgrade(other.nodes, newer("2s"));
+    await allAt(other, newestLevel);
+    await other.converged();
+  },
+);
+
+test(`a new cluster starts at the newest level, and the first release refuses its backup${former.missing === undefined ? "" : `: skipped, ${former.missing}`}`, async ({
+  skip,
+}) => {
+  const cluster = await run.cluster(2);
+  expect(await levels(cluster)).toEqual([newestLevel, newestLevel]);
+  await cluster.converged();
+  const backup = join(run.directory, "backup");
+  const commands = ["health", "status", "upgrade", `backup ${backup}`];
+  for (const command of commands)
+    expect(await cluster.any.json(["cluster", ...command.split(" ")]), command).toMatchObject({ level: newestLevel });
+  skip(former.missing !== undefined, former.missing);
+  const restored = join(run.directory, "restored");
+  const refused = await blixard(
+    ["cluster", "restore", backup, "--data-dir", restored, "--id", "n9", "--address", "127.0.0.1:1"],
+    { program: former.directory ?? "" },
+  );
+  expectRefusal(refused, 1, "BACKUP_DAMAGED", /it has format 2, which this version does not know/);
+  expect(existsSync(restored)).toBe(false);
+});

@@ -1,0 +1,40 @@
+/** The tiers of tests. The folder of a test file decides which command runs it. */
+
+export interface Tier {
+  readonly command: string;
+  readonly content: string;
+  /** Patterns of its files. */
+  readonly files: readonly string[];
+}
+
+const below = (...folders: readonly string[]): readonly string[] =>
+  folders.map((folder) => `test/${folder}/**/*.test.ts`);
+
+/** Tests of the first tier with real daemons. */
+export const clusterTests = below("clusters");
+
+/** CI runs all of them. */
+export const tiers = {
+  quick: {
+    command: "npm test",
+    content: "unit and conformance tests, and a few real clusters",
+    files: ["test/*.test.ts", ...below("unit", "conformance"), ...clusterTests],
+  },
+  system: {
+    command: "npm run test:system",
+    content: "the other tests with real daemons, guests and browsers",
+    files: below("system"),
+  },
+  proofs: {
+    command: "npm run test:proofs",
+    content: "simulations, models and planted mistakes",
+    files: below("proofs"),
+  },
+} as const satisfies Record<string, Tier>;
+
+/** Tests that are too slow for CI. */
+export const slowTests: Tier = {
+  command: "npm run test:slow",
+  content: "whole operating systems, and moves under nested KVM; not part of CI",
+  files: below("slow"),
+};

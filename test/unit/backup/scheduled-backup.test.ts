@@ -1,0 +1,247 @@
+/** The work of one turn of a schedule (row D10), with a real daemon, in a directory and in a real S3 server. */
+
+import { randomBytes } from "node:crypto";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import type { BackupJob } from "../../../src/schedule/job.ts";
+import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { Progress } from "../../../src/cli/terminal/progress.ts";
+import { isolatedSpec } from "../../../src/backup/backup-test.ts";
+import { storeFor } from "../../../src/backup/schedule-folder.ts";
+import { runJob } from "../../../src/backup/scheduled-backup.ts";
+import { prepareFolder } from "../../../src/backup/share-check.ts";
+import { VmArchive } from "../../../src/backup/vm-archive.ts";
+import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { BackupProcess } from "../../../src/node/worker/backup-process.ts";
+import { eventually } from "../../system/eventually.ts";
+import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-server.ts";
+import { spec } from "../machine/machine-log.ts";
+import { blixard } from "../cli/captured.ts";
+
+const mib = 2 ** 20;
+const withoutS3 = missingS3Server();
+const root = fs.mkdtempSync(join(tmpdir(), "blixard-schedule-"));
+const dataDir = join(root, "n1");
+const quiet = new Progress({ write: () => true });
+let daemon: Daemon;
+let session: DaemonSession;
+let server: S3Server | undefined;
+let turn: Pick<BackupJob, "key" | "turn"> & { readonly vm: { readonly name: string; readonly uuid: string } };
+let runMs = 0;
+
+async function admin(topic: string, verb: string, ...words: readonly string[]): Promise<void> {
+  const { exit, stderr } = await blixard(topic, verb, "--addr", daemon.address, ...words);
+  expect(exit, stderr).toBe(0);
+}
+
+beforeAll(async () => {
+  // The process of the daemon only waits, so the turn stays with the test.
+  const backupCommand = ["sh", "-c", "exec cat >/dev/null"];
+  const lease = { workerLeaseMs: 600_000, failoverAfterMs: 720_000 };
+  daemon = await startDaemon({
+    name: "n1",
+    listen: "127.0.0.1:0",
+    dataDir,
+    logLevel: "error",
+    backupCommand,
+    ...lease,
+  });
+  session = new DaemonSession({ address: daemon.address, timeoutMs: null, notify: () => {} });
+  await admin("cluster", "init");
+  await admin("worker", "register");
+  await admin("vm", "create", "db", "--driver", "process", "--disk", "12", "--wait");
+  await admin("vm", "stop", "db", "--wait");
+  await admin("backup", "schedule", "held", "--vms", "db", "--at", "02:00", "--to", root);
+  await admin("backup", "run", "held");
+  const running = async () =>
+    (await session.read((asked) => asked.cluster.listBackups({}))).backups.find(({ state }) => state === "running");
+  const { key, turn: index, uuid } = await eventually(running, 60_000, "the worker has the turn");
+  turn = { key, turn: index, vm: { name: "db", uuid } };
+  if (withoutS3 === null) server = await startS3Server(root);
+});
+afterAll(async () => {
+  session.close();
+  await Promise.all([daemon.stop(), server?.stop()]);
+  fs.rmSync(root, { recursive: true });
+});
+
+const diskPath = (): string => join(dataDir, "vms", turn.vm.uuid, "disk.raw");
+
+function overwrite(path: string, position: number, data: Buffer): void {
+  const file = fs.openSync(path, "r+");
+  fs.writeSync(file, data, 0, data.length, position);
+  fs.closeSync(file);
+}
+
+function targetIn(kind: string, schedule: string) {
+  const s3 = kind === "S3" ? { endpoint: server!.endpoint, region: "us-east-1", ...s3Key } : undefined;
+  const to = s3 === undefined ? root : "s3://backups/site";
+  const folder = join(s3 === undefined ? root : join(server!.bucket, "site"), schedule);
+  const settings = { all: true, cluster: false, minutes: [0], zone: "UTC", to, local: true, ...(s3 && { s3 }) };
+  const job = {
+    ...turn,
+    schedule,
+    scheduleId: "id",
+    isUsed: false,
+    dataDir,
+    settings: { ...settings, keep: { latest: 1 } },
+  };
+  const run = (more: Partial<BackupJob> = {}, progress = quiet) =>
+    runJob(session, { ...job, runMs: (runMs += 1), ...more }, progress);
+  return {
+    ...{ folder, job, run, store: () => storeFor(to, s3) },
+    backUp: async (more: Partial<BackupJob> = {}) => basename((await run(more)).good!.file),
+    files: () => fs.readdirSync(folder).sort(),
+    async expectDisk(name: string): Promise<void> {
+      const archive = await VmArchive.open(`${to}/${schedule}/${name}`, await storeFor(to, s3));
+      const pieces: Buffer[] = [];
+      for (let place = 0; place < 12; place += 1) pieces.push((await archive.read("disk", place)) ?? Buffer.alloc(mib));
+      await archive.close();
+      expect(Buffer.concat(pieces).equals(fs.readFileSync(diskPath()))).toBe(true);
+    },
+  };
+}
+
+/** Calls `act` when the work first reaches a step. */
+function at(step: string, act: () => void): Progress {
+  const progress = new Progress({ write: () => true });
+  let isDone = false;
+  progress.show = (shown) => void (shown.startsWith(step) && !isDone && ((isDone = true), act()));
+  return progress;
+}
+
+describe.for(["a directory", "S3"])("in %s", (kind) => {
+  const inTarget = (title: string, schedule: string, body: (target: ReturnType<typeof targetIn>) => Promise<void>) =>
+    test(title, async ({ skip }) => {
+      skip(kind === "S3" && withoutS3 !== null, withoutS3 ?? "");
+      fs.truncateSync(diskPath(), 0);
+      fs.truncateSync(diskPath(), 12 * mib);
+      overwrite(diskPath(), 0, randomBytes(1_000));
+      await body(targetIn(kind, schedule));
+    });
+
+  inTarget("a chain stays until the next full backup, and other files stay for ever", "chain", async (target) => {
+    const foreign = await target.backUp({ scheduleId: "another" });
+    fs.writeFileSync(join(target.folder, "notes.txt"), "mine");
+    const chain: string[] = [];
+    for (let night = 0; night < 7; night += 1) {
+      overwrite(diskPath(), night * mib, randomBytes(10));
+      chain.push(await target.backUp());
+      expect(target.files()).toEqual([...chain, foreign, "notes.txt"].sort());
+    }
+    await target.expectDisk(chain[6]!);
+    // This needs two parts of an upload.
+    overwrite(diskPath(), 0, randomBytes(9 * mib));
+    const full = await target.backUp();
+    expect(target.files()).toEqual([full, foreign, "notes.txt"].sort());
+    await target.expectDisk(full);
+  });
+
+  inTarget("a second attempt takes the file of the first, and removes what is incomplete", "again", async (target) => {
+    const name = await target.backUp({ runMs: 1 });
+    const store = await target.store();
+    const folder = `${target.job.settings.to}/again`;
+    const names = [name.replace(/\w{8}(?=\.vmbackup)/, "00000000"), "of-somebody-else"];
+    const drafts = await Promise.all(names.map((left) => store.create(`${folder}/${left}`, false)));
+    expect(await store.remnants(folder)).toHaveLength(2);
+    expect(await target.backUp({ runMs: 1 })).toBe(name);
+    expect(await store.remnants(folder)).toMatchObject([{ name: "of-somebody-else" }]);
+    for (const draft of drafts) await draft.close();
+    expect(target.files()).toEqual([name]);
+  });
+
+  inTarget("damage in a base leads to a full backup", "rot", async (target) => {
+    const base = await target.backUp();
+    const path = join(target.folder, base);
+    overwrite(path, fs.readFileSync(path).indexOf(10) + 500, Buffer.from("rot"));
+    const { good, note } = await target.run();
+    expect(note).toContain(`because ${base} or a file on which that builds is damaged`);
+    expect(target.files()).toEqual([basename(good!.file)]);
+    await target.expectDisk(basename(good!.file));
+  });
+
+  inTarget("a file that is read back wrong is no backup, and deletes none", "reread", async (target) => {
+    const former = await target.backUp();
+    const damage = (): void => {
+      const path = join(
+        target.folder,
+        target.files().find((name) => name !== former)!,
+      );
+      overwrite(path, fs.readFileSync(path).indexOf(10) + 500, Buffer.from("rot"));
+    };
+    overwrite(diskPath(), 0, randomBytes(mib));
+    const failed = target.run({ scheduleId: "another" }, at("verifying", damage));
+    await expect(failed).rejects.toMatchObject({ code: "BACKUP_DAMAGED" });
+    expect(target.files()).toEqual([former]);
+  });
+
+  inTarget("a worker that loses its turn neither publishes nor deletes", "lost", async (target) => {
+    const job = { ...target.job, vm: null, runMs: 1 };
+    const first = basename((await runJob(session, job, quiet)).good!.file);
+    const late = { ...target.job, runMs: 2 };
+    const writing = runJob(
+      session,
+      late,
+      at("reading the disk", () => (late.turn += 1)),
+    );
+    await expect(writing).rejects.toThrow("has lost its turn");
+    expect(target.files()).toEqual([first]);
+    job.runMs = 3;
+    const { good, failure } = await runJob(
+      session,
+      job,
+      at("deleting", () => (job.turn += 1)),
+    );
+    expect(failure).toContain("has lost its turn");
+    expect(target.files()).toEqual([first, basename(good!.file)].sort());
+  });
+});
+
+test("a file of `vm backup` keeps the scheduled one on which it builds", async () => {
+  const target = targetIn("a directory", "mixed");
+  const base = await target.backUp();
+  await admin("vm", "backup", "db", target.folder, "--incremental");
+  for (let night = 0; night < 7; night += 1) await target.backUp();
+  expect(target.files()).toHaveLength(3);
+  expect(target.files()).toContain(base);
+});
+
+test("a wrong key is refused, and no error contains a key", async ({ skip }) => {
+  skip(withoutS3 !== null, withoutS3 ?? "");
+  const { run, job } = targetIn("S3", "wrong");
+  const s3 = { ...job.settings.s3!, secretKey: "wrong-s3cr3t" };
+  const error = await run({ settings: { ...job.settings, s3 } }).catch((thrown: unknown) => thrown);
+  expect(String(error)).toContain("status 403 (SignatureDoesNotMatch)");
+  expect(String(error)).not.toMatch(/s3cr3t|AKID/);
+  await expect(run({ settings: { ...job.settings, to: "s3://none" } })).rejects.toThrow("has no bucket s3://none/");
+});
+
+test("nothing is created where a share should be mounted", async () => {
+  const to = join(root, "mount-point");
+  const prepare = (local: boolean, isUsed: boolean) =>
+    prepareFolder({ schedule: "nightly", settings: { to, local }, isUsed, dataDir });
+  await expect(prepare(true, false)).rejects.toThrow("this worker has no directory");
+  fs.mkdirSync(to);
+  await expect(prepare(false, false)).rejects.toThrow("its share is not mounted");
+  await expect(prepare(true, true)).rejects.toThrow("with the earlier backups is missing");
+  expect(fs.readdirSync(to)).toEqual([]);
+});
+
+test.each([
+  [["sleep", "600"], 50, "made no progress"],
+  [["sh", "-c", "kill -9 $$"], 600_000, "ended with SIGKILL"],
+  [[join(root, "none")], 600_000, "did not start"],
+])("the process %j is a failure", async (command, silenceMs, text) => {
+  const started = new BackupProcess(command, { ...targetIn("", "x").job, runMs: 1 }, silenceMs);
+  await vi.waitFor(() => expect(started.outcome?.failure).toContain(text), 60_000);
+});
+
+test("the copy of a test has nothing with which it could reach its original", () => {
+  const publish = [{ protocol: "tcp", address: "0.0.0.0", port: 80, guestPort: 80 }] as const;
+  const shared = { nics: [{ network: "lan" }], folders: [{ name: "f", path: "/srv" }], devices: ["0000:01:00.0"] };
+  expect(isolatedSpec(spec("db", { driver: "qemu", publish, ...shared, preempt: true, replicas: 2 }))).toEqual(
+    spec("db", { driver: "qemu", offline: true, labels: ["backup-test=yes"] }),
+  );
+});

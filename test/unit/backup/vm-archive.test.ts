@@ -1,0 +1,259 @@
+/**
+ * Archives of VMs: a disk goes through the commands, gRPC and the file, and comes back byte for byte (row D5). The
+ * cluster is replaced by two functions; everything that handles the disk is the real code.
+ */
+
+import { randomBytes, randomUUID } from "node:crypto";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { openRunDirectories } from "../../../src/node/host/concrete.ts";
+import type { DaemonConfig } from "../../../src/node/host/config.ts";
+import type { VmRecord } from "../../../src/machine/model/records.ts";
+import { UserError } from "../../../src/base/errors.ts";
+import { HeldVolumes } from "../../../src/node/worker/held-volumes.ts";
+import { IncomingVolumes } from "../../../src/node/worker/incoming-volumes.ts";
+import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
+import { connectClient } from "../../../src/transport/client.ts";
+import type { VmRestoreRequest } from "../../../src/transport/messages.generated.ts";
+import { handlersOf, startServer } from "../transport/loopback.ts";
+import { blixard, type RunResult } from "../cli/captured.ts";
+
+const mib = 1024 * 1024;
+const diskMib = 5;
+const uuid = randomUUID();
+const spec = { name: "db", driver: "qemu", cpus: 1, memoryMib: 128, diskMib, image: "default" };
+let root: string;
+let archives: string;
+let address: string;
+let isRunning = false;
+let startsDuringRead = false;
+let refusal: UserError | null = null;
+let created: VmRestoreRequest[] = [];
+/** The worker has a version that does not copy disks itself. */
+let isOlder = false;
+/** Number of pieces that the command has sent. */
+let sent = 0;
+/** New disks come to a worker that does not have the original. */
+let isElsewhere = false;
+/** The connection between the workers breaks at this request for a section. */
+let breaksAt = Number.POSITIVE_INFINITY;
+
+const diskOf = (vm: string): string => join(root, "vms", vm, "disk.raw");
+
+function writeDisk(...pieces: readonly (Buffer | null)[]): Buffer {
+  const content = Buffer.concat(pieces.map((piece) => piece ?? Buffer.alloc(mib)));
+  mkdirSync(dirname(diskOf(uuid)), { recursive: true });
+  writeFileSync(diskOf(uuid), content);
+  return content;
+}
+
+beforeEach(async () => {
+  root = mkdtempSync(join(tmpdir(), "blixard-archive-"));
+  archives = join(root, "archives");
+  mkdirSync(archives);
+  [isRunning, startsDuringRead, refusal, created, isOlder, sent] = [false, false, null, [], false, 0];
+  [isElsewhere, breaksAt] = [false, Number.POSITIVE_INFINITY];
+  const options = {
+    self: "n1",
+    runs: openRunDirectories({ dataDir: root } as DaemonConfig),
+    dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
+  };
+  const held = new HeldVolumes(options, { handleOf: () => undefined, isInUse: () => isRunning } as unknown as LocalVms);
+  const here = new IncomingVolumes(options, held);
+  const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new HeldVolumes(options, {} as LocalVms));
+  const incoming = (): IncomingVolumes => (isElsewhere ? elsewhere : here);
+  const vm = { spec, uuid, owner: "n1", disk: "made" } as unknown as VmRecord;
+  const handlers = handlersOf({
+    vm: {
+      holdDisk: ({ node }, { signal }) => (node === "" ? held.hold(vm, signal) : held.holdCopy(vm, signal)),
+      readHeldDisk: (request) => {
+        isRunning = startsDuringRead;
+        if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
+        return held.read(request);
+      },
+      receiveDisk: (request, { signal }) => {
+        const copies = request.copies && !isOlder;
+        return incoming().receive({ ...request, copies, uuid: randomUUID() }, signal);
+      },
+      writeDisk: async (chunk) => {
+        sent += 1;
+        await incoming().write(chunk);
+        return {};
+      },
+      createWithDisk: (request) =>
+        incoming().completeFor(
+          request.uuid,
+          { chunks: request.chunks, diskMib },
+          async () => {
+            if (refusal !== null) throw refusal;
+            created.push(request);
+            return { index: 1 };
+          },
+          async () => created.length > 0,
+        ),
+    },
+    cluster: { nodeStatus: async () => ({}) },
+  });
+  ({ address } = await startServer(handlers));
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+const run = (...args: readonly string[]): Promise<RunResult> => blixard("vm", ...args, "--addr", address, "--json");
+async function backUp(...args: readonly string[]): Promise<{ file: string; base: string | null; bytes: number }> {
+  const { exit, stdout, stderr } = await run("backup", "db", archives, ...args);
+  expect({ exit, stderr: exit === 0 ? "" : stderr }).toEqual({ exit: 0, stderr: "" });
+  return JSON.parse(stdout);
+}
+async function restored(file: string): Promise<Buffer> {
+  const { exit, stderr } = await run("restore", file, "--name", "copy");
+  expect({ exit, stderr: exit === 0 ? "" : stderr }).toEqual({ exit: 0, stderr: "" });
+  return readFileSync(diskOf(created.at(-1)?.uuid ?? ""));
+}
+/** Files of disks that were sent and not used. */
+const leftovers = (): readonly string[] => readdirSync(join(root, "vms")).filter((name) => name !== uuid);
+
+test("a disk is restored from a backup, with its holes", async () => {
+  const content = writeDisk(randomBytes(mib), null, Buffer.alloc(mib, "text"), null, randomBytes(mib));
+  const { file, bytes } = await backUp();
+  expect(bytes).toBeLessThan(2.1 * mib);
+  expect((await restored(file)).equals(content)).toBe(true);
+  expect(JSON.parse(created[0]?.spec ?? "")).toEqual({ ...spec, name: "copy" });
+  expect(readdirSync(archives)).toHaveLength(1);
+});
+
+test.for([
+  ["its worker copies it", false, false, 0],
+  ["another worker fetches it from there", true, false, 0],
+  ["the command sends it, if the worker is older", false, true, 2],
+  ["the command sends it to another worker, if that is older", true, true, 2],
+] as const)("a clone has the content of the disk, and its holes: %s", async ([, goesElsewhere, isOfOlder, pieces]) => {
+  [isElsewhere, isOlder] = [goesElsewhere, isOfOlder];
+  const content = writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  expect((await run("clone", "db", "copy")).exit).toBe(0);
+  const clone = diskOf(created[0]?.uuid ?? "");
+  expect(readFileSync(clone).equals(content)).toBe(true);
+  expect(statSync(clone).blocks * 512).toBeLessThan(2.1 * mib);
+  expect(JSON.parse(created[0]?.spec ?? "")).toEqual({ ...spec, name: "copy" });
+  expect(sent).toBe(pieces);
+});
+
+test("if the worker of the original dies while another one fetches the disk, nothing is left of the clone", async () => {
+  writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  // The first request gets the size, the second the content, and the third confirms that the disk is still held.
+  [isElsewhere, breaksAt] = [true, 2];
+  const { exit, stderr } = await run("clone", "db", "copy");
+  expect(exit).toBe(7);
+  expect(stderr).toContain("the copy of the disk was interrupted: the source died");
+  expect([created, leftovers()]).toEqual([[], []]);
+});
+
+test("a clone of the copy that a former worker keeps has its content, although the VM runs elsewhere", async () => {
+  const content = writeDisk(randomBytes(mib), null, null, null, null);
+  const { exit } = await run("clone", "db", "copy", "--from", "n1");
+  expect(exit).toBe(0);
+  expect(readFileSync(diskOf(created[0]?.uuid ?? "")).equals(content)).toBe(true);
+});
+
+test("an incremental backup contains what has changed, and needs the one before", async () => {
+  const [first, second] = [randomBytes(mib), randomBytes(mib)];
+  writeDisk(first, second, null, null, null);
+  const full = await backUp("--incremental");
+  expect(full.base).toBeNull();
+  await new Promise((resolve) => setTimeout(resolve, 1_000 - (Date.now() % 1_000))); // names contain seconds
+  const content = writeDisk(first, null, null, randomBytes(mib), null);
+  const { file, base, bytes } = await backUp("--incremental");
+  expect(base).toBe(full.file);
+  expect(bytes).toBeLessThan(1.1 * mib);
+  expect((await restored(file)).equals(content)).toBe(true);
+  rmSync(full.file);
+  const { exit, stderr } = await run("restore", file, "--name", "other");
+  expect(exit).toBe(1);
+  expect(stderr).toContain(`${file} cannot be used: it builds on ${full.file}, which is missing`);
+});
+
+test("a damaged or truncated archive is refused by name, and nothing is left of the VM", async () => {
+  writeDisk(randomBytes(mib), randomBytes(mib), null, null, null);
+  const { file } = await backUp();
+  const whole = readFileSync(file);
+  const flipped = [2, 300, 500_000, 1_500_000, whole.length - 200, whole.length - 5].map((at) => {
+    const copy = Buffer.from(whole);
+    copy[at]! ^= 1;
+    return copy;
+  });
+  const truncated = [0, 100, 1_000_000, whole.length - 1].map((length) => whole.subarray(0, length));
+  for (const content of [...flipped, ...truncated]) {
+    writeFileSync(file, content);
+    const { exit, stdout, stderr } = await run("restore", file, "--name", "copy");
+    expect(exit).toBe(1);
+    expect(JSON.parse(stdout).error.code).toBe("BACKUP_DAMAGED");
+    expect(stderr).toContain(file);
+  }
+  expect(created).toEqual([]);
+  await expect.poll(leftovers, { timeout: 10_000 }).toEqual([]);
+});
+
+test("if the cluster refuses the VM, its disk is deleted", async () => {
+  writeDisk(randomBytes(mib), null, null, null, null);
+  const { file } = await backUp();
+  refusal = new UserError("ALREADY_EXISTS", "there is a VM copy already");
+  expect((await run("restore", file, "--name", "copy")).exit).toBe(6);
+  await expect.poll(leftovers, { timeout: 10_000 }).toEqual([]);
+  expect(existsSync(diskOf(uuid))).toBe(true);
+});
+
+test("a backup during which the VM was started is refused, and leaves no file", async () => {
+  writeDisk(randomBytes(mib), null, null, null, null);
+  startsDuringRead = true;
+  const { exit, stderr } = await run("backup", "db", archives);
+  expect(exit).toBe(6);
+  expect(stderr).toContain("the VM was started while its disk was read");
+  expect(readdirSync(archives)).toEqual([]);
+});
+
+test("a backup never builds on the file that it replaces", async () => {
+  writeDisk(randomBytes(mib), null, null, null, null);
+  const file = join(archives, "db.vmbackup");
+  expect((await run("backup", "db", file)).exit).toBe(0);
+  const content = writeDisk(randomBytes(mib), null, null, null, randomBytes(mib));
+  const { exit, stdout } = await run("backup", "db", file, "--incremental", "--replace");
+  expect([exit, JSON.parse(stdout).base]).toEqual([0, null]);
+  expect((await restored(file)).equals(content)).toBe(true);
+});
+
+test("a backup that another one needs is not replaced", async () => {
+  writeDisk(randomBytes(mib), null, null, null, null);
+  const [full, changes] = [join(archives, "full.vmbackup"), join(archives, "changes.vmbackup")];
+  expect((await run("backup", "db", full)).exit).toBe(0);
+  const content = writeDisk(randomBytes(mib), null, null, null, randomBytes(mib));
+  expect((await run("backup", "db", changes, "--incremental")).exit).toBe(0);
+  const { exit, stderr } = await run("backup", "db", full, "--replace");
+  expect([exit, stderr]).toEqual([6, expect.stringContaining(`${changes} builds on ${full}`)]);
+  expect((await restored(changes)).equals(content)).toBe(true);
+});
+
+test("two backups to the same file do not damage each other", async () => {
+  const content = writeDisk(randomBytes(mib), randomBytes(mib), null, null, randomBytes(mib));
+  const file = join(archives, "db.vm");
+  const exits = (await Promise.all([run("backup", "db", file), run("backup", "db", file)])).map(({ exit }) => exit);
+  expect(exits.sort()).toEqual([0, 6]);
+  expect((await restored(file)).equals(content)).toBe(true);
+  expect(readdirSync(archives)).toEqual(["db.vm"]);
+});
+
+test("an existing file is not overwritten", async () => {
+  const file = join(archives, "db.vm");
+  writeFileSync(file, "precious");
+  expect((await run("backup", "db", file)).exit).toBe(6);
+  expect(readFileSync(file, "utf8")).toBe("precious");
+});

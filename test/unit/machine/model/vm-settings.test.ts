@@ -1,0 +1,239 @@
+/**
+ * Every setting in the table reaches every place: flags, request, state, `vm set`, `apply`, `export`, `vm status` and
+ * the manual. Each setting takes this whole way with the code of the command line and of the daemon.
+ */
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Parser } from "@oclif/core";
+import { afterAll, expect, test } from "vitest";
+
+import { changeableSettings } from "../../../../src/cli/flags/change-flags.ts";
+import { settingFlags } from "../../../../src/cli/flags/setting-flags.ts";
+import { comesFromFile, flagsOf } from "../../../../src/cli/flags/setting-forms.ts";
+import { plain } from "../../../../src/cli/terminal/paint.ts";
+import { vmStatus } from "../../../../src/cli/views/vm-view.ts";
+import { clusterYaml, exportCluster, omissionsOf } from "../../../../src/cli/work/cluster-export.ts";
+import { readClusterFile } from "../../../../src/cli/work/cluster-file.ts";
+import { vmFlags } from "../../../../src/commands/apply.ts";
+import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/create.ts";
+import VmSet from "../../../../src/commands/vm/set.ts";
+import { specShape } from "../../../../src/machine/decisions/vm-spec.ts";
+import { newestLevel } from "../../../../src/machine/model/level.ts";
+import type { VmRecord } from "../../../../src/machine/model/records.ts";
+import { withNewDisk } from "../../../../src/machine/model/vm-disks.ts";
+import { withNextSettings } from "../../../../src/machine/model/vm-size.ts";
+import { getVm } from "../../../../src/machine/state/query.ts";
+import { vmSpecOf } from "../../../../src/node/services/requested-spec.ts";
+import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
+import { vmView } from "../../../../src/node/services/views.ts";
+import { planOf } from "../../../../src/node/services/vm-plan.ts";
+import { patchFor } from "../../../../src/node/services/vm-settings.ts";
+import {
+  readVmCreateRequest,
+  readVmResponse,
+  type VmResponse,
+  type VmView,
+  writeVmCreateRequest,
+  writeVmResponse,
+} from "../../../../src/transport/messages.generated.ts";
+import { decode, encode } from "../../../../src/transport/wire.ts";
+import {
+  differingSettings,
+  type Need,
+  type PlainType,
+  type SettingName,
+  settingNames,
+  vmSettings,
+} from "../../../../src/machine/model/vm-settings.ts";
+import { MachineLog, name, report, worker } from "../machine-log.ts";
+
+const scratch = mkdtempSync(join(tmpdir(), "blixard-settings-"));
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+function file(fileName: string, text: string): string {
+  writeFileSync(join(scratch, fileName), text);
+  return join(scratch, fileName);
+}
+
+/** A value of each setting that is not plain, for its first flag. */
+const samples: Partial<Record<SettingName, string>> = {
+  ...{ image: "second", cpus: "3", memory: "700", disk: "40", volume: "data=8", network: "bridge=br0,vlan=7" },
+  ...{ publish: "udp:8080:80", share: "www=/srv/www", device: "0000:01:00.0", restart: "always" },
+  ...{ health: "console:ready", label: "app=web", placement: "bin-pack", hostname: "shop.example" },
+  "ssh-key": file("key.pub", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 anna\n"),
+  "password-file": file("password", "secret\n"),
+  "user-data": file("user-data", "#!/bin/sh\necho secret\n"),
+  "meta-data": file("meta-data", "word: secret\n"),
+  "network-config": file("network-config", "version: 2 # secret\n"),
+};
+
+function plainSample(type: PlainType): string {
+  switch (type.kind) {
+    case "count":
+      return `=${type.most}`;
+    case "duration":
+      return "=7h";
+    case "switch":
+      return "";
+    case "name":
+      return "=shop";
+    case "choice":
+      return `=${type.options.at(-1)}`;
+    case "text":
+      return "=yes: # no";
+  }
+}
+
+function sampleOf(setting: SettingName): string {
+  const { type } = vmSettings[setting];
+  if (type === undefined) expect(samples, "a setting that is not plain needs a sample").toHaveProperty([setting]);
+  return `--${flagsOf(setting)[0]}${type === undefined ? `=${samples[setting]}` : plainSample(type)}`;
+}
+
+/** Each request is made once, because the hash of a password has a random salt. */
+const requests = new Map<unknown, Buffer>();
+
+/** A cluster with the running VM `web`, which boots from an ISO image, and so can have every setting. */
+class Stage {
+  readonly log = MachineLog.started(newestLevel);
+  /** Plans and requests need nothing of a daemon but its state. */
+  readonly #parts = { replica: { machine: this.log.state }, clusterId: () => "c" } as unknown as ServiceParts;
+
+  constructor() {
+    this.log.accept({
+      ...worker("n1", { drivers: ["qemu"], cpus: 8, memoryMib: 4_096, diskMib: 999 }),
+      bridges: ["br0"],
+    } as never);
+    this.log.accept({ kind: "project-create", name: name("shop"), limits: {} });
+    // It has room for a second copy, but not for the VM.
+    this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
+    for (const [at, image] of ["first", "second"].entries()) {
+      const manifest = {
+        iso: { sha256: "1".repeat(64), bytes: 1 },
+        boot: { firmware: "bios", machine: "pc-q35-7.2" },
+      } as const;
+      this.log.accept({ kind: "image-add", name: name(image), digest: String(at).repeat(64), manifest, node: "n1" });
+    }
+  }
+
+  get vm(): VmRecord {
+    return getVm(this.log.state, "web")!;
+  }
+
+  get view(): VmView {
+    return this.#response().vm!;
+  }
+
+  get status(): string {
+    return vmStatus(this.#response()).text(plain)!;
+  }
+
+  #response(): VmResponse {
+    return decode(readVmResponse, encode(writeVmResponse, { vm: vmView(this.log.state, this.vm, "n1", { pid: 0 }) }));
+  }
+
+  command(flags: unknown) {
+    if (!requests.has(flags)) requests.set(flags, encode(writeVmCreateRequest, specOf("web", flags as VmFlags)));
+    const request = decode(readVmCreateRequest, requests.get(flags)!);
+    const volumes = request.disks.length === 0 ? {} : { volumes: request.disks };
+    return {
+      kind: "vm-create",
+      spec: vmSpecOf(this.#parts, request),
+      uuid: "uuid-web",
+      start: true,
+      ...volumes,
+    } as const;
+  }
+
+  create(flags: unknown): this {
+    this.log.accept(this.command(flags));
+    this.log.accept(report("web", "running", 1, { node: "n1", uuid: "uuid-web" }));
+    return this;
+  }
+
+  set(setting: SettingName, flags: unknown): void {
+    const { spec, volumes = [] } = this.command(flags);
+    this.log.accept({
+      kind: "vm-set",
+      name: spec.name,
+      ...patchFor(this.vm, [setting], volumes.reduce(withNewDisk, spec)),
+    });
+  }
+
+  differences(flags: unknown): readonly string[] {
+    const { differences, change } = planOf(this.#parts, this.command(flags));
+    expect(change?.refusal).toBeNull();
+    return [...differences!, ...change!.further].map(({ setting }) => setting);
+  }
+}
+
+async function parsed(...words: readonly string[]): Promise<unknown> {
+  const isNamed = (word: string): boolean => words.some((other) => other.split("=")[0] === word.split("=")[0]);
+  const base = ["--image=first", "--disk=16"].filter((word) => !isNamed(word));
+  return (await Parser.parse([...base, ...words], { flags: VmCreate.flags })).flags;
+}
+
+test.each(changeableSettings)("%s is created, compared, changed, shown and exported", async (setting) => {
+  const { needs, isSecret, isKept } = vmSettings[setting];
+  const [without, flags] = [await parsed(), await parsed(sampleOf(setting))];
+  const [stage, created] = [new Stage().create(without), new Stage().create(flags)];
+  const [before, status] = [stage.vm.spec, stage.status];
+  expect(differingSettings(before, created.vm.spec)).toEqual([setting]);
+  expect(created.status).not.toBe(status);
+
+  expect(stage.differences(flags)).toEqual([setting]);
+  stage.set(setting, flags);
+  expect(withNextSettings(stage.vm).spec).toEqual(created.vm.spec);
+  const isAtOnce = needs === "nothing" || setting === "failover"; // its sample binds the VM
+  expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
+  if (!isAtOnce && isSecret !== true) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
+  expect(stage.differences(flags)).toEqual([]);
+  expect(JSON.stringify([stage.view, created.view])).not.toMatch(/secret|\$2y\$/);
+
+  const yaml = clusterYaml(exportCluster([stage.view], []), omissionsOf([stage.view]));
+  const [exported] = await readClusterFile(file("cluster.yaml", yaml), { vm: vmFlags, service: {} });
+  expect(stage.differences(exported!.flags)).toEqual([]);
+  if (comesFromFile(setting)) expect(yaml).toContain(`  # Not in this file: ${setting}.`);
+  else expect(new Stage().create(exported!.flags).vm.spec).toEqual(created.vm.spec);
+
+  if (setting === "disk" || setting === "volume") return;
+  expect(stage.differences(without)).toEqual(isKept === true ? [] : [setting]);
+  stage.set(setting, without);
+  expect(stage.vm.spec).toEqual(before);
+  expect(stage.vm.next).toBeUndefined();
+});
+
+test("every field of a specification and every flag of `vm create` belongs to a setting", () => {
+  const fields = new Set<string>(settingNames.flatMap((setting) => vmSettings[setting].fields));
+  expect(specShape.map(({ name: field }) => field).filter((field) => !fields.has(field))).toEqual([
+    "name",
+    "timeoutMs",
+    "boot",
+  ]);
+  const ofVms = settingNames.filter((setting) => vmSettings[setting].isOfServices !== true).flatMap(flagsOf);
+  expect(Object.keys(settingFlags).sort()).toEqual([...ofVms].sort());
+  expect(Object.keys(VmCreate.flags).filter((flag) => !ofVms.includes(flag))).toEqual(["node", "start", "wait"]);
+  expect(ofVms.filter((flag) => !(flag in VmSet.flags))).toEqual(["driver"]);
+});
+
+test("the manual has the table", async () => {
+  const when: Readonly<Record<Need, string>> = {
+    ...{ nothing: "at once", "next-start": "at its next start" },
+    ...{ "first-boot": "never: cloud-init reads it at the first boot", "new-vm": "never: create a second VM" },
+  };
+  const rows = settingNames
+    .filter((setting) => vmSettings[setting].isOfServices !== true)
+    .map((setting) => {
+      const { needs, remark } = vmSettings[setting];
+      const flags = flagsOf(setting).map((flag) => `\`--${flag}\``);
+      return `| ${setting} | ${flags.join(", ")} | ${when[needs]} |${remark === undefined ? "" : ` ${remark}`} |\n`;
+    });
+  const path = join(import.meta.dirname, "../../../../docs/vms.md");
+  const [head, manual] = ["| setting | flags | a running VM has it | what to know |\n", readFileSync(path, "utf8")];
+  const start = manual.indexOf(head) + head.length;
+  expect(manual).toContain(head);
+  const rest = manual.slice(start).replace(/^(\|.*\n)*/, "");
+  await expect([manual.slice(0, start), "|---|---|---|---|\n", ...rows, rest].join("")).toMatchFileSnapshot(path);
+});
