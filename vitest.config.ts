@@ -13,8 +13,10 @@ const isolated = [
 
 /** The slowest files run first, in this order, so that all processors are busy until the end. */
 const longest = [
-  "tla/shipped-instances",
+  "models/shipped-instances",
   "simulation/planted",
+  "clusters/failover",
+  "clusters/vm-life",
   "system/several-machines",
   "system/networks",
   "system/large-state",

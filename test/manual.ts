@@ -14,6 +14,7 @@ export const pages: readonly string[] = [
   "CHANGELOG.md",
   "CONTRIBUTING.md",
   "spec/README.md",
+  "traces/README.md",
   "test/conformance.md",
   ...readdirSync(join(root, "docs"))
     .filter((name) => name.endsWith(".md"))

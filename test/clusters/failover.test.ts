@@ -6,11 +6,11 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, beforeEach, expect, test } from "vitest";
 import { type Cluster, shortLeases } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn, traceLines } from "../system/evidence.ts";
-import { expectRefusal } from "../system/program.ts";
+import { type Json, expectRefusal } from "../system/program.ts";
 import { isAlive } from "../system/own-processes.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
 import { useRun } from "../system/run.ts";
@@ -24,6 +24,18 @@ const leases = shortLeases();
 beforeAll(async () => {
   cluster = await run.cluster(3, leases);
   await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+});
+
+// Each test begins with three workers that have a lease, and no VM.
+beforeEach(async () => {
+  await cluster.revive();
+  const areHealthy = async () =>
+    (await cluster.any.json(["worker", "list", "--consistent"])).workers.every(
+      ({ health }: Json) => health === "healthy",
+    );
+  await eventually(areHealthy, 90_000, "all workers are healthy");
+  const { vms } = await cluster.any.json(["vm", "list", "--consistent"]);
+  await Promise.all(vms.map(({ name }: Json) => cluster.any.json(["vm", "delete", name, "--wait"])));
 });
 
 /**
@@ -164,12 +176,7 @@ test("a VM that ends while its only daemon stands still starts again by an entry
 
 test("after a migration and a drain the VM runs exactly once, on another worker", async () => {
   const node = cluster.any;
-  // A worker that failed in an earlier test gets no VMs until it has a lease again.
-  const created = await eventually(
-    () => node.json(["vm", "create", "mover", "--driver", "process", "--node", "n2", "--wait"]),
-    90_000,
-    "n2 takes a VM",
-  );
+  const created = await node.json(["vm", "create", "mover", "--driver", "process", "--node", "n2", "--wait"]);
   const { uuid } = created.vm;
   const two = watch(uuid);
   await node.json(["vm", "migrate", "mover", "--to", "n3", "--wait"]);

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import type { Cluster } from "../system/cluster.ts";
+import { type Cluster, steadyLeader } from "../system/cluster.ts";
 import { traceLines } from "../system/evidence.ts";
 import { eventually } from "../system/eventually.ts";
 import { freeAddress } from "../system/free-port.ts";
@@ -13,8 +13,9 @@ import { useRun } from "../system/run.ts";
 const run = useRun();
 let cluster: Cluster;
 
+// The tests that share this cluster do not change its members.
 beforeAll(async () => {
-  cluster = await run.cluster(3);
+  cluster = await run.cluster(3, steadyLeader);
 });
 
 test("all nodes report the same voters, leader and configuration", async () => {
@@ -115,6 +116,7 @@ test("`cluster init` is refused by every member of a cluster", async () => {
 });
 
 test("a token can be used once, by the named node, before it expires, and a refused join has no effect", async () => {
+  const cluster = await run.cluster(3, steadyLeader);
   const [n1] = cluster.nodes;
   const { configurationIndex } = await n1!.json(["cluster", "members"]);
   const n4 = await (await cluster.make("n4")).start();
@@ -157,6 +159,7 @@ test("a token can be used once, by the named node, before it expires, and a refu
 });
 
 test("a join with a wrong address, or of a node with a wrong advertised address, has no effect", async () => {
+  const cluster = await run.cluster(1, steadyLeader);
   const [n1] = cluster.nodes;
   const { token } = await n1!.json(["cluster", "token", "n6"]);
   const n6 = await (await cluster.make("n6")).start();

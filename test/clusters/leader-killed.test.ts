@@ -1,6 +1,6 @@
 /** kill -9 of the leader during a stream of writes (rows R1, R2, R6, P5, V4). */
 
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, beforeEach, expect, test } from "vitest";
 import { connectClient } from "../../src/transport/client.ts";
 import { type Cluster, patientLeases } from "../system/cluster.ts";
 import { atThisPace } from "../system/eventually.ts";
@@ -17,6 +17,8 @@ beforeAll(async () => {
   cluster = await run.cluster(3, patientLeases);
   await cluster.work("--cpus", "4", "--memory", "1024", "--disk", "1024");
 });
+
+beforeEach(() => cluster.revive());
 
 /** Waits for the next leader, which an idle machine elects within 5 s. */
 async function nextLeader(): Promise<TestNode> {

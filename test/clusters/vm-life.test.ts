@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, beforeEach, expect, test } from "vitest";
 import { processState } from "../../src/vm/vm-process.ts";
 import { connectClient } from "../../src/transport/client.ts";
 import { type Cluster, steadyVms } from "../system/cluster.ts";
@@ -20,6 +20,13 @@ let cluster: Cluster;
 beforeAll(async () => {
   cluster = await run.cluster(3, steadyVms);
   await cluster.work("--cpus", "64", "--memory", "1024", "--disk", "1024");
+});
+
+// Each test begins with three daemons and no VM, also after a test that has failed.
+beforeEach(async () => {
+  await cluster.revive();
+  const { vms } = await cluster.any.json(["vm", "list", "--consistent"]);
+  await Promise.all(vms.map(({ name }: Json) => cluster.any.json(["vm", "delete", name, "--wait"])));
 });
 
 /** Returns how many trace lines with this event concern the VM. */

@@ -106,6 +106,13 @@ export class Cluster {
     await node.json(["cluster", "join", seed.address, "--token", token]);
   }
 
+  /** Starts the nodes that a test has killed, resumes those that it has paused, and waits for a leader. */
+  async revive(): Promise<void> {
+    for (const node of this.live) node.resume();
+    await Promise.all(this.#all.filter(({ isUp }) => !isUp).map((node) => node.start()));
+    await this.leader();
+  }
+
   /** Registers every running node as a worker. */
   async work(...sizes: readonly string[]): Promise<void> {
     await Promise.all(this.live.map((node) => node.json(["worker", "register", ...sizes])));

@@ -91,7 +91,7 @@ async function settled({ nodes }: Cluster, isReplacing = false): Promise<string>
 }
 
 // Another test kills nodes at the same steps within one process:
-// `test/unit/node/membership/key-changes.test.ts`.
+// `test/proofs/membership/key-changes.test.ts`.
 test("each member is killed while the keys change, and no acknowledged write is lost", async () => {
   const cluster = await olderCluster();
   const stream = new WriteStream("keys", cluster.nodes, { lanes: 2, pauseMs: 20 });

@@ -12,7 +12,7 @@ import { simulate, type SimulationParts, type SimulationResult } from "../../../
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
-import { verifyRest, tracesOf, withoutFirst } from "../../conformance/verify/removed-lines.ts";
+import { verifyRest, tracesOf, withoutFirst } from "../verify/removed-lines.ts";
 import { awayMs, BondOperator, boundSeconds, boundVms, type Steps } from "./bound-vms.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 import { backupOf, recover, restore } from "./recovery.ts";

@@ -1,14 +1,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { write } from "../../conformance/make-samples.ts";
 import { type Files, find, isEvent, type Line, load } from "../../conformance/sample-files.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const rejected = resolve(import.meta.dirname, "../../samples/rejected");
+const rejected = samplePath("rejected");
 
 test.each([
   ["foreign-vm-launched", "AtMostOneOwnerRunning: n2 and n1 run `paused`."],
@@ -129,7 +130,7 @@ const falsehoods: readonly (readonly [what: string, sample: string, change: (fil
 test.each(falsehoods)("%s is rejected with the law and the facts", async (_, sample, change, text) => {
   const directory = mkdtempSync(join(tmpdir(), "blixard-law-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const files = load(resolve(rejected, "../accepted", sample));
+  const files = load(samplePath("accepted", sample));
   change(files);
   write(directory, files);
   const verdict = await verifyTraces({ paths: [directory], specDirectory: ownSpecDirectory() });

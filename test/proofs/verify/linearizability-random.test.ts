@@ -1,7 +1,17 @@
 import { expect, test } from "vitest";
-import type { HistoryOperation } from "../../../../src/verify/history/history-operation.ts";
-import { checkLinearizability } from "../../../../src/verify/history/linearizability.ts";
-import { found, get, hasOrder, key, mutate, op, put, randomRun, type RunOptions } from "../linear-history.ts";
+import type { HistoryOperation } from "../../../src/verify/history/history-operation.ts";
+import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
+import {
+  found,
+  get,
+  hasOrder,
+  key,
+  mutate,
+  op,
+  put,
+  randomRun,
+  type RunOptions,
+} from "../../unit/verify/linear-history.ts";
 
 const shapes: readonly (readonly [string, RunOptions])[] = [
   ["one key", { operations: 60, keys: 1, clients: 5 }],

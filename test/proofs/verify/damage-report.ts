@@ -1,6 +1,6 @@
 /**
  * Damages every line of every accepted sample trace in every possible way, and reports how many damages the verifier
- * detects. The test checks only a part of them: `npx tsx test/conformance/verify/damage-report.ts [SAMPLE…]`.
+ * detects. The test checks only a part of them: `npx tsx test/proofs/verify/damage-report.ts [SAMPLE…]`.
  */
 
 import { readdirSync } from "node:fs";

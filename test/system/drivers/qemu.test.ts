@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "vitest";
 
 import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
-import { describeDriverContract } from "./driver-contract.ts";
+import { describeDriverContract } from "../../conformance/vm/driver-contract.ts";
 
 const cacheDirectory = mkdtempSync(join(tmpdir(), "blixard-probe-"));
 const probe = await qemuDriver({ cacheDirectory }).probe();

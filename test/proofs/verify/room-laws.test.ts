@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
-import { specDirectory } from "../../proofs/simulation/specification.ts";
+import { specDirectory } from "../simulation/specification.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "blixard-room-laws-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

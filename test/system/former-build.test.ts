@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, expect, test } from "vitest";
-import { skipWithout } from "../../optional-programs.ts";
-import { formerBuild, type FormerBuild } from "../../upgrade/former-build.ts";
+import { skipWithout } from "../optional-programs.ts";
+import { formerBuild, type FormerBuild } from "../upgrade/former-build.ts";
 
 const base = mkdtempSync(join(tmpdir(), "blixard-former-build-"));
 afterAll(() => rmSync(base, { recursive: true, force: true }));
@@ -46,7 +46,7 @@ function repository(name: string): { readonly root: string; readonly release: st
 
 /** Requests the build from a separate process. */
 function ask(release: string, root: string): { readonly child: ChildProcess; readonly answer: Promise<FormerBuild> } {
-  const module = new URL("former-build.ts", import.meta.url).href;
+  const module = new URL("../upgrade/former-build.ts", import.meta.url).href;
   const script = `import { formerBuild } from ${JSON.stringify(module)}; console.log(JSON.stringify(await formerBuild(${JSON.stringify(release)}, ${JSON.stringify(root)})));`;
   const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],

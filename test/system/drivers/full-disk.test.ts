@@ -10,7 +10,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { adopt, bootMs, Fixture, forced, start, type TestVm, until } from "./fixture.ts";
+import { adopt, bootMs, Fixture, forced, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 /** Starts QEMU with the options for disks of version 0.1.0. */
 const formerQemu = `#!/bin/sh

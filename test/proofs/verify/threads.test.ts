@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { verifyRuns, type VerifyResult } from "../../../src/verify/check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
-import { RingTrace, specDirectory } from "./ring-trace.ts";
+import { RingTrace, specDirectory } from "../../unit/verify/ring-trace.ts";
 import type { VerifyOptions } from "../../../src/verify/check-options.ts";
 
 const rings: RingTrace[] = [];

@@ -14,7 +14,7 @@ import { findRuns } from "../../../src/trace/trace-files.ts";
 import { Unpacking } from "../../../src/trace/unpack.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { sampleLines, stamp } from "./sample-lines.ts";
+import { sampleLines, stamp } from "../../unit/trace/sample-lines.ts";
 import { fileURLToPath } from "node:url";
 import { checkRun } from "../../../src/verify/run-check.ts";
 

@@ -5,7 +5,7 @@ import { type FunctionValue, fromJson, setOf } from "../../../src/tla/values/val
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Laws } from "../../../src/verify/laws.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { copiesBySeed, uuid } from "../../proofs/simulation/second-copies.ts";
+import { copiesBySeed, uuid } from "../simulation/second-copies.ts";
 import { tracesOf, verifyRest, withoutFirst } from "./removed-lines.ts";
 
 const seeds = (process.env["BLIXARD_DISK_SEEDS"] ?? "2").split(",").map(Number);

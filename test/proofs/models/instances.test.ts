@@ -5,7 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { modelError, modelText } from "../../../src/verify/model/model-report.ts";
 import { runModel } from "../../../src/verify/model/model-run.ts";
 import { exploreCluster, exploreRaft } from "./seeded-raft.ts";
-import { makeTrace } from "./foreign/make-trace.ts";
+import { makeTrace } from "../../conformance/tla/foreign/make-trace.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-model-"));
 afterAll(() => rmSync(scratch, { recursive: true }));
@@ -46,7 +46,7 @@ test.each(["", "SYMMETRY Symmetric"])(
       configurationFile,
       `INIT Init NEXT Next CHECK_DEADLOCK FALSE CONSTANTS Node = {a, b, c, d} Most = ${symmetry === "" ? 8 : 17} INVARIANT TypeOK ${symmetry}`,
     );
-    const file = join(import.meta.dirname, "Grid.tla");
+    const file = join(import.meta.dirname, "../../conformance/tla/Grid.tla");
     const alone = await runModel({ file, configurationFile, workers: 1 });
     const together = await runModel({ file, configurationFile, workers: 2 });
     expect(alone.distinct).toBe(symmetry === "" ? 6561 : 5985);
@@ -67,7 +67,7 @@ test("the counterexample of two threads is as short as that of one", async () =>
     configurationFile,
     "INIT Init NEXT Next CHECK_DEADLOCK FALSE CONSTANTS Node = {a, b, c, d} Most = 13 INVARIANT SumIsSmall",
   );
-  const file = join(import.meta.dirname, "Grid.tla");
+  const file = join(import.meta.dirname, "../../conformance/tla/Grid.tla");
   const reports = await Promise.all([1, 2].map((workers) => runModel({ file, configurationFile, workers })));
   for (const { violation } of reports) {
     // The sum grows by one in each step, so the first state with the sum 40 is state 41.
@@ -83,7 +83,7 @@ test("a search that ends at its limit is undecided", async () => {
   const configurationFile = join(scratch, "cut.cfg");
   writeFileSync(configurationFile, "INIT Init NEXT Next CHECK_DEADLOCK FALSE CONSTANTS Node = {a, b, c, d} Most = 13");
   const report = await runModel({
-    file: join(import.meta.dirname, "Grid.tla"),
+    file: join(import.meta.dirname, "../../conformance/tla/Grid.tla"),
     configurationFile,
     workers: 1,
     maxStates: 3000,
@@ -145,7 +145,7 @@ test("errors in the files are reported with file and line", async () => {
 test("a trace specification written for a model checker", async () => {
   const trace = join(scratch, "trace.ndjson");
   const lines = makeTrace(500);
-  const file = join(import.meta.dirname, "foreign", "TraceReplica.tla");
+  const file = join(import.meta.dirname, "../../conformance/tla/foreign/TraceReplica.tla");
   const run = (of: readonly unknown[]) => {
     writeFileSync(trace, of.map((line) => JSON.stringify(line)).join("\n"));
     process.env.TRACE = trace;

@@ -3,9 +3,9 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { verifyLines } from "../../../src/verify/check.ts";
-import { create, worker } from "../machine/machine-log.ts";
-import { member } from "../raft/member.ts";
-import { LoneNode } from "./lone-node.ts";
+import { create, worker } from "../../unit/machine/machine-log.ts";
+import { member } from "../../unit/raft/member.ts";
+import { LoneNode } from "../../unit/replica/lone-node.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 const commands = 12_000;

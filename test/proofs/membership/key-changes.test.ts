@@ -1,9 +1,9 @@
 /** A node is killed at each step of `cluster secure` and `cluster rotate-ca`. The repeated command finishes the work. */
 
 import { expect, test, vi } from "vitest";
-import { listAuthorities } from "../../../../src/machine/state/query.ts";
-import type { Certificates } from "../../../../src/node/membership/certificates.ts";
-import { KeyRoom } from "./key-room.ts";
+import { listAuthorities } from "../../../src/machine/state/query.ts";
+import type { Certificates } from "../../../src/node/membership/certificates.ts";
+import { KeyRoom } from "../../unit/node/membership/key-room.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { Connection } from "../../../src/storage/disk/connection.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { DamagedCopies, flip, read, segment } from "./damaged-copies.ts";
-import { loopWrite } from "./loop-write.ts";
+import { DamagedCopies, flip, read, segment } from "../../unit/storage/damaged-copies.ts";
+import { loopWrite } from "../../unit/storage/loop-write.ts";
 
 let copies: DamagedCopies;
 beforeAll(async () => void (copies = await DamagedCopies.make()));
