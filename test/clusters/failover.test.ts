@@ -10,7 +10,7 @@ import { beforeAll, beforeEach, expect, test } from "vitest";
 import { type Cluster, shortLeases } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn, traceLines } from "../system/evidence.ts";
-import { type Json, expectRefusal } from "../system/program.ts";
+import { expectRefusal } from "../system/program.ts";
 import { isAlive } from "../system/own-processes.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
 import { useRun } from "../system/run.ts";
@@ -26,17 +26,7 @@ beforeAll(async () => {
   await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
 });
 
-// Each test begins with three workers that have a lease, and no VM.
-beforeEach(async () => {
-  await cluster.revive();
-  const areHealthy = async () =>
-    (await cluster.any.json(["worker", "list", "--consistent"])).workers.every(
-      ({ health }: Json) => health === "healthy",
-    );
-  await eventually(areHealthy, 90_000, "all workers are healthy");
-  const { vms } = await cluster.any.json(["vm", "list", "--consistent"]);
-  await Promise.all(vms.map(({ name }: Json) => cluster.any.json(["vm", "delete", name, "--wait"])));
-});
+beforeEach(() => cluster.reset());
 
 /**
  * Checks the processes of a VM until the returned function is called, which returns all cases of two at the same time.

@@ -90,7 +90,7 @@ function registered(worker: Json): Json {
 
 test("every node lists the same registered workers", async () => {
   await cluster.work("--cpus", "2", "--memory", "1024", "--disk", "1024");
-  await cluster.converged();
+  await cluster.workersAreHealthy();
   const lists = await Promise.all(
     cluster.nodes.map(async (node) => (await node.json(["worker", "list"])).workers.map(registered)),
   );

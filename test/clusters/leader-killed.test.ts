@@ -18,7 +18,7 @@ beforeAll(async () => {
   await cluster.work("--cpus", "4", "--memory", "1024", "--disk", "1024");
 });
 
-beforeEach(() => cluster.revive());
+beforeEach(() => cluster.reset());
 
 /** Waits for the next leader, which an idle machine elects within 5 s. */
 async function nextLeader(): Promise<TestNode> {

@@ -22,12 +22,7 @@ beforeAll(async () => {
   await cluster.work("--cpus", "64", "--memory", "1024", "--disk", "1024");
 });
 
-// Each test begins with three daemons and no VM, also after a test that has failed.
-beforeEach(async () => {
-  await cluster.revive();
-  const { vms } = await cluster.any.json(["vm", "list", "--consistent"]);
-  await Promise.all(vms.map(({ name }: Json) => cluster.any.json(["vm", "delete", name, "--wait"])));
-});
+beforeEach(() => cluster.reset());
 
 /** Returns how many trace lines with this event concern the VM. */
 function done(event: string, uuid: string): number {

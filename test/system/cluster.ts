@@ -106,11 +106,23 @@ export class Cluster {
     await node.json(["cluster", "join", seed.address, "--token", token]);
   }
 
-  /** Starts the nodes that a test has killed, resumes those that it has paused, and waits for a leader. */
-  async revive(): Promise<void> {
+  /** Undoes what a test may have left: afterwards all nodes run, all workers are healthy, and there is no VM. */
+  async reset(): Promise<void> {
     for (const node of this.live) node.resume();
     await Promise.all(this.#all.filter(({ isUp }) => !isUp).map((node) => node.start()));
-    await this.leader();
+    const { vms } = await (await this.leader()).json(["vm", "list", "--consistent"]);
+    await Promise.all(vms.map(({ name }: Json) => this.any.json(["vm", "delete", name, "--wait"])));
+    await this.workersAreHealthy();
+  }
+
+  /** Waits until every worker has a lease, and every node knows that. */
+  async workersAreHealthy(): Promise<void> {
+    const areHealthy = async (): Promise<boolean> => {
+      const { workers } = await this.any.json(["worker", "list", "--consistent"]);
+      return workers.every(({ health }: Json) => health === "healthy");
+    };
+    await eventually(areHealthy, 90_000, "all workers are healthy");
+    await this.converged();
   }
 
   /** Registers every running node as a worker. */

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import type * as fs from "node:fs";
 import { type AddressInfo, type Socket, connect, createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SocketOwners } from "../../../src/transport/socket-owner.ts";
 
 /** The calls that fail next. */
 const failing = vi.hoisted(() => ({ open: 0, read: 0 }));
@@ -32,6 +31,9 @@ test.each(["open", "read"] as const)("after a failed %s, the owner of a connecti
     client.destroy();
     server.close();
   });
+  // The module keeps its file open.
+  vi.resetModules();
+  const { SocketOwners } = await import("../../../src/transport/socket-owner.ts");
   const owners = new SocketOwners();
   failing[call] = 6;
   expect(await owners.of(socket)).toBe(null);
