@@ -2,13 +2,19 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, beforeEach, expect, test } from "vitest";
 
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { describeGuest, guestWatch } from "../../../../src/vm/qemu/guest-watch.ts";
 
-const dir = { path: mkdtempSync(join(tmpdir(), "blixard-guest-")) };
-afterAll(() => rmSync(dir.path, { recursive: true }));
+const dir = { path: "" };
+beforeEach(() => {
+  dir.path = mkdtempSync(join(tmpdir(), "blixard-guest-"));
+  greeting = "";
+  return () => rmSync(dir.path, { recursive: true });
+});
+const showPrompt = (): void =>
+  writeFileSync(join(dir.path, "console.log"), "Debian GNU/Linux 12 shop ttyS0\r\n\r\nshop login: ");
 
 let greeting = "";
 const server: Server = createServer((socket) => socket.end(greeting)).listen(0, "127.0.0.1");
@@ -25,21 +31,19 @@ test("a guest with SSH keys is up when its SSH server answers, and not at its pr
   await describeGuest(spec(600_000), false, dir);
   const isUp = guestWatch(dir);
   expect(await isUp()).toBe(false);
-  writeFileSync(join(dir.path, "console.log"), "Debian GNU/Linux 12 shop ttyS0\r\n\r\nshop login: ");
-  greeting = "";
+  showPrompt();
   expect(await isUp()).toBe(false);
   greeting = "SSH-2.0-OpenSSH_9.2\r\n";
   expect(await isUp()).toBe(true);
 });
 
 test("a guest without an SSH server is up before its time is over", async () => {
-  greeting = "";
+  showPrompt();
   await describeGuest(spec(0), false, dir);
   expect(await guestWatch(dir)()).toBe(true);
 });
 
 test("a system that was set up elsewhere is up when its machine runs", async () => {
-  rmSync(join(dir.path, "console.log"));
   await describeGuest(spec(600_000), true, dir);
   expect(await guestWatch(dir)()).toBe(true);
 });
