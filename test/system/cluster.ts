@@ -106,6 +106,13 @@ export class Cluster {
     await node.json(["cluster", "join", seed.address, "--token", token]);
   }
 
+  /** Starts the nodes that a test has killed, resumes those that it has paused, and waits for a leader. */
+  async revive(): Promise<void> {
+    for (const node of this.live) node.resume();
+    await Promise.all(this.#all.filter(({ isUp }) => !isUp).map((node) => node.start()));
+    await this.leader();
+  }
+
   /** Registers every running node as a worker. */
   async work(...sizes: readonly string[]): Promise<void> {
     await Promise.all(this.live.map((node) => node.json(["worker", "register", ...sizes])));
@@ -159,6 +166,18 @@ export class Cluster {
     if (node.launchOptions.isolated === true) return node.json(["vm", "status", name, "--consistent"]);
     const { vm } = await node.ask((client) => client.vm.get({ name, read: { consistent: true } }));
     return vm === null ? null : vmJson(vm);
+  }
+
+  /**
+   * Like `vm`, but waits until the status has a process id. That of a running VM has none until a restarted daemon has
+   * adopted the VM, and whenever its worker does not answer `node` within half a second.
+   */
+  vmWithPid(name: string, node = this.any): Promise<Json> {
+    const status = async (): Promise<Json> => {
+      const vm = await this.vm(name, node);
+      return vm.pid !== null && vm;
+    };
+    return eventually(status, 90_000, `the status of ${name} has a process id`);
   }
 
   /** Stops the running nodes and verifies the traces of all nodes against the specification (row T4). */

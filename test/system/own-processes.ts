@@ -75,15 +75,21 @@ export function guardProcessesIn(directory: string): () => void {
   };
 }
 
+/** Refuses a missing id. With null, a check that a process has ended would always pass; 0 would signal all tests. */
+function checkedPid(pid: number): number {
+  if (!Number.isInteger(pid) || pid <= 0) throw new Error(`${pid} is not a process id; use \`cluster.vmWithPid\``);
+  return pid;
+}
+
 /** Returns false for an unused process id, and for a process that has ended but was not yet reaped. */
 export function isAlive(pid: number): boolean {
-  const stat = readFileIfThere(`/proc/${pid}/stat`);
+  const stat = readFileIfThere(`/proc/${checkedPid(pid)}/stat`);
   return stat !== "" && !/\) [ZX] /.test(stat);
 }
 
 export function killIfThere(pid: number, signal: NodeJS.Signals): void {
   try {
-    process.kill(pid, signal);
+    process.kill(checkedPid(pid), signal);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }

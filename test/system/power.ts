@@ -28,10 +28,10 @@ export function missingForMachines(): string | null {
 
 /** Ends all processes of the machine at once. */
 export async function losePower(node: TestNode): Promise<void> {
-  const [init = 0] = childrenOf(node.pid);
+  const [init] = childrenOf(node.pid);
   await node.kill9();
   // The kernel ends the first process of the namespace after all others.
-  await eventually(() => !isAlive(init), 60_000, `the machine of ${node.name} is off`);
+  await eventually(() => init === undefined || !isAlive(init), 60_000, `the machine of ${node.name} is off`);
 }
 
 /** Shuts the machine down like an init system: all processes get a SIGTERM, and a SIGKILL when the daemon has ended. */

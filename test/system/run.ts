@@ -27,6 +27,11 @@ export class Run {
     return size === 0 ? cluster : cluster.form(size, launchOptions);
   }
 
+  /** Stops the daemons of all clusters so far. Their data and traces stay until the end of the run. */
+  async stopClusters(): Promise<void> {
+    await Promise.all(this.#clusters.flatMap(({ live }) => live.map((node) => node.stop())));
+  }
+
   /** Runs a command that needs no cluster of this run. */
   cli(args: readonly string[], options: ProgramOptions = {}): Promise<Outcome> {
     return blixard(args, { directory: this.directory, ...options });
@@ -67,5 +72,16 @@ export function useRun(): Run {
   });
   // If `end` fails, the guard stays and kills the remaining processes after this one has ended.
   afterAll(() => run.end().then(lastWill));
+  return run;
+}
+
+/**
+ * Makes the run of a file in which each test has its own clusters. Their daemons stop after the test, because idle ones
+ * take processor time, and write trace lines that must be verified.
+ */
+export function useRunWithClusterPerTest(): Run {
+  const run = useRun();
+  // After a failure, a daemon may be paused.
+  afterEach(({ task }) => (run.failed || task.result?.state === "fail" ? undefined : run.stopClusters()));
   return run;
 }
