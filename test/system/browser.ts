@@ -87,6 +87,22 @@ export interface Look {
   readonly colorScheme: "light" | "dark";
 }
 
+/** The part of an element of the page that `keyTowards` uses. */
+interface PageElement {
+  readonly isConnected: boolean;
+  readonly ownerDocument: { readonly activeElement: PageElement };
+  compareDocumentPosition(other: PageElement): number;
+}
+
+/** Runs in the browser. Returns null if the element has the focus, and undefined if it was removed from the page. */
+function keyTowards(element: PageElement): "Tab" | "Shift+Tab" | null | undefined {
+  const { activeElement } = element.ownerDocument;
+  if (!element.isConnected) return undefined;
+  if (activeElement === element) return null;
+  // 4: the element follows the one with the focus.
+  return activeElement.compareDocumentPosition(element) & 4 ? "Tab" : "Shift+Tab";
+}
+
 /** A tab that is used by keyboard only. */
 export class Tab {
   readonly page: Page;
@@ -119,18 +135,14 @@ export class Tab {
   /** Goes to an element with the key Tab alone, in the shorter direction. */
   async reach(target: Locator): Promise<void> {
     await this.#appears(target.and(this.page.locator(":not(:disabled)")), String(target));
+    // A search by role computes the roles of the whole page, so it is not repeated for each key.
+    let element = await target.elementHandle();
     for (let presses = 0; presses < 250; presses++) {
-      // 4: the target follows the element with the focus.
-      const key = await target.evaluate((element) => {
-        const { activeElement } = element.ownerDocument;
-        return activeElement === element
-          ? null
-          : activeElement.compareDocumentPosition(element) & 4
-            ? "Tab"
-            : "Shift+Tab";
-      });
+      let key = await element?.evaluate(keyTowards);
+      // The page may have replaced the element, or used it for something else.
+      if (!key) key = await (element = await target.elementHandle())?.evaluate(keyTowards);
       if (key === null) return;
-      await this.page.keyboard.press(key);
+      if (key !== undefined) await this.page.keyboard.press(key);
     }
     throw new Error(`the keyboard does not reach ${target}`);
   }
