@@ -1,0 +1,5 @@
+/** The test of several machines, in which one is cut off for minutes. The check must not take that for a violation. */
+
+import { testSeveralMachines } from "../system/several-machines.ts";
+
+testSeveralMachines(150_000);
