@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
-import type { Cluster } from "./cluster.ts";
+import { levels, readyLeader } from "./cluster-level.ts";
 import { eventually, within } from "./eventually.ts";
 import { type Outcome, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -29,22 +29,6 @@ const steps = {
 
 const newer: LaunchOptions = { environment: { BLIXARD_RAISE_LEVEL_AFTER: "1h", NODE_OPTIONS: `--import=${killer}` } };
 
-/** Waits for a leader that is connected to all members and knows that their programs support the next level. */
-function readyLeader(cluster: Cluster): Promise<TestNode> {
-  return eventually(
-    async () => {
-      const leader = await cluster.leader();
-      const { members } = await leader.groupStatus();
-      return (
-        members.every(({ id, lostMs, program }) => id === leader.id || (lostMs === 0 && (program?.most ?? 1) > 1)) &&
-        leader
-      );
-    },
-    90_000,
-    "the leader is connected to all members",
-  );
-}
-
 /** Asks `asked` to raise the level, kills each of `nodes` at `step`, and restarts them. */
 async function raiseAndKill(step: keyof typeof steps, nodes: readonly TestNode[], asked: TestNode): Promise<Outcome> {
   for (const { dataDir } of nodes) writeFileSync(`${dataDir}.kill-at`, steps[step]);
@@ -56,10 +40,6 @@ async function raiseAndKill(step: keyof typeof steps, nodes: readonly TestNode[]
   await outcome;
   for (const node of nodes) await node.start();
   return outcome;
-}
-
-async function levels({ nodes }: Cluster): Promise<readonly number[]> {
-  return Promise.all(nodes.map(async (node) => (await node.json(["node", "status"])).level as number));
 }
 
 // Simulated nodes crash at the same steps:

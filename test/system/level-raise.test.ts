@@ -8,17 +8,21 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
-import type { Cluster } from "./cluster.ts";
+import { levels, readyLeader } from "./cluster-level.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { blixard, expectRefusal, succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import type { LaunchOptions, TestNode } from "./test-node.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 const former = await formerBuild();
 
 /** The current program. It raises the level this long after the last member was upgraded. */
-const newer = (raiseAfter: string): LaunchOptions => ({ environment: { BLIXARD_RAISE_LEVEL_AFTER: raiseAfter } });
+const newer = (raiseAfter: string): LaunchOptions => ({
+  ...steadyLeader,
+  environment: { BLIXARD_RAISE_LEVEL_AFTER: raiseAfter },
+});
 
 async function upgrade(nodes: readonly TestNode[], launchOptions: LaunchOptions): Promise<void> {
   for (const node of nodes) {
@@ -27,10 +31,6 @@ async function upgrade(nodes: readonly TestNode[], launchOptions: LaunchOptions)
     node.launchOptions = launchOptions;
     await node.start();
   }
-}
-
-async function levels(cluster: Cluster): Promise<readonly number[]> {
-  return Promise.all(cluster.live.map(async (node) => (await node.json(["node", "status"])).level as number));
 }
 
 const allAt = (cluster: Cluster, level: number): Promise<unknown> =>
@@ -129,24 +129,26 @@ test.skipIf(former.missing !== undefined)(
   "the leader raises the level by itself when the last member was upgraded, unless it is held; its death does not matter",
   async () => {
     const cluster = await run.cluster(3, { program: former.directory ?? "" });
-    await upgrade(cluster.nodes, newer("10s"));
+    await upgrade(cluster.nodes, newer("1h"));
     succeeded(await cluster.any.cli(["cluster", "upgrade", "--hold"]));
     await (await cluster.leader()).kill9();
     await cluster.leader();
     const off = cluster.nodes.find(({ isUp }) => !isUp)!;
     await off.start();
-    const { term } = await (await cluster.leader()).groupStatus();
-    // The test waits for twice the normal time, because there is no other way to see that nothing happens.
-    await new Promise((done) => setTimeout(done, 20_000));
-    expect(await levels(cluster)).toEqual([1, 1, 1]);
-    expect((await cluster.any.groupStatus()).term).toBe(term);
-    succeeded(await cluster.any.cli(["cluster", "upgrade", "--finish"]));
-    await allAt(cluster, newestLevel);
+    // A daemon counts from its first start with this program, so only the hold prevents a raise from here on.
+    await upgrade(cluster.nodes, newer("2s"));
+    const { term } = await (await readyLeader(cluster)).groupStatus();
 
+    // A cluster without a hold is upgraded later. When it has raised its level, the first one would have done so, too.
     const other = await run.cluster(3, { program: former.directory ?? "" });
     await upgrade(other.nodes, newer("2s"));
     await allAt(other, newestLevel);
     await other.converged();
+
+    expect(await levels(cluster)).toEqual([1, 1, 1]);
+    expect((await cluster.any.groupStatus()).term).toBe(term);
+    succeeded(await cluster.any.cli(["cluster", "upgrade", "--finish"]));
+    await allAt(cluster, newestLevel);
   },
 );
 
