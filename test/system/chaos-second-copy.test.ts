@@ -1,0 +1,17 @@
+/** The machines of a disk with a second copy die (row D5). `npm run chaos -- --replicas --deaths N` runs longer. */
+
+import { expect, it } from "vitest";
+import type { CopyReport } from "../chaos/copy-run.ts";
+import { chaos, seed } from "./chaos-program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+
+it.skipIf(missingForQemu("qemu-nbd") !== null)(
+  `no flushed block is lost while the machines and processes of a disk with a copy die (seed ${seed})`,
+  async () => {
+    const report = await chaos<CopyReport>(["--replicas", "--deaths", "10"]);
+    expect([report.problems, Object.keys(report.deaths).length]).toEqual([[], 9]);
+    expect(report.traces).toMatch(/^Accepted/);
+    expect(report.checks).toBeGreaterThan(1);
+  },
+  1_500_000,
+);
