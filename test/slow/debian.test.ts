@@ -51,7 +51,7 @@ async function create(name: string, ...flags: readonly string[]): Promise<number
     ]),
   );
   const [returned, greeted] = [Date.now(), await greeting];
-  const { pid } = await cluster.vm(name);
+  const { pid } = await cluster.vmWithPid(name);
   const { startTime } = processState(pid)!;
   const bootedAt = Date.now() - Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]) * 1_000;
   const qemuStart = bootedAt + startedMs({ startTime });

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect } from "vitest";
 import { Esp } from "../../src/vm/network/esp.ts";
 import { overlayObstacle } from "../../src/vm/network/overlay-support.ts";
 import type { Cluster } from "./cluster.ts";
@@ -10,6 +10,7 @@ import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -34,7 +35,9 @@ describe.skipIf(reason !== null)("addresses", () => {
     node = cluster.nodes[0]!;
   });
 
-  test("commands say what a VM has got, and which workers cannot take part", async () => {
+  const step = story("VMs get addresses, and keep them");
+
+  step("commands say what a VM has got, and which workers cannot take part", async () => {
     const created = succeeded(await cli("network create lan"));
     expect(created.stdout).toBe("network lan created: 10.100.0.0/16\n");
     expect(created.stderr).toMatch(/n2 cannot take part in networks: .*machine/);
@@ -55,13 +58,13 @@ describe.skipIf(reason !== null)("addresses", () => {
     });
   });
 
-  test("an encrypted network is refused exactly if the kernel lacks ESP", async () => {
+  step("an encrypted network is refused exactly if the kernel lacks ESP", async () => {
     const outcome = await cli("network create safe --encrypted");
     if ((await new Esp().obstacle("127.0.0.1")) === null) expect(succeeded(outcome).stdout).toContain("safe created");
     else expectRefusal(outcome, 6, "WRONG_STATE", /on worker n1, its kernel has no ESP/);
   });
 
-  test("`apply`, `vm set` and archives keep an address, and a clone gets another one", async () => {
+  step("`apply`, `vm set` and archives keep an address, and a clone gets another one", async () => {
     const file = join(run.directory, "cluster.yaml");
     const exported = succeeded(await cli("export")).stdout;
     expect(exported).toContain("lan,address=10.100.0.2");
@@ -82,7 +85,7 @@ describe.skipIf(reason !== null)("addresses", () => {
     expect(await addresses()).toEqual({ db: "10.100.0.2", twin: "10.100.0.3", second: "10.100.0.4" });
   });
 
-  test("100 simultaneous creates get 100 different addresses, which `cluster restore` keeps", async () => {
+  step("100 simultaneous creates get 100 different addresses, which `cluster restore` keeps", async () => {
     await Promise.all(
       cluster.nodes.map((one, place) =>
         one.ask(({ vm }) => {

@@ -6,7 +6,7 @@
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import type { Server, Socket } from "node:net";
 import { Client, credentials, status } from "@grpc/grpc-js";
-import { beforeAll, expect, test } from "vitest";
+import { afterEach, beforeAll, expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { connectClient } from "../../src/transport/client.ts";
 import { kvMethods } from "../../src/transport/messages.generated.ts";
@@ -23,6 +23,16 @@ beforeAll(async () => {
   cluster = await run.cluster(1);
   await cluster.work("--cpus", "2", "--memory", "512", "--disk", "512");
   await cluster.any.json(["kv", "put", "/kept", "as it was"]);
+});
+
+const storedKeys = async (): Promise<readonly string[]> =>
+  (await cluster.any.json(["kv", "ls", "/", "--consistent"])).items.map(({ key }: { key: string }) => key);
+
+// No refused request may change the data.
+afterEach(async () => {
+  expect(await storedKeys()).toEqual(["/kept"]);
+  expect((await cluster.any.json(["vm", "list"])).vms).toEqual([]);
+  expect(cluster.any.log).not.toMatch(/"level":"error"/);
 });
 
 type Refused = readonly [args: string, exit: number, code: string];
@@ -136,6 +146,8 @@ test("a value above the limit is refused, and one at the limit is stored", async
     expect((await client.kv.get({ key: "/fits", read: { consistent: true } })).item?.value).toHaveLength(limit);
     for (const key of ["/over", "/far-over"])
       expect(await code(client.kv.get({ key, read: { consistent: true } }))).toBe("NOT_FOUND");
+    expect(await storedKeys()).toEqual(["/fits", "/kept"]);
+    await cluster.any.json(["kv", "delete", "/fits"]);
   } finally {
     client.close();
     another.close();
@@ -215,11 +227,4 @@ test("a daemon that receives invalid data ends only that connection", async () =
     await within(closed, 90_000, "the daemon closes the connection");
   }
   expect((await cluster.any.json(["kv", "get", "/kept", "--consistent"])).value).toBe("as it was");
-});
-
-test("after all these requests the data is unchanged", async () => {
-  const { items } = await cluster.any.json(["kv", "ls", "/", "--consistent"]);
-  expect(items.map(({ key }: { key: string }) => key)).toEqual(["/fits", "/kept"]);
-  expect((await cluster.any.json(["vm", "list"])).vms).toEqual([]);
-  expect(cluster.any.log).not.toMatch(/"level":"error"/);
 });

@@ -3,7 +3,7 @@
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, beforeEach, expect, test } from "vitest";
 import type { Cluster } from "./cluster.ts";
 import { freeAddress } from "./free-port.ts";
 import { type Outcome, expectRefusal, succeeded } from "./program.ts";
@@ -21,6 +21,10 @@ beforeAll(async () => {
   cluster = await run.cluster(1);
   n1 = cluster.node("n1");
   for (let at = 0; at < written; at++) await n1.json(["kv", "put", `/needle/${at}`, `${needle}-${at}`]);
+});
+
+beforeEach(async () => {
+  if (!n1.isUp) await cluster.leader(90_000, [await n1.start()]);
 });
 
 /** Starts a daemon that should fail. It runs in the foreground, so that the exit status is that of the daemon. */
@@ -145,6 +149,7 @@ async function isRefused(directory: string): Promise<boolean> {
 }
 
 test("a flipped bit of a value is never returned: it is noticed, or is in unused data", async () => {
+  await n1.stop();
   const bytes = readFileSync(join(n1.dataDir, "blixard.db"));
   const all = places(bytes);
   expect(all.length).toBeGreaterThan(0);

@@ -170,7 +170,7 @@ test.skipIf(reason !== null)(
     // after it.
     await n1!.json(["vm", "stop", "one", "--wait", "--timeout", `${bootMs}ms`]);
     expect(taps()).toHaveLength(1);
-    const { pid, uuid } = await cluster.vm("two");
+    const { pid, uuid } = await cluster.vmWithPid("two");
     const { run: known } = await n1!.json(["vm", "inspect", "two"]);
     await n1!.kill9();
     killIfThere(known.watchdog.pid, "SIGKILL");

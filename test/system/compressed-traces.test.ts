@@ -13,11 +13,11 @@ import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
 import { programUnderTest, succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 import { WriteStream } from "./write-stream.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 
 const files = ({ traces }: TestNode): readonly string[] =>
   readdirSync(traces)

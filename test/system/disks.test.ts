@@ -108,7 +108,7 @@ test(
       await eventually(() => isRunningAt(name, owner), bootMs, `${name} runs at ${owner.name} again`);
       expect(await read(name, driver, 8)).toBe("precious");
       // An earlier loss of the lease must not cause a restart when the VM ends later.
-      process.kill((await cluster.vm(name)).pid, "SIGSEGV");
+      process.kill((await cluster.vmWithPid(name)).pid, "SIGSEGV");
       await eventually(
         async () => (await cluster.vm(name)).observed === "failed",
         waitMs,

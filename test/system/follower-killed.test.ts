@@ -87,5 +87,5 @@ test("a node that joins after the leader has trimmed its log gets a snapshot, an
   // `converged` has compared the nodes. The state must not change over time either, except for the event of an
   // election.
   if (after.term === before.term) expect(after.digest).toBe(before.digest);
-  expect(after.members).toHaveLength(5);
+  expect(after.members).toHaveLength(cluster.nodes.length);
 });

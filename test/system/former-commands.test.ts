@@ -48,12 +48,14 @@ async function answersOf(name: string, { commands, daemons, without = withoutDae
   const directory = join(run.directory, name);
   mkdirSync(directory);
   const cluster = await run.cluster(2, daemons === undefined ? steadyLeader : { program: daemons });
-  return runEveryCommand(cluster, {
+  const answers = await runEveryCommand(cluster, {
     directory,
     program: commands,
     here: commands === undefined,
     without: commands === undefined ? without : [...without, ...(commands === former ? newCommands : [])],
   });
+  await Promise.all(cluster.live.map((node) => node.stop()));
+  return answers;
 }
 
 const idsIn = (commands: object): readonly string[] =>

@@ -35,7 +35,7 @@ test.skipIf(missing !== undefined)(
     await old("kv", "put", "/colour", "blue");
     await old("cluster", "backup", backup!);
     await old("verify", "--checkpoint", checked!, node.traces);
-    const { pid } = await cluster.vm("db");
+    const { pid } = await cluster.vmWithPid("db");
 
     // Each program opens what the other one has written, until the level is raised.
     for (const program of [undefined, former, undefined]) {

@@ -14,10 +14,10 @@ import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";
 import { type Json, programFile, programUnderTest, succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 /** The daemon's check has a low priority: beside ten busy processes it gets a fiftieth of a processor. */
 const lowPriorityMs = 300_000;
 

@@ -3,12 +3,13 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect } from "vitest";
 import { blocksIn, commandsIn, root } from "../manual.ts";
 import { freeAddress } from "./free-port.ts";
 import { programFile } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import { story } from "./story.ts";
 
 const run = useRun();
 const hasQemu = missingForQemu() === null;
@@ -71,7 +72,9 @@ function here(line: string): string {
   return atOnce.replaceAll("127.0.0.1:710", environment.BLIXARD_ADDR.slice(0, -1));
 }
 
-test("the commands of the README work and print what it shows", () => {
+const step = story("the README and the clients work as they are printed");
+
+step("the commands of the README work and print what it shows", () => {
   expect(stop?.line).toContain("blixard node stop");
   for (const { line, output } of tour) {
     // A process replaces the microVM, because QEMU may be missing and its guest takes seconds to boot.
@@ -88,7 +91,7 @@ function checkClient(language: string, file: string, command: string, change = (
   expect(blocksIn("docs/api.md", "text").map((block) => block.trim())).toContain(printed);
 }
 
-test("the client in TypeScript works", () => {
+step("the client in TypeScript works", () => {
   copyFileSync(join(root, "src/transport/blixard.proto"), join(run.directory, "blixard.proto"));
   symlinkSync(join(root, "node_modules"), join(run.directory, "node_modules"));
   writeFileSync(join(run.directory, "package.json"), '{ "type": "module" }');
@@ -103,7 +106,7 @@ const missing =
   spawnSync("sh", ["-c", "command -v protoc grpc_python_plugin && /usr/bin/python3 -c 'import grpc, google.protobuf'"])
     .status !== 0;
 
-test.skipIf(missing)(
+step.skipIf(missing)(
   `the client in Python works${missing ? ": skipped, protoc or the Python modules of gRPC are missing" : ""}`,
   () => {
     type(generate);
@@ -115,6 +118,6 @@ test.skipIf(missing)(
   },
 );
 
-test("the nodes stop as the README shows", () => {
+step("the nodes stop as the README shows", () => {
   type(here(stop!.line));
 });

@@ -124,7 +124,7 @@ test.skipIf(reason !== null)(
       `${bootMs}ms`,
     ]);
     expect(created.vm).toMatchObject({ observed: "running", driver: "qemu" });
-    const { pid, uuid, isolated } = await cluster.vm("micro");
+    const { pid, uuid, isolated } = await cluster.vmWithPid("micro");
     expect(isolated).toMatch(/--isolate-guests/); // by vitest.config.ts
     const [guest] = guestsIn(run.directory, uuid);
     expect(guest?.pid).toBe(pid);
@@ -164,20 +164,20 @@ test.skipIf(reason !== null)(
 
     await n1!.kill9();
     await n1!.start();
-    await eventually(async () => (await cluster.vm("micro")).pid !== 0, bootMs, "the daemon has taken over its VM");
-    expect(await cluster.vm("micro")).toMatchObject({ pid, observed: "running" });
+    expect(await cluster.vmWithPid("micro")).toMatchObject({ pid, observed: "running" });
     expect(isAlive(pid)).toBe(true);
 
     // The policy `never` applies to failures. A guest that reboots is started again.
     await endGuestBy("reboot");
     await eventually(
       async () =>
-        (await n1!.cli(["vm", "exec", "micro", "--", "true"])).status === 0 && (await cluster.vm("micro")).pid !== pid,
+        (await n1!.cli(["vm", "exec", "micro", "--", "true"])).status === 0 &&
+        ![null, pid].includes((await cluster.vm("micro")).pid),
       bootMs,
       "the guest is up again",
     );
     await eventually(async () => (await cluster.vm("micro")).observed === "running", bootMs, "it is reported");
-    const rebooted = await cluster.vm("micro");
+    const rebooted = await cluster.vmWithPid("micro");
     expect(rebooted).toMatchObject({ observed: "running", generation: 2, uuid });
     expect(succeeded(await n1!.cli(["events"])).stdout).toMatch(/interrupted.*its guest rebooted/);
 

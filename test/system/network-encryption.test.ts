@@ -4,7 +4,7 @@
  * between the machines counts what passes.
  */
 
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect } from "vitest";
 import type { NetworkPlan } from "../../src/machine/model/network-plan.ts";
 import { askEveryMs, keyLifeMs, TunnelKeys } from "../../src/node/worker/tunnel-keys.ts";
 import { encryptedPort as port } from "../../src/machine/model/nic.ts";
@@ -16,6 +16,7 @@ import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { KernelGuest } from "./kernel-guest.ts";
 import { useRun } from "./run.ts";
+import { story } from "./story.ts";
 
 const run = useRun();
 const programs = ["ip", "bridge", "nft"];
@@ -150,30 +151,36 @@ describe.skipIf(reason !== null).each([
     return eventually(agreed, 120_000, "both machines have the same keys");
   }
 
-  test("nothing passes without keys, and with them only encrypted packets", { timeout: 600_000 }, async () => {
-    const ip = "/sbin/ip";
-    const links = both.map(({ name, host }) => `${ip} -n ${name} address add ${host}/${bits} dev eth0`);
-    await shell(`set -e
+  const step = story("an encrypted network from its first keys to its end");
+
+  step(
+    "nothing passes without keys, and with them only encrypted packets",
+    async () => {
+      const ip = "/sbin/ip";
+      const links = both.map(({ name, host }) => `${ip} -n ${name} address add ${host}/${bits} dev eth0`);
+      await shell(`set -e
       for name in ${both.map(({ name }) => `${name} ${name}-safe`).join(" ")}; do ${ip} netns add $name; done
       ${ip} link add eth0 netns ${one.name} type veth peer name eth0 netns ${two.name}
       ${links.join("\n")}
       for name in ${one.name} ${two.name}; do ${ip} -n $name link set eth0 up; done`);
-    const counters = `udp dport ${port} counter; meta l4proto 50 counter;`;
-    const wire = `table netdev wire { chain in { type filter hook ingress device eth0 priority 0; ${counters} }; }\n`;
-    await two.run(["nft", "-f", "-"], wire);
-    expect(await one.esp.obstacle(one.host)).toBeNull();
-    for (const machine of both) await machine.protect();
-    await one.keys.follow([one.plan]);
-    for (const machine of both) await machine.makeTunnel();
-    expect(await one.reaches(1)).toBe(false);
-    await eventually(() => one.keys.problems().length > 0, 60_000, "the first machine says that it has no key");
-    await two.keys.follow([two.plan]);
-    await settled();
-    expect([await one.reaches(), await two.reaches(), one.keys.problems()]).toEqual([true, true, []]);
-    expect(await onWire()).toEqual({ plain: 0, encrypted: expect.toSatisfy((count) => count >= 2) });
-  });
+      const counters = `udp dport ${port} counter; meta l4proto 50 counter;`;
+      const wire = `table netdev wire { chain in { type filter hook ingress device eth0 priority 0; ${counters} }; }\n`;
+      await two.run(["nft", "-f", "-"], wire);
+      expect(await one.esp.obstacle(one.host)).toBeNull();
+      for (const machine of both) await machine.protect();
+      await one.keys.follow([one.plan]);
+      for (const machine of both) await machine.makeTunnel();
+      expect(await one.reaches(1)).toBe(false);
+      await eventually(() => one.keys.problems().length > 0, 60_000, "the first machine says that it has no key");
+      await two.keys.follow([two.plan]);
+      await settled();
+      expect([await one.reaches(), await two.reaches(), one.keys.problems()]).toEqual([true, true, []]);
+      expect(await onWire()).toEqual({ plain: 0, encrypted: expect.toSatisfy((count) => count >= 2) });
+    },
+    600_000,
+  );
 
-  test("the policies and the table each keep plain packets from leaving and from entering", async () => {
+  step("the policies and the table each keep plain packets from leaving and from entering", async () => {
     const delivered = async (): Promise<string> =>
       runIn(`${two.name}-safe`)(["cat", "/sys/class/net/vx/statistics/rx_packets"]);
     const withoutPolicies = ({ run }: Machine) => run(["ip", "xfrm", "policy", "flush"]);
@@ -196,7 +203,7 @@ describe.skipIf(reason !== null).each([
   // The rest does not depend on the kind of addresses.
   if (family === "IPv6") return;
 
-  test("keys change after 8 hours without a gap, also if answers are lost", async () => {
+  step("keys change after 8 hours without a gap, also if answers are lost", async () => {
     const first = await settled();
     expect(await settled()).toEqual(first);
     one.losesAnswers = true;
@@ -212,7 +219,7 @@ describe.skipIf(reason !== null).each([
     expect((await settled()).filter((spi) => first.includes(spi))).toEqual([]);
   });
 
-  test("a new daemon interrupts nothing, and a machine that lost its keys gets new ones", async () => {
+  step("a new daemon interrupts nothing, and a machine that lost its keys gets new ones", async () => {
     await two.keys.stop();
     expect(await one.reaches()).toBe(true);
     await two.newDaemon().follow([two.plan]);
@@ -226,7 +233,7 @@ describe.skipIf(reason !== null).each([
     expect(new Set(sendingKeys).size).toBe(sendingKeys.length);
   });
 
-  test("a worker that leaves loses its keys, and nothing stays after the last network", async () => {
+  step("a worker that leaves loses its keys, and nothing stays after the last network", async () => {
     await one.keys.follow([{ ...one.plan, peers: [] }]);
     expect(await one.spis()).toEqual([]);
     await expect(one.keys.answer(two.name, { spi: 0, renew: true, lacksKey: false })).rejects.toThrow(/not joined/);

@@ -1,6 +1,6 @@
 /**
  * Private networks on three machines with real guests (row W11). All is in namespaces of the test: the machines, the
- * switch between them, and a fourth machine with a client, a server and the name server. The tests build on each other.
+ * switch between them, and a fourth machine with a client, a server and the name server.
  */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject } from "vitest";
 import { missingProgram } from "../optional-programs.ts";
 import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -17,6 +17,7 @@ import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { missingForSmallMachines, SmallMachine } from "./small-machine.ts";
+import { story } from "./story.ts";
 
 const reason = missingForQemu() ?? missingProgram("ip", "nft", "ethtool", "busybox") ?? missingForSmallMachines();
 if (reason !== null) process.stdout.write(`no private network is tested: ${reason}\n`);
@@ -135,7 +136,7 @@ function leaveTraces(): void {
   writeFileSync(join(directory, "verdict.json"), '{ "verdict": "accepted", "about": "a run with a network" }\n');
 }
 
-describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, () => {
+describe.skipIf(reason !== null)("a private network", () => {
   beforeAll(async () => {
     const all = [...nodes, world];
     removeNetwork = makeNetwork(Object.fromEntries(all.map(({ name, host }) => [`${prefix}-${name}`, host])));
@@ -160,7 +161,9 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     if (!run.failed) leaveTraces();
   });
 
-  test("guests on different machines reach each other by name and address, and the world", async () => {
+  const step = story("connects its guests through moves, failures and a restore", { stepMs: 3 * waitMs });
+
+  step("guests on different machines reach each other by name and address, and the world", async () => {
     expect(await n1.json("network", "create", "lan")).toMatchObject({ absentWorkers: [] });
     const create = (name: string, node: SmallMachine, ...more: readonly string[]): Promise<Json> =>
       n1.json("vm", "create", name, "--node", node.name, "--memory", "96", "--network", "lan", ...more);
@@ -185,7 +188,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await eventually(async () => /"healthy"/.test(await health()), waitMs, "the guest is healthy");
   });
 
-  test("a published port answers on every node, unless another program has it", async () => {
+  step("a published port answers on every node, unless another program has it", async () => {
     for (const node of nodes) {
       expect(world.do(page(node.host, 8080))).toBe(webPage);
       expect(node.do(page("127.0.0.1", 8081))).toBe(webPage);
@@ -218,7 +221,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await eventually(() => !nodes.some(isListening), waitMs, "the port is closed");
   });
 
-  test("a guest reaches only its networks and the way out, and cannot take the address of another", async () => {
+  step("a guest reaches only its networks and the way out, and cannot take the address of another", async () => {
     await n1.json("network", "create", "inner", "--internal");
     await n1.json("vm", "create", "lone", "--node", "n1", "--memory", "96", "--network", "inner", ...patience);
     const secret = await serve(n1, 7002, "secret");
@@ -274,7 +277,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await eventually(() => partsOf(n1).length < before.length * 0.6, waitMs, "the network of the VM is removed");
   });
 
-  test("an open connection survives a live migration and the death of every daemon", async () => {
+  step("an open connection survives a live migration and the death of every daemon", async () => {
     // The connection leads from the client through n3 and db to web.
     await inGuest("db", "setsid nc -ll -p 8 -e nc web 7 </dev/null >/dev/null 2>&1 &");
     const client = start(world, "busybox", "nc", n3.host, "7008");
@@ -317,7 +320,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     expect(world.do(page(n2.host, 8080))).toBe(webPage);
   });
 
-  test("network status finds a closed port, a small MTU and wrong checksums", async () => {
+  step("network status finds a closed port, a small MTU and wrong checksums", async () => {
     const closing = `ip saddr ${n1.host} udp dport 7100 drop`;
     n3.do(`nft 'table inet test { chain in { type filter hook input priority 0; ${closing}; }; }'`);
     const next = "Open UDP port 7100 between the nodes.";
@@ -343,7 +346,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await expectFindings([]);
   });
 
-  test("a VM keeps its address and its ports through a stop, a move and the death of its machine", async () => {
+  step("a VM keeps its address and its ports through a stop, a move and the death of its machine", async () => {
     const expectWeb = async (node: SmallMachine, entries: readonly SmallMachine[]): Promise<void> => {
       await expectWebAt(node);
       // The other machines still know its former place, and the guest has sent nothing yet.
@@ -363,7 +366,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await expectWeb(owner === "n1" ? n1 : n2, [n1, n2]);
   });
 
-  test("a restored cluster has the same addresses, and leaves nothing behind after its last VM", async () => {
+  step("a restored cluster has the same addresses, and leaves nothing behind after its last VM", async () => {
     const backup = join(run.directory, "cluster.backup");
     await n1.json("vm", "delete", "db", "--yes", ...patience);
     const { ownerName } = await n1.json("vm", "status", "web");
@@ -400,7 +403,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     expect(settingsOf(n3)).toBe(settingsBefore[2]);
   });
 
-  test("a worker that cannot take part says why, and gets no VM of a network until it can", async () => {
+  step("a worker that cannot take part says why, and gets no VM of a network until it can", async () => {
     world.do("mount -t tmpfs tmpfs /dev/net");
     await world.startDaemon(flags);
     const { token } = await n3.json("cluster", "token", "world");
@@ -417,7 +420,7 @@ describe.skipIf(reason !== null)("a private network", { timeout: 3 * waitMs }, (
     await eventually(async () => (await world.cli(...create)).status === 0, waitMs, "the worker takes part");
   });
 
-  test("a program that has the port of the tunnel keeps it, and a stopped node can be cleared", async () => {
+  step("a program that has the port of the tunnel keeps it, and a stopped node can be cleared", async () => {
     const other = await serve(n3, 7003, "", 'dgram.createSocket("udp4").bind(7100)');
     const create = ["vm", "create", "near", "--node", "r1", "--network", "lan", "--memory", "96", ...patience];
     const why = "another program has UDP port 7100";

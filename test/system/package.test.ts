@@ -4,12 +4,13 @@
  */
 
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import { eventually } from "./eventually.ts";
 import { Machine, missingForMachines } from "./machine.ts";
 import { memoryDirectory } from "./memory-disk.ts";
 import { type Packages, packages } from "./packages.ts";
 import type { Json, Outcome } from "./program.ts";
+import { story } from "./story.ts";
 
 const unit = "blixard.service";
 const data = "/var/lib/blixard";
@@ -54,7 +55,9 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test.skipIf(reason !== null)("an installed daemon keeps its VMs through restarts, a crash and an upgrade", async () => {
+const step = story("the package from its installation to its purge", { skip: reason !== null });
+
+step("an installed daemon keeps its VMs through restarts, a crash and an upgrade", async () => {
   expect(install("old")).toMatchObject({ status: 0, stdout: expect.stringMatching(/set the name of this node/) });
   expect(stateOf("ActiveState")).toBe("inactive");
   expect(statSync(machine.path(data)).mode & 0o777).toBe(0o700);
@@ -103,7 +106,7 @@ test.skipIf(reason !== null)("an installed daemon keeps its VMs through restarts
   await expectSame(before);
 });
 
-test.skipIf(reason !== null)("a daemon that would fail again after a restart stays stopped", () => {
+step("a daemon that would fail again after a restart stays stopped", () => {
   const start = (text: string): readonly string[] => {
     write(text);
     expect(machine.run("systemctl", "restart", unit).status).not.toBe(0);
@@ -115,7 +118,7 @@ test.skipIf(reason !== null)("a daemon that would fail again after a restart sta
   machine.do("systemctl", "start", unit);
 });
 
-test.skipIf(reason !== null)("the data stays when the package is removed, and a purge keeps disks of VMs", async () => {
+step("the data stays when the package is removed, and a purge keeps disks of VMs", async () => {
   const purge = () => machine.do("dpkg", "--purge", "blixard");
   machine.do("dpkg", "--remove", "blixard");
   expect(existsSync(machine.path("/usr/lib/blixard"))).toBe(false);

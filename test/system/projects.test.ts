@@ -15,7 +15,11 @@ test("simultaneous requests get exactly what is left, and a lower limit stops no
   await node.json(["project", "create", "web", "--cpus", "32", "--memory", "64GiB", "--vms", "50"]);
   await node.json(["task", "submit", "--project", "web", "--wait", "--", "true"]);
   await node.json(["service", "start", "sleeper", "--project", "web", "--cpus", "1", "--wait", "--", "sleep", "600"]);
-  const { pid } = await node.json(["service", "status", "sleeper"]);
+  // Only the worker of the service always knows its process id.
+  const owner = cluster.node((await node.json(["service", "status", "sleeper"])).ownerId);
+  const sleeper = () => owner.json(["service", "status", "sleeper"]);
+  const { pid } = await sleeper();
+  expect(pid).toBeGreaterThan(0);
   const codes = await Promise.all(
     cluster.nodes.map((one, place) =>
       one.ask(async ({ vm }) => {
@@ -38,7 +42,7 @@ test("simultaneous requests get exactly what is left, and a lower limit stops no
     "NO_CAPACITY",
     /32 of 0/,
   );
-  expect(await node.json(["service", "status", "sleeper"])).toMatchObject({ observed: "running", pid, project: "web" });
+  expect(await sleeper()).toMatchObject({ observed: "running", pid, project: "web" });
   const { vms } = await node.json(["vm", "list"]);
   await node.json(["vm", "set", vms[0].name, "--project", ""]);
   expect((await project()).used.vms).toBe(31);

@@ -5,12 +5,13 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect } from "vitest";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -27,7 +28,9 @@ beforeAll(async () => {
 const keys = async (node: TestNode): Promise<readonly string[]> =>
   (await node.json(["kv", "ls", "/", "--consistent"])).items.map(({ key, value }: Json) => `${key}=${value}`);
 
-test("a recovery is refused while the daemon runs or a quorum answers", async () => {
+const step = story("a cluster loses its quorum, is recovered, and is restored from a backup");
+
+step("a recovery is refused while the daemon runs or a quorum answers", async () => {
   await n1!.json(["kv", "put", "/before", "1"]);
   await n3!.json(["vm", "create", "web", "--driver", "process", "--node", "n3", "--wait"]);
   await n1!.json(["vm", "create", "lost", "--driver", "process", "--node", "n1", "--wait"]);
@@ -46,7 +49,7 @@ test("a recovery is refused while the daemon runs or a quorum answers", async ()
   await cluster.converged();
 });
 
-test("`cluster recover` compares the data directories, and changes nothing without a confirmation", async () => {
+step("`cluster recover` compares the data directories, and changes nothing without a confirmation", async () => {
   await n1!.json(["kv", "put", "/last", "2"]);
   await cluster.converged();
   for (const node of [n1, n2]) await node!.kill9();
@@ -63,7 +66,7 @@ test("`cluster recover` compares the data directories, and changes nothing witho
   expect(unconfirmed.stdout).toMatch(/n1 +voter +\S+ +does not answer/);
 });
 
-test("after the recovery the node is the only member and has all its data", async () => {
+step("after the recovery the node is the only member and has all its data", async () => {
   const { recovered } = succeeded(
     await run.cli(["cluster", "recover", "--data-dir", n3!.dataDir, "--yes", "--json"]),
   ).json;
@@ -84,7 +87,7 @@ test("after the recovery the node is the only member and has all its data", asyn
   expect(events).toMatch(/member n1 removed[\s\S]*member n2 removed/);
 });
 
-test("new nodes join the recovered cluster, which then tolerates the loss of a node", async () => {
+step("new nodes join the recovered cluster, which then tolerates the loss of a node", async () => {
   for (const name of ["n4", "n5"]) {
     const node = await cluster.make(name);
     await node.start();
@@ -100,7 +103,7 @@ test("new nodes join the recovered cluster, which then tolerates the loss of a n
   await cluster.converged(90_000, [n3!, n4!, n5!]);
 });
 
-test("a member of the former epoch is refused with the reason, and changes nothing", async () => {
+step("a member of the former epoch is refused with the reason, and changes nothing", async () => {
   const before = await n3!.groupStatus();
   await n1!.start();
   const message = new RegExp(`the cluster was recovered and is in epoch ${epoch}; a member of epoch 1 was given up`);
@@ -120,7 +123,7 @@ test("a member of the former epoch is refused with the reason, and changes nothi
   expect(lines.some(({ group }) => group === `meta-epoch-${epoch}`)).toBe(false);
 });
 
-test("a damaged backup is refused, and no file is created", async () => {
+step("a damaged backup is refused, and no file is created", async () => {
   const file = join(run.directory, "all.backup");
   await n3!.json(["kv", "put", "/saved", "yes"]);
   const backup = await n3!.json(["cluster", "backup", file]);
@@ -149,7 +152,7 @@ test("a damaged backup is refused, and no file is created", async () => {
   );
 });
 
-test("a restored backup is a cluster of one node with the same keys in a new epoch", async () => {
+step("a restored backup is a cluster of one node with the same keys in a new epoch", async () => {
   const restored = await run.cluster(0);
   const node = await restored.make("r1");
   const file = join(run.directory, "all.backup");

@@ -76,7 +76,8 @@ test("a node that is cut off says how old its answer is, and gives none that is 
   const knowAll = async () =>
     (await node!.json(["cluster", "members", "--lag"])).members.every((one: Json) => one.lagMs !== null);
   await eventually(knowAll, waitMs, "all members know their lag");
-  const read = (...flags: string[]) => node!.cli(["kv", "get", "/more", "--json", ...flags]);
+  await node!.json(["kv", "put", "/aging", "x"]);
+  const read = (...flags: string[]) => node!.cli(["kv", "get", "/aging", "--json", ...flags]);
   expect(succeeded(await read("--max-lag", "1h")).json.freshness).toMatchObject({
     stale: true,
     lagMs: expect.any(Number),

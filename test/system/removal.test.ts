@@ -7,10 +7,10 @@ import { expect, test } from "vitest";
 import type { Cluster } from "./cluster.ts";
 import { within } from "./eventually.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 
 /** Expects that every running node lists exactly these members in all commands. */
 async function expectMembers(cluster: Cluster, names: readonly string[]): Promise<void> {

@@ -4,11 +4,11 @@ import { expect, test } from "vitest";
 import type { Cluster } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 import { WriteStream } from "./write-stream.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 
 /** Makes nodes that join as learners and stay learners. */
 async function joinAsLearners(cluster: Cluster, ...names: readonly string[]): Promise<readonly TestNode[]> {

@@ -21,6 +21,8 @@ let cluster: Cluster;
 beforeAll(async () => {
   cluster = await run.cluster(3, patientLeases);
   await cluster.work("--cpus", "4", "--memory", "1024", "--disk", "1024");
+  for (const at of [1, 2, 3])
+    await cluster.any.json(["vm", "create", `vm-${at}`, "--driver", "process", "--node", `n${at}`, "--wait"]);
 });
 
 /** Returns how many VMs the drivers of all nodes have started. */
@@ -53,13 +55,11 @@ async function records(): Promise<Json> {
 
 async function pids(): Promise<Readonly<Record<string, number>>> {
   const found: Record<string, number> = {};
-  for (const name of ["vm-1", "vm-2", "vm-3"]) found[name] = (await cluster.vm(name)).pid;
+  for (const name of ["vm-1", "vm-2", "vm-3"]) found[name] = (await cluster.vmWithPid(name)).pid;
   return found;
 }
 
 test("after all daemons are killed and restarted, state and members are unchanged, and VMs keep their processes", async () => {
-  for (const at of [1, 2, 3])
-    await cluster.any.json(["vm", "create", `vm-${at}`, "--driver", "process", "--node", `n${at}`, "--wait"]);
   await cluster.any.json(["vm", "create", "idle", "--driver", "process", "--node", "n1", "--no-start"]);
   const stream = new WriteStream("stream", cluster.nodes);
   await stream.more(60);
@@ -110,7 +110,7 @@ test("no acknowledged write is lost or repeated if all daemons are killed during
 });
 
 test("a VM that ended while its daemon was down is reported with its exit, and not restarted", async () => {
-  const { pid } = await cluster.vm("vm-2");
+  const { pid } = await cluster.vmWithPid("vm-2");
   await killAll();
   killIfThere(pid, "SIGKILL");
   await eventually(() => !isAlive(pid), 90_000, "the VM has ended");
@@ -134,7 +134,7 @@ test("a worker that was down carries out the commands for its VMs after its rest
   const leader = await cluster.leader();
   const owner = cluster.nodes.find((node) => node !== leader && node.name !== "n2")!;
   const name = `vm-${owner.name.slice(1)}`;
-  const { pid } = await cluster.vm(name, leader);
+  const { pid } = await cluster.vmWithPid(name, leader);
   await owner.kill9();
   await leader.json(["vm", "stop", name]);
   expect(await cluster.vm(name, leader)).toMatchObject({ desired: "stopped", observed: "stopping" });
@@ -146,7 +146,7 @@ test("a worker that was down carries out the commands for its VMs after its rest
 
 test("a VM without a record is reported as an orphan and not changed", async () => {
   const owner = cluster.node("n2");
-  const { pid } = await cluster.vm("vm-2");
+  const { pid } = await cluster.vmWithPid("vm-2");
   await owner.kill9();
   const uuid = randomUUID();
   const spec: VmSpec = {
@@ -162,6 +162,6 @@ test("a VM without a record is reported as an orphan and not changed", async () 
   await owner.start();
   await eventually(() => owner.log.includes("orphan") && owner.log.includes(uuid), 90_000, "the orphan is reported");
   expect(isAlive(ghost.identity.pid)).toBe(true);
-  expect(await cluster.vm("vm-2")).toMatchObject({ pid, observed: "running" });
+  expect(await cluster.vmWithPid("vm-2")).toMatchObject({ pid, observed: "running" });
   expect((await owner.json(["vm", "list", "--consistent"])).vms.map(({ name }: Json) => name)).not.toContain("ghost");
 });

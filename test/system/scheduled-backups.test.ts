@@ -13,11 +13,11 @@ import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
 import { expectRefusal, type Json, programFile, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import { filesWith, secretsIn } from "./secrets.ts";
 import type { TestNode } from "./test-node.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 const waitMs = 240_000;
 const fakeTime = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
 /** A time of the day in UTC that does not come during the test. */

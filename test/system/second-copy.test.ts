@@ -2,7 +2,7 @@
 
 import { closeSync, mkdirSync, openSync, writeSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
 import { WritingVm } from "../chaos/writing-vm.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";
@@ -11,6 +11,7 @@ import { endProcessesIn, isAlive, killIfThere, processesIn } from "./own-process
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 
@@ -72,7 +73,9 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     return () => writer.stop();
   });
 
-  test("shows its copy, which cannot be deleted, and says why it does not move live", async () => {
+  const step = story("keeps every flushed write through failures, snapshots and moves");
+
+  step("shows its copy, which cannot be deleted, and says why it does not move live", async () => {
     const { node } = await expectAllInCopy();
     // The holes of the disk are holes of the copy.
     expect(statSync(join(node.dataDir, "vms", writer.uuid, "disk.raw")).blocks * 512).toBeLessThan(8 * 2 ** 20);
@@ -82,9 +85,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expectRefusal(await node.cli(["vm", "migrate", "db", "--live"]), 6, "WRONG_STATE", /without --live/);
   });
 
-  test.for(["SIGKILL", "SIGSTOP"] as const)(
-    "goes on after %s to the server of its copy, which comes back",
-    async (signal) => {
+  for (const signal of ["SIGKILL", "SIGSTOP"] as const)
+    step(`goes on after ${signal} to the server of its copy, which comes back`, async () => {
       const { node, server } = await inSync();
       const logged = node.log.length;
       killIfThere(server, signal);
@@ -93,10 +95,9 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
       expect(await events()).toMatch(
         signal === "SIGKILL" ? /falls behind: (a write|its qemu-nbd)/ : /not answered for 5 s/,
       );
-    },
-  );
+    });
 
-  test("is compared with its copy while it writes, and a flipped byte is reported and repaired", async () => {
+  step("is compared with its copy while it writes, and a flipped byte is reported and repaired", async () => {
     const [{ node, server }, home] = [await inSync(), await owner()];
     const logged = home.log.length;
     await eventually(() => home.log.slice(logged).includes("is equal to its second copy"), waitMs, "a comparison");
@@ -111,7 +112,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect(node.log.slice(before)).toMatch(/"from":"comparison"/);
   });
 
-  test("keeps its copy in sync through a restart, without a comparison", async () => {
+  step("keeps its copy in sync through a restart, without a comparison", async () => {
     const restart = async () => {
       const { node, server } = await expectAllInCopy();
       const [logged, seen] = [node.log.length, (await events()).length];
@@ -125,7 +126,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await eventually(async () => !(await restart()).includes(true), waitMs, "a restart without an exclusion");
   });
 
-  test("writes its copy during and after a snapshot, and gets a larger disk at its next start", async () => {
+  step("writes its copy during and after a snapshot, and gets a larger disk at its next start", async () => {
     await cluster.any.json(["snapshot", "create", "db", "first"]);
     await expectAllInCopy();
     const { stderr } = succeeded(await cluster.any.cli(["vm", "set", "db", "--disk", "80"]));
@@ -133,7 +134,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await expectAllInCopy();
   });
 
-  test("writes its copy while both daemons restart", async () => {
+  step("writes its copy while both daemons restart", async () => {
     const { node } = await inSync();
     for (const one of [node, await owner()]) {
       await one.kill9();
@@ -142,7 +143,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await expectAllInCopy();
   });
 
-  test("goes on if its daemon dies while QEMU waits for a copy that hangs, and accepts no other", async () => {
+  step("goes on if its daemon dies while QEMU waits for a copy that hangs, and accepts no other", async () => {
     const [{ server }, home] = [await inSync(), await owner()];
     await home.kill9();
     killIfThere(server, "SIGSTOP");
@@ -154,7 +155,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await expectAllInCopy(server);
   });
 
-  test("keeps its owner from stopping safely until the copy has caught up", async () => {
+  step("keeps its owner from stopping safely until the copy has caught up", async () => {
     const [{ node, server }, home] = [await inSync(), await owner()];
     // No new file can be made in the place of this directory.
     const obstacle = join(node.dataDir, "vms", writer.uuid, "copy-server", "filling.raw");
@@ -170,7 +171,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await expectAllInCopy(server);
   });
 
-  test("runs on the worker of its copy, with every flushed write, after its machine is lost", async () => {
+  step("runs on the worker of its copy, with every flushed write, after its machine is lost", async () => {
     const lost = await owner();
     const copy = await eventually(
       async () => {
@@ -194,7 +195,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect((await expectAllInCopy()).node).toBe(lost);
   });
 
-  test("keeps its copy in sync when it stops, and fills it again when a snapshot is restored", async () => {
+  step("keeps its copy in sync when it stops, and fills it again when a snapshot is restored", async () => {
     await cluster.any.json(["snapshot", "create", "db", "second"]);
     await writesMore();
     await writer.stop();
@@ -209,7 +210,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect([fileOn(node).equals(stopped), fileOn(node).equals(fileOn(await owner()))]).toEqual([false, true]);
   });
 
-  test("gets another copy before its worker is drained, and moves there without copying", async () => {
+  step("gets another copy before its worker is drained, and moves there without copying", async () => {
     const [home, drained] = [await owner(), (await cluster.vm("db")).secondCopy.worker];
     succeeded(await home.cli(["worker", "drain", drained, "--monitor", "--timeout", "120s"]));
     const { secondCopy } = await cluster.vm("db");
@@ -225,7 +226,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
   });
 
-  test("boots without a copy that is lost while it is stopped, and compares it after a forced stop", async () => {
+  step("boots without a copy that is lost while it is stopped, and compares it after a forced stop", async () => {
     const node = cluster.node((await cluster.vm("db")).secondCopy.worker);
     rmSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"));
     await cluster.any.json(["vm", "start", "db", "--wait"]);
@@ -239,7 +240,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
   });
 
-  test("leaves no file and no server behind when it is deleted", async () => {
+  step("leaves no file and no server behind when it is deleted", async () => {
     await cluster.any.json(["vm", "delete", "db", "--wait", "--yes"]);
     await eventually(async () => (await cluster.any.json(["volume", "list"])).volumes.length === 0, waitMs, "no copy");
     expect([cluster.nodes.flatMap(serversOf), problems]).toEqual([[], []]);

@@ -1,8 +1,8 @@
-/** Backups, restores and recoveries of a cluster with shards (row O7). The tests build on each other. */
+/** Backups, restores and recoveries of a cluster with shards (row O7). */
 
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect } from "vitest";
 import { readBackup } from "../../src/backup/backup-file.ts";
 import { mergedShards } from "../../src/machine/merged-shards.ts";
 import { layoutOf } from "../../src/machine/state/shards.ts";
@@ -15,6 +15,7 @@ import { newId } from "./every-call.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { setShards, settledShards, shardsOf, votersOf } from "./sharded-cluster.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -79,7 +80,9 @@ beforeAll(async () => {
   await n1.json(["vm", "create", "web", "--driver", "process", "--wait"]);
 });
 
-test("without shards a backup has format 2; with one, a daemon that lacks it writes all keys in format 3", async () => {
+const step = story("a cluster with shards is backed up, recovered and restored");
+
+step("without shards a backup has format 2; with one, a daemon that lacks it writes all keys in format 3", async () => {
   expect(await n1.json(["cluster", "backup", fileOf("plain")])).not.toHaveProperty("shards");
   expect((await readBackup(fileOf("plain"))).head.format).toBe(2);
   await haveVoters(cluster, 1, 3);
@@ -98,7 +101,7 @@ test("without shards a backup has format 2; with one, a daemon that lacks it wri
 
 const former = await formerBuild();
 
-test.skipIf(former.missing !== undefined)(
+step.skipIf(former.missing !== undefined)(
   "the first release writes a complete file, and refuses to restore it",
   async () => {
     const options = { program: former.directory! };
@@ -110,7 +113,7 @@ test.skipIf(former.missing !== undefined)(
   },
 );
 
-test("a client that knows no shards gets one head and pages with all keys", async () => {
+step("a client that knows no shards gets one head and pages with all keys", async () => {
   const chunks = await n1.ask(async (client) => {
     const all = [];
     for await (const chunk of client.cluster.backup({ read })) all.push(chunk);
@@ -122,7 +125,7 @@ test("a client that knows no shards gets one head and pages with all keys", asyn
   expect(rows.filter(([table]) => table === "kv").map(([, key]) => key)).toEqual(saved.map(({ key }) => key));
 });
 
-test("a schedule backs up the keys of the shard", async () => {
+step("a schedule backs up the keys of the shard", async () => {
   const target = join(run.directory, "target");
   mkdirSync(target);
   await n1.json(["backup", "schedule", "daily", "--to", target, "--local", "--cluster", "--at", "02:00"]);
@@ -134,10 +137,10 @@ test("a schedule backs up the keys of the shard", async () => {
 
 const recover = ["cluster", "recover", "--group", "shard-1", ...patient];
 
-test("two of three nodes of a shard are deleted: a backup names it, and its recovery stops no VM", async () => {
+step("two of three nodes of a shard are deleted: a backup names it, and its recovery stops no VM", async () => {
   expectRefusal(await n1.cli([...recover, "--yes"]), 6, "WRONG_STATE", /needs no recovery/);
   expectRefusal(await n1.cli(["cluster", "recover", "--group", "shard-9"]), 3, "NOT_FOUND");
-  const { pid } = await cluster.vm("web");
+  const { pid } = await cluster.vmWithPid("web");
   const [survivor, ...lost] = await votersOf(cluster, "shard-1");
   await survivor!.json(["kv", "get", "/once", "--consistent"]);
   for (const node of lost) await destroy(node);
@@ -160,13 +163,13 @@ test("two of three nodes of a shard are deleted: a backup names it, and its reco
   expect(await shardsOf(cluster)).toMatchObject([{ state: "open", id: recovered.id }]);
   expect(await listAll(n1)).toEqual(saved);
   for (const { name } of lost) await n1.json(["cluster", "remove", name, ...patient]);
-  expect(await cluster.vm("web")).toMatchObject({ pid, observed: "running" });
+  expect(await cluster.vmWithPid("web")).toMatchObject({ pid, observed: "running" });
   const { stdout } = succeeded(await n1.cli(["events", "--kind", "access"]));
   expect(stdout.match(/shard-1 cluster-recover/g)).toHaveLength(1);
   await n1.json(["cluster", "backup", fileOf("recovered"), ...patient]);
 });
 
-test("a recovery whose founder dies is repeated from the next survivor", async () => {
+step("a recovery whose founder dies is repeated from the next survivor", async () => {
   await haveVoters(cluster, 1, 3);
   // The node that leaves keeps its files.
   await haveVoters(cluster, 1, 2);
@@ -179,7 +182,7 @@ test("a recovery whose founder dies is repeated from the next survivor", async (
   expect(await listAll(n1)).toEqual(saved);
 });
 
-test("a shard of which nobody has anything begins again only with --empty", async () => {
+step("a shard of which nobody has anything begins again only with --empty", async () => {
   await haveVoters(cluster, 1, 1);
   await destroy(cluster.live[1]!);
   expectRefusal(await n1.cli([...recover, "--yes"]), 3, "NOT_FOUND", /--empty/);
@@ -191,15 +194,18 @@ test("a shard of which nobody has anything begins again only with --empty", asyn
   await n1.stop();
 });
 
-test("a restore has all keys in meta, above the index of the recovered shard, and applies no request twice", async () => {
-  cluster = await restoredFrom(fileOf("recovered"));
-  const r1 = cluster.any;
-  expect(await shardsOf(cluster)).toEqual([]);
-  expect(await r1.ask(({ kv }) => kv.put(once))).toMatchObject({ version: 1 });
-  expect(await listAll(r1)).toEqual(saved);
-  const { index } = await r1.ask(({ kv }) => kv.put({ ...newId(), key: "/after", value: "1" }));
-  expect(index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
-});
+step(
+  "a restore has all keys in meta, above the index of the recovered shard, and applies no request twice",
+  async () => {
+    cluster = await restoredFrom(fileOf("recovered"));
+    const r1 = cluster.any;
+    expect(await shardsOf(cluster)).toEqual([]);
+    expect(await r1.ask(({ kv }) => kv.put(once))).toMatchObject({ version: 1 });
+    expect(await listAll(r1)).toEqual(saved);
+    const { index } = await r1.ask(({ kv }) => kv.put({ ...newId(), key: "/after", value: "1" }));
+    expect(index).toBeGreaterThan((await readBackup(fileOf("recovered"))).head.shards![0]!.index);
+  },
+);
 
 /** Returns the state that a restore would write. */
 async function stateIn(file: string): Promise<MachineState> {
@@ -211,7 +217,7 @@ async function stateIn(file: string): Promise<MachineState> {
 
 const triple = [1, 2, 3].map((shard) => keyIn(shard, 3, "triple"));
 
-test("shards are founded again, and backups during splits and batches have each key, and no batch half", async () => {
+step("shards are founded again, and backups during splits and batches have each key, and no batch half", async () => {
   const r1 = cluster.any;
   await r1.json(["cluster", "voters", "3"]);
   for (const name of ["r2", "r3"])
@@ -248,7 +254,7 @@ test("shards are founded again, and backups during splits and batches have each 
   await writing;
 });
 
-test("a VM moves with its disk, so that the check of the traces sees leases and moves after the gap", async () => {
+step("a VM moves with its disk, so that the check of the traces sees leases and moves after the gap", async () => {
   const [r1, r2] = cluster.nodes as [TestNode, TestNode];
   for (const node of [r1, r2]) await node.json(["worker", "register"]);
   await r1.json(["vm", "create", "db", "--driver", "process", "--disk", "1", "--node", "r1", "--wait", ...patient]);
@@ -257,7 +263,7 @@ test("a VM moves with its disk, so that the check of the traces sees leases and 
   await r1.json(["vm", "stop", "db", "--wait", ...patient]);
 });
 
-test("an offline recovery misses no shard silently, and takes them from the directories of other nodes", async () => {
+step("an offline recovery misses no shard silently, and takes them from the directories of other nodes", async () => {
   await settledShards(cluster, 3);
   const request = batchOf(triple, "last");
   const answer = await cluster.any.ask(({ kv }) => kv.batch(request));

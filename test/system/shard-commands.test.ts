@@ -1,8 +1,8 @@
-/** What operators see and do in a cluster with shards (rows M10, G1, G4, O4). The tests build on each other. */
+/** What operators see and do in a cluster with shards (rows M10, G1, G4, O4). */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, onTestFinished } from "vitest";
 import { shardOf } from "../../src/machine/model/shard-layout.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
@@ -11,6 +11,7 @@ import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, type Outcome, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { settledShards, shardLeader, votersOf } from "./sharded-cluster.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -51,7 +52,9 @@ const namesOf = (nodes: readonly TestNode[]): string =>
 const formed = (node: TestNode) =>
   node.json(["cluster", "wait", "--formed", "3", "--leader", "--caught-up", ...patience]);
 
-test("without shards, answers have nothing about them", async () => {
+const step = story("an operator founds shards, watches them, and changes their members");
+
+step("without shards, answers have nothing about them", async () => {
   const node = cluster.any;
   await node.json(["kv", "put", one, "in meta"]);
   const commands = ["cluster status", "cluster members --columns all", "node list --columns all", "kv ls", "kv limit"];
@@ -68,7 +71,7 @@ test("without shards, answers have nothing about them", async () => {
   expectRefusal(await node.cli(["cluster", "transfer", "--group", "shard-1"]), 3, "NOT_FOUND");
 });
 
-test("`cluster shards 1` warns and waits, and a daemon outside of the shard shows it", async () => {
+step("`cluster shards 1` warns and waits, and a daemon outside of the shard shows it", async () => {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const followed: string[] = [];
@@ -91,6 +94,7 @@ test("`cluster shards 1` warns and waits, and a daemon outside of the shard show
   outside = cluster.live.find((node) => !voters.includes(node))!;
   await outside.json(["kv", "cas", one, "in shard", "--if-version", "1"]);
   await expect.poll(() => followed, { timeout: waitMs }).toEqual(["put", "shard-1 cas"]);
+  stop.abort();
   expect((await formed(outside)).groups).toMatchObject([{ group: "meta" }, { group: "shard-1" }]);
   const line = new RegExp(`^shard-1 +open +1 +\\d+ B +n\\d +${namesOf(voters)} +-$`, "m");
   const status = await until(outside, ["cluster", "status"], ({ stdout: text }) => expect(text).toMatch(line));
@@ -111,7 +115,7 @@ test("`cluster shards 1` warns and waits, and a daemon outside of the shard show
   );
 });
 
-test("errors, metrics, logs and events name the shard", async () => {
+step("errors, metrics, logs and events name the shard", async () => {
   const leader = await shardLeader(cluster, "shard-1");
   for (const node of [outside, leader]) {
     for (const args of [
@@ -144,7 +148,7 @@ test("errors, metrics, logs and events name the shard", async () => {
   );
 });
 
-test("`events --by` at a daemon outside of the shard has the writes of a user", async () => {
+step("`events --by` at a daemon outside of the shard has the writes of a user", async () => {
   const cli = (...args: readonly string[]) => run.cli(args, { environment: { XDG_CONFIG_HOME: run.directory } });
   const { token } = await outside.json(["user", "add", "anna", "--role", "operator"]);
   succeeded(await cli("login", outside.address, "--token", token, "--context", "anna"));
@@ -155,7 +159,7 @@ test("`events --by` at a daemon outside of the shard has the writes of a user", 
   ]);
 });
 
-test("with two shards, watches and events continue from a position", async () => {
+step("with two shards, watches and events continue from a position", async () => {
   const before = await outside.json(["kv", "ls", "--consistent"]);
   const { position } = linesOf(succeeded(await outside.cli(["events", "--kind", "key", "--json"]))).at(-1);
   expect(await outside.json(["cluster", "shards", "2", "--no-wait"])).toMatchObject({ count: 2, shards: [{}, {}] });
@@ -183,7 +187,7 @@ test("with two shards, watches and events continue from a position", async () =>
   expectRefusal(await outside.cli(["events", "--kind", "key", "--position", "0:1,9:1"]), 2, "INVALID_ARGUMENT");
 });
 
-test("`transfer` and `prefer` choose the leader of a shard, at a daemon outside of it", async () => {
+step("`transfer` and `prefer` choose the leader of a shard, at a daemon outside of it", async () => {
   await formed(outside);
   const voters = await votersOf(cluster, "shard-2");
   const asked = cluster.live.find((node) => !voters.includes(node))!;
@@ -208,7 +212,7 @@ test("`transfer` and `prefer` choose the leader of a shard, at a daemon outside 
   );
 });
 
-test("a shard needs its own majority, though `meta` has one", async () => {
+step("a shard needs its own majority, though `meta` has one", async () => {
   const [first, second, third] = (await votersOf(cluster, "shard-1")) as [TestNode, TestNode, TestNode];
   const leader = await shardLeader(cluster, "shard-1");
   const [stopped, killed, left] = [leader, ...[first, second, third].filter((node) => node !== leader)] as const;
@@ -235,7 +239,7 @@ test("a shard needs its own majority, though `meta` has one", async () => {
   await formed(asked);
 });
 
-test("the metrics of a shard are gone when the node leaves it, and a member of shards can be removed", async () => {
+step("the metrics of a shard are gone when the node leaves it, and a member of shards can be removed", async () => {
   const before = await votersOf(cluster, "shard-1");
   await outside.json(["cluster", "shards", "--voters", "2"]);
   await eventually(async () => (await votersOf(cluster, "shard-1")).length === 2, waitMs, "two nodes vote");

@@ -7,11 +7,11 @@ import { launchBrowser, startWebCommand, Tab } from "./browser.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
-import { useRun } from "./run.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
 import { setShards, settledShards, votersOf } from "./sharded-cluster.ts";
 import { WriteStream } from "./write-stream.ts";
 
-const run = useRun();
+const run = useRunWithClusterPerTest();
 const waitMs = 120_000;
 const patience = ["--timeout", "120s"];
 

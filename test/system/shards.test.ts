@@ -1,7 +1,7 @@
-/** Keys in shards, with six real daemons (rows G1 to G4, O7). The tests build on each other. */
+/** Keys in shards, with six real daemons (rows G1 to G4, O7). */
 
 import { randomUUID } from "node:crypto";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect } from "vitest";
 import { shardOf } from "../../src/machine/model/shard-layout.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
@@ -10,6 +10,7 @@ import { newId } from "./every-call.ts";
 import { KeyWatcher } from "./key-watcher.ts";
 import { useRun } from "./run.ts";
 import { setShards, settledShards, shardLeader, shardsOf, votersOf } from "./sharded-cluster.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -77,7 +78,9 @@ const early = ["x", "y"].map((name) => ({
   operations: batchOf({ [`${directoryIn(1, 3)}/${name}`]: "1", [`${directoryIn(2, 3)}/${name}`]: "1" }),
 }));
 
-test("the keys move to one shard while programs write, read and watch at every daemon", async () => {
+const step = story("keys move to shards, which split, fail and are recovered");
+
+step("the keys move to one shard while programs write, read and watch at every daemon", async () => {
   const node = cluster.any;
   for (let round = 0; round < 10; round++) {
     const pairs = Array.from({ length: 500 }, (_, at) => [`/old${at % 20}/${round}-${at}`, `é ${at}`]);
@@ -118,7 +121,7 @@ test("the keys move to one shard while programs write, read and watch at every d
     await eventually(async () => (await keysAt(one)) === 0, waitMs, `${one.name} has no keys`);
 });
 
-test("without a majority of the shard, VMs can be created, and a write names the shard", async () => {
+step("without a majority of the shard, VMs can be created, and a write names the shard", async () => {
   const [, ...killed] = await votersOf(cluster, "shard-1");
   const node = await cluster.leader();
   await node.json(["worker", "register"]);
@@ -131,7 +134,7 @@ test("without a majority of the shard, VMs can be created, and a write names the
   await put(node, "/a", "2");
 });
 
-test("a watch of all keys follows two splits by its position, and listings stay whole", async () => {
+step("a watch of all keys follows two splits by its position, and listings stay whole", async () => {
   const node = cluster.any;
   await node.ask(({ kv }) => kv.batch(early[1]!));
   const before = await listAll(node, "/old");
@@ -180,7 +183,7 @@ test("a watch of all keys follows two splits by its position, and listings stay 
     await eventually(async () => (await shardLeader(cluster, group)).id === preferredId, waitMs, "leaders are spread");
 });
 
-test("a batch over shards is written whole or not at all, once", async () => {
+step("a batch over shards is written whole or not at all, once", async () => {
   const [a, b, c] = [1, 2, 3].map((shard) => `${directoryIn(shard, 3)}/k`) as [string, string, string];
   const request = { ...newId(), operations: batchOf({ [a]: "1", [b]: "1", [c]: "1" }) };
   const answer = await cluster.any.ask(({ kv }) => kv.batch(request));
@@ -200,7 +203,7 @@ test("a batch over shards is written whole or not at all, once", async () => {
     expect((await get(cluster.any, key))?.version).toBe(1);
 });
 
-test("nobody sees half of a batch while the leaders of meta and of the shards are killed", async () => {
+step("nobody sees half of a batch while the leaders of meta and of the shards are killed", async () => {
   const [a, b] = [1, 2].map((shard) => `${directoryIn(shard, 3)}/pair`) as [string, string];
   const stop = new AbortController();
   let written = 0;
@@ -237,7 +240,7 @@ test("nobody sees half of a batch while the leaders of meta and of the shards ar
   expect([await versionOf(a), await versionOf(b)]).toEqual([written, written]);
 });
 
-test("a node leaves a shard and returns, and is replaced in its shards before it is removed", async () => {
+step("a node leaves a shard and returns, and is replaced in its shards before it is removed", async () => {
   const before = await listAll(cluster.any, "/old");
   const hasVoters = async (count: number): Promise<void> => {
     await setShards(cluster, 3, count);
@@ -247,7 +250,7 @@ test("a node leaves a shard and returns, and is replaced in its shards before it
   };
   await hasVoters(1);
   await hasVoters(3);
-  const { node: owner } = await cluster.vm("web");
+  const { ownerName: owner } = await cluster.vm("web");
   const leaving = (await votersOf(cluster, "shard-2")).find((one) => one !== cluster.any && one.name !== owner)!;
   await cluster.any.json(["cluster", "remove", leaving.name, "--timeout", "2m"]);
   await leaving.ended;
@@ -258,14 +261,14 @@ test("a node leaves a shard and returns, and is replaced in its shards before it
   expect(await listAll(cluster.any, "/old")).toEqual(before);
 });
 
-test("a shard that has lost two of three nodes is recovered with its keys, while a VM runs on", async () => {
+step("a shard that has lost two of three nodes is recovered with its keys, while a VM runs on", async () => {
   await settledShards(cluster, 3);
   const { members } = await cluster.any.groupStatus();
   const isSpare = ({ id }: TestNode) => members.find((member) => member.id === id)?.role === "learner";
   const recover = (group: string) => cluster.any.ask((client) => client.cluster.recoverShard({ ...newId(), group }));
   await expect(recover("shard-1")).rejects.toMatchObject({ code: "WRONG_STATE" });
   const before = await listAll(cluster.any, "/");
-  const { pid, node: owner } = await cluster.vm("web");
+  const { pid, ownerName: owner } = await cluster.vmWithPid("web");
   const { position } = await cluster.any.ask(({ kv }) => kv.list({ prefix: "/", limit: 1, read }));
 
   // `meta` keeps its majority.
@@ -279,7 +282,7 @@ test("a shard that has lost two of three nodes is recovered with its keys, while
 
   expect(await listAll(cluster.any, "/")).toEqual(before);
   await put(cluster.any, `${directoryIn(1, 3)}/after`, "1");
-  expect(await cluster.vm("web")).toMatchObject({ pid, observed: "running" });
+  expect(await cluster.vmWithPid("web")).toMatchObject({ pid, observed: "running" });
   const watching = cluster.any.ask(async ({ kv }) => {
     for await (const _ of kv.watch({ prefix: "/", position }));
   });

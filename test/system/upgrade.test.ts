@@ -54,8 +54,7 @@ beforeAll(async () => {
     n2!.cli(["task", "submit", "--name", "long", "--node", "n2", "--", "sleep", "200000"]).then(succeeded),
   ]);
   await inDatabase("printf precious | dd of=disk.raw conv=notrunc 2>/dev/null");
-  await eventually(async () => (await pids()).every((pid) => pid > 0), 90_000, "all programs run");
-  started = await pids();
+  await eventually(async () => (started = await pids()).every((pid) => pid > 0), 90_000, "all programs run");
 });
 
 /** Runs a command in the VM with a disk and returns its output. */

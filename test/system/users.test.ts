@@ -7,12 +7,13 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import { unseal } from "../../src/transport/tls/sealed-key.ts";
 import { within } from "./eventually.ts";
 import { type Outcome, blixard, expectRefusal, programFile, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { filesWith, numberOf, processTexts, secretsIn } from "./secrets.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
@@ -122,71 +123,67 @@ async function expectNoSecrets(members: readonly TestNode[], tokens: readonly st
   expect(secretsIn(processes, secrets)).toEqual([]);
 }
 
-test.skipIf(reason !== null)(
-  "a user logs in from another machine, works with the cluster, and is refused after the removal",
-  async () => {
-    const [n1, n2] = nodes as [TestNode, TestNode];
-    await n1.json(["cluster", "init"]);
-    const { token: joinToken } = await n1.json(["cluster", "token", "n2"]);
-    await n2.json(["cluster", "join", n1.address, "--token", joinToken]);
+const step = story("a cluster spans two machines", { skip: reason !== null });
 
-    expect(await n1.json(["cluster", "health"])).toMatchObject({ health: "healthy" });
+step("a user logs in from another machine, works with the cluster, and is refused after the removal", async () => {
+  const [n1, n2] = nodes as [TestNode, TestNode];
+  await n1.json(["cluster", "init"]);
+  const { token: joinToken } = await n1.json(["cluster", "token", "n2"]);
+  await n2.json(["cluster", "join", n1.address, "--token", joinToken]);
 
-    expectRefusal(
-      await onSecondMachine("vm", "list", "--addr", n1.address),
-      1,
-      "UNAUTHENTICATED",
-      /other machines must use TLS/,
-    );
-    const { token } = await n1.json(["user", "add", "anna", "--role", "operator"]);
-    succeeded(await withVariables({ BLIXARD_TOKEN: token }, "login", n1.address, "--context", "prod"));
-    succeeded(await onSecondMachine("kv", "put", "/a", "1", "--context", "prod"));
-    expect(succeeded(await onSecondMachine("cluster", "health", "--context", "prod")).stdout).toMatch(/n1[^]*n2/);
-    expectRefusal(
-      await onSecondMachine("user", "add", "bob", "--role", "admin", "--context", "prod"),
-      1,
-      "FORBIDDEN",
-      /anna is operator/,
-    );
+  expect(await n1.json(["cluster", "health"])).toMatchObject({ health: "healthy" });
 
-    const [ip = "", ...prefix] = on(spaces[1]);
-    const watching = spawn(ip, [...prefix, process.execPath, programFile, "events", "--follow"], {
-      env: { ...process.env, ...environment, BLIXARD_CONTEXT: "prod" },
-      cwd: run.directory,
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-    const ended = once(watching, "exit");
-    await within(once(watching.stdout, "data"), 60_000, "the user follows events");
+  expectRefusal(
+    await onSecondMachine("vm", "list", "--addr", n1.address),
+    1,
+    "UNAUTHENTICATED",
+    /other machines must use TLS/,
+  );
+  const { token } = await n1.json(["user", "add", "anna", "--role", "operator"]);
+  succeeded(await withVariables({ BLIXARD_TOKEN: token }, "login", n1.address, "--context", "prod"));
+  succeeded(await onSecondMachine("kv", "put", "/a", "1", "--context", "prod"));
+  expect(succeeded(await onSecondMachine("cluster", "health", "--context", "prod")).stdout).toMatch(/n1[^]*n2/);
+  expectRefusal(
+    await onSecondMachine("user", "add", "bob", "--role", "admin", "--context", "prod"),
+    1,
+    "FORBIDDEN",
+    /anna is operator/,
+  );
 
-    await expectNoSecrets([n1, n2], [joinToken, token]);
-    succeeded(await n1.cli(["user", "remove", "anna"]));
-    // The connection ends within a second (`login.test.ts`). The process may need longer on a busy machine.
-    expect(await within(ended, 10_000, "the command of the removed user ends")).toEqual([7, null]);
-    expectRefusal(
-      await onSecondMachine("vm", "list", "--context", "prod"),
-      1,
-      "UNAUTHENTICATED",
-      /no user anna has this key/,
-    );
-  },
-);
+  const [ip = "", ...prefix] = on(spaces[1]);
+  const watching = spawn(ip, [...prefix, process.execPath, programFile, "events", "--follow"], {
+    env: { ...process.env, ...environment, BLIXARD_CONTEXT: "prod" },
+    cwd: run.directory,
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  const ended = once(watching, "exit");
+  await within(once(watching.stdout, "data"), 60_000, "the user follows events");
 
-test.skipIf(reason !== null)(
-  "a restored node listens outside of loopback at once, and another machine joins it",
-  async () => {
-    await Promise.all(nodes.map((node) => node.stop()));
-    const cluster = await run.cluster(0);
-    const made = [];
-    for (const [at, space] of spaces.entries()) {
-      const node = await cluster.make(`r${at + 1}`, undefined, `${addresses[at]}:7100`);
-      node.launchOptions = { under: on(space), isolated: true };
-      made.push(node);
-    }
-    const [r1, r2] = made as [TestNode, TestNode];
-    const target = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
-    succeeded(await run.cli(["cluster", "restore", "all.backup", ...target]));
-    await Promise.all([r1.start(), r2.start()]);
-    await cluster.join(r2, r1);
-    expect(await r2.json(["kv", "get", "/a", "--consistent"])).toMatchObject({ value: "1" });
-  },
-);
+  await expectNoSecrets([n1, n2], [joinToken, token]);
+  succeeded(await n1.cli(["user", "remove", "anna"]));
+  // The connection ends within a second (`login.test.ts`). The process may need longer on a busy machine.
+  expect(await within(ended, 10_000, "the command of the removed user ends")).toEqual([7, null]);
+  expectRefusal(
+    await onSecondMachine("vm", "list", "--context", "prod"),
+    1,
+    "UNAUTHENTICATED",
+    /no user anna has this key/,
+  );
+});
+
+step("a restored node listens outside of loopback at once, and another machine joins it", async () => {
+  await Promise.all(nodes.map((node) => node.stop()));
+  const cluster = await run.cluster(0);
+  const made = [];
+  for (const [at, space] of spaces.entries()) {
+    const node = await cluster.make(`r${at + 1}`, undefined, `${addresses[at]}:7100`);
+    node.launchOptions = { under: on(space), isolated: true };
+    made.push(node);
+  }
+  const [r1, r2] = made as [TestNode, TestNode];
+  const target = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
+  succeeded(await run.cli(["cluster", "restore", "all.backup", ...target]));
+  await Promise.all([r1.start(), r2.start()]);
+  await cluster.join(r2, r1);
+  expect(await r2.json(["kv", "get", "/a", "--consistent"])).toMatchObject({ value: "1" });
+});

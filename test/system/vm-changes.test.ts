@@ -52,7 +52,7 @@ test.skipIf(reason !== null)("a week of a microVM", { timeout: 4 * bootMs }, asy
   );
 
   // The next daemon adopts the process with its old settings.
-  const { pid } = await cluster.vm("web");
+  const { pid } = await cluster.vmWithPid("web");
   await cluster.any.restart();
   await becomes("web", { pid, memoryMib: 96, health: "healthy", healthCheck: { probe: { port: 80 } } });
   await wait("vm restart web");

@@ -14,6 +14,7 @@ import { KeyWatcher } from "./key-watcher.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { setShards, shardLeader } from "./sharded-cluster.ts";
+import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
 import { WriteStream } from "./write-stream.ts";
 
@@ -47,7 +48,6 @@ async function trimBehind(index: number): Promise<void> {
   session.close();
 }
 
-// The tests after these use the last cluster.
 describe.each(["shard-1", "meta"])("with the keys in %s", (group) => {
   const watchers: KeyWatcher[] = [];
   const leaderOfKeys = () => (group === "meta" ? cluster.leader() : shardLeader(cluster, group));
@@ -58,51 +58,69 @@ describe.each(["shard-1", "meta"])("with the keys in %s", (group) => {
   });
   afterAll(async () => {
     await Promise.all(watchers.map((watcher) => watcher.stop()));
-    if (group !== "meta") await Promise.all(cluster.live.map((node) => node.stop()));
+    await Promise.all(cluster.live.map((node) => node.stop()));
   });
 
-  test("watchers at all nodes get every acknowledged write once and in order, also if nodes are killed", async () => {
-    for (const node of cluster.nodes) watchers.push(new KeyWatcher(cluster.nodes, node, "/", 0));
-    const stream = new WriteStream("stream", cluster.nodes);
-    await stream.more(100);
-    const leader = await leaderOfKeys();
-    await leader.kill9();
-    await stream.more(200);
-    await leader.start();
-    await stream.more(100);
-    const next = await leaderOfKeys();
-    const follower = cluster.live.find((node) => node !== next);
-    await follower!.kill9();
-    await trimBehind((await keyGroup(next)).lastLogIndex);
-    await follower!.start();
-    await stream.more(100);
-    await stream.stop();
+  const step = story("nodes are killed, and their logs are trimmed");
 
-    await cluster.converged();
-    const { appliedIndex } = await keyGroup(await leaderOfKeys());
-    await Promise.all(watchers.map((watcher) => watcher.until(appliedIndex)));
-    const [one, ...others] = watchers.map(({ seen }) => seen);
-    for (const other of others) expect(other).toEqual(one);
+  step(
+    "watchers at all nodes get every acknowledged write once and in order, also if nodes are killed",
+    async () => {
+      for (const node of cluster.nodes) watchers.push(new KeyWatcher(cluster.nodes, node, "/", 0));
+      const stream = new WriteStream("stream", cluster.nodes);
+      await stream.more(100);
+      const leader = await leaderOfKeys();
+      await leader.kill9();
+      await stream.more(200);
+      await leader.start();
+      await stream.more(100);
+      const next = await leaderOfKeys();
+      const follower = cluster.live.find((node) => node !== next);
+      await follower!.kill9();
+      await trimBehind((await keyGroup(next)).lastLogIndex);
+      await follower!.start();
+      await stream.more(100);
+      await stream.stop();
 
-    // The watchers have received exactly what the clients have written.
-    const at = new Map(one?.flatMap(({ index, changes }) => changes.map((change) => [`${index} ${change}`, index])));
-    for (const { key, index } of stream.acknowledged) expect(at.has(`${index} ${key} 1 ${key}`), key).toBe(true);
-    const versions = new Map<string, number>();
-    for (const change of one?.flatMap(({ changes }) => changes) ?? []) {
-      const [key = "", version] = change.split(" ");
-      expect(Number(version), `${key}: no version is left out or reported twice`).toBe((versions.get(key) ?? 0) + 1);
-      versions.set(key, Number(version));
-    }
-    expect(versions.get("/stream-count")).toBe(stream.acknowledged.length);
-    expect(
-      traceLines(follower!.traces).some(({ event }) => event === "InstallSnapshot"),
-      "the follower took a snapshot",
-    ).toBe(true);
-    expect(
-      watchers.some(({ moves }) => moves.length > 0),
-      "a watcher went to another node",
-    ).toBe(true);
-  }, 900_000);
+      await cluster.converged();
+      const { appliedIndex } = await keyGroup(await leaderOfKeys());
+      await Promise.all(watchers.map((watcher) => watcher.until(appliedIndex)));
+      const [one, ...others] = watchers.map(({ seen }) => seen);
+      for (const other of others) expect(other).toEqual(one);
+
+      // The watchers have received exactly what the clients have written.
+      const at = new Map(one?.flatMap(({ index, changes }) => changes.map((change) => [`${index} ${change}`, index])));
+      for (const { key, index } of stream.acknowledged) expect(at.has(`${index} ${key} 1 ${key}`), key).toBe(true);
+      const versions = new Map<string, number>();
+      for (const change of one?.flatMap(({ changes }) => changes) ?? []) {
+        const [key = "", version] = change.split(" ");
+        expect(Number(version), `${key}: no version is left out or reported twice`).toBe((versions.get(key) ?? 0) + 1);
+        versions.set(key, Number(version));
+      }
+      expect(versions.get("/stream-count")).toBe(stream.acknowledged.length);
+      expect(
+        traceLines(follower!.traces).some(({ event }) => event === "InstallSnapshot"),
+        "the follower took a snapshot",
+      ).toBe(true);
+      expect(
+        watchers.some(({ moves }) => moves.length > 0),
+        "a watcher went to another node",
+      ).toBe(true);
+      await Promise.all(watchers.splice(0).map((watcher) => watcher.stop()));
+    },
+    900_000,
+  );
+
+  if (group === "meta") {
+    step(
+      "a watch from a deleted index is refused with the first available one, and so is one from a future index",
+      expectRefusedIndexes,
+    );
+    step(
+      "all nodes have the same events, also after a restart, and a reader can continue at another node",
+      expectSameEvents,
+    );
+  }
 
   test("a watcher gets a batch as one entry, and can continue at another node", async () => {
     const [n1, n2, n3] = cluster.nodes;
@@ -137,10 +155,11 @@ describe.each(["shard-1", "meta"])("with the keys in %s", (group) => {
   });
 
   test("a refused batch writes nothing, and returns the result of each operation", async () => {
+    await cluster.any.json(["kv", "put", "/refused/a", "1"]);
     const file = join(run.directory, "refused.jsonl");
     writeFileSync(
       file,
-      '{"op":"put","key":"/batch/new","value":"1"}\n{"op":"put-if-absent","key":"/batch/a","value":"1"}\n',
+      '{"op":"put","key":"/refused/new","value":"1"}\n{"op":"put-if-absent","key":"/refused/a","value":"1"}\n',
     );
     const outcome = await cluster.any.cli(["kv", "batch", file, "--json"]);
     expect(outcome.status).toBe(6);
@@ -150,13 +169,13 @@ describe.each(["shard-1", "meta"])("with the keys in %s", (group) => {
       error: { code: "ALREADY_EXISTS" },
     });
     expect(outcome.stderr).toContain("nothing of the batch was written");
-    expect((await cluster.any.cli(["kv", "get", "/batch/new", "--consistent"])).status).toBe(3);
+    expect((await cluster.any.cli(["kv", "get", "/refused/new", "--consistent"])).status).toBe(3);
     writeFileSync(file, '{"op":"put","key":"/a"}\n');
     expectRefusal(await cluster.any.cli(["kv", "batch", file]), 2, "INVALID_ARGUMENT", /line 1: "value" must be text/);
   });
 });
 
-test("a watch from a deleted index is refused with the first available one, and so is one from a future index", async () => {
+async function expectRefusedIndexes(): Promise<void> {
   const node = cluster.any;
   await node.restart();
   await cluster.leader();
@@ -172,7 +191,7 @@ test("a watch from a deleted index is refused with the first available one, and 
   );
   expectRefusal(await node.cli(["kv", "watch", "/", "--since", first, "--epoch", "9"]), 6, "WRONG_EPOCH");
   expectRefusal(await node.cli(["kv", "watch", "/"]), 2, "INVALID_ARGUMENT");
-});
+}
 
 /** Returns the lines of `events --json` without the markers. */
 async function eventsAt(node: TestNode, ...flags: readonly string[]): Promise<readonly Json[]> {
@@ -185,7 +204,7 @@ async function eventsAt(node: TestNode, ...flags: readonly string[]): Promise<re
   return lines.filter(({ progress }) => !progress);
 }
 
-test("all nodes have the same events, also after a restart, and a reader can continue at another node", async () => {
+async function expectSameEvents(): Promise<void> {
   const [n1, n2, n3] = cluster.nodes;
   await cluster.work("--cpus", "4", "--memory", "1024", "--disk", "1024");
   await n1!.json(["vm", "create", "web", "--driver", "process", "--node", "n2", "--wait"]);
@@ -218,4 +237,4 @@ test("all nodes have the same events, also after a restart, and a reader can con
   const vms = await eventsAt(n3!, "--kind", "vm,worker");
   expect(vms.every(({ events }) => events.every(({ kind }: Json) => kind === "vm" || kind === "worker"))).toBe(true);
   expectRefusal(await n1!.cli(["events", "--kind", "weather"]), 2, "INVALID_ARGUMENT");
-});
+}
