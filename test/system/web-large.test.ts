@@ -1,6 +1,7 @@
 /** The pages of `blixard web` with 10,000 VMs. */
 
 import { beforeAll, expect } from "vitest";
+import type { Update } from "../../src/web/page-data.ts";
 import { pageWith, patienceMs, type Tab } from "./browser.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
@@ -24,6 +25,12 @@ const step = story("the ten tasks work with 10,000 VMs", { skip: !hasBrowser });
 
 step("the VMs are created", async () => {
   const { n2, web } = site;
+  // The server keeps 4,096 events, and a timeline begins with the oldest one about its VM. It keeps a timeline that it
+  // has read, so this one begins with the creation of mail.
+  const hasRows = ({ page }: Update): boolean => page.is === "timeline" && page.timeline.rows.length > 0;
+  await pageWith(web.url, "/timeline?about=mail&level=decisions", hasRows);
+  // The connection is made first, because 500 requests at once can keep this process busy until its time limit.
+  await n2.groupStatus();
   let next = 0;
   const create = () =>
     n2.ask(async ({ vm }) => {
