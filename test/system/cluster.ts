@@ -106,11 +106,17 @@ export class Cluster {
     await node.json(["cluster", "join", seed.address, "--token", token]);
   }
 
-  /** Undoes what a test may have left: afterwards all nodes run, all workers are healthy, and there is no VM. */
-  async reset(): Promise<void> {
+  /** Starts the nodes that a test has killed, resumes those that it has paused, and waits for a leader. */
+  async revive(): Promise<void> {
     for (const node of this.live) node.resume();
     await Promise.all(this.#all.filter(({ isUp }) => !isUp).map((node) => node.start()));
-    const { vms } = await (await this.leader()).json(["vm", "list", "--consistent"]);
+    await this.leader();
+  }
+
+  /** Undoes what a test may have left: afterwards all nodes run, all workers are healthy, and there is no VM. */
+  async reset(): Promise<void> {
+    await this.revive();
+    const { vms } = await this.any.json(["vm", "list", "--consistent"]);
     await Promise.all(vms.map(({ name }: Json) => this.any.json(["vm", "delete", name, "--wait"])));
     await this.workersAreHealthy();
   }
@@ -178,6 +184,18 @@ export class Cluster {
     if (node.launchOptions.isolated === true) return node.json(["vm", "status", name, "--consistent"]);
     const { vm } = await node.ask((client) => client.vm.get({ name, read: { consistent: true } }));
     return vm === null ? null : vmJson(vm);
+  }
+
+  /**
+   * Like `vm`, but waits until the status has a process id. That of a running VM has none until a restarted daemon has
+   * adopted the VM, and whenever its worker does not answer `node` within half a second.
+   */
+  vmWithPid(name: string, node = this.any): Promise<Json> {
+    const status = async (): Promise<Json> => {
+      const vm = await this.vm(name, node);
+      return vm.pid !== null && vm;
+    };
+    return eventually(status, 90_000, `the status of ${name} has a process id`);
   }
 
   /** Stops the running nodes and verifies the traces of all nodes against the specification (row T4). */
