@@ -39,6 +39,24 @@ finish() {
   kill -KILL 0
 }
 
+# Sets nowMs to the time since boot.
+read_clock() {
+  read -r now _ </proc/uptime
+  nowMs=${now%.*}${now#*.}0
+  nowMs=${nowMs#"${nowMs%%[!0]*}"} # a number with a leading 0 would be octal
+}
+
+# Sets untilMs to the end of the lease, unless the file is missing or damaged. The lease is written twice, so that a renewal during the
+# reading is detected: a shell reads one byte at a time.
+read_lease() {
+  for _ in 1 2 3 4 5; do
+    if read -r once twice <lease && [ "$once" = "$twice" ]; then
+      untilMs=${once#"${once%%[!0]*}"}
+      return
+    fi
+  done
+}
+
 case $role in
 lease)
   guard=$$ group=$1
@@ -47,13 +65,13 @@ lease)
   exec 3>&- 4<&- 5>&-
   untilMs=0
   while :; do
-    # The lease is written twice, so that an incomplete write is detected.
-    if read -r once twice <lease && [ "$once" = "$twice" ]; then untilMs=${once#"${once%%[!0]*}"}; fi
-    read -r now _ </proc/uptime
-    nowMs=${now%.*}${now#*.}0
-    nowMs=${nowMs#"${nowMs%%[!0]*}"} # a number with a leading 0 would be octal
-    leftMs=$((${untilMs:-0} - ${nowMs:-0}))
-    if [ "$leftMs" -le 0 ]; then break; fi
+    # The clock is read first. Otherwise a delay between the two readings would make a renewed lease look expired.
+    read_clock
+    read_lease
+    if [ "${untilMs:-0}" -le "${nowMs:-0}" ]; then break; fi
+    read_clock
+    leftMs=$((untilMs - ${nowMs:-0}))
+    if [ "$leftMs" -le 0 ]; then continue; fi
     thousandths=$((1000 + leftMs % 1000))
     sleep "$((leftMs / 1000)).${thousandths#1}" || sleep 1
   done

@@ -143,7 +143,7 @@ const statusMs = 5_000;
 
 /**
  * Returns how the guarded VM of this directory ended. The VM must have ended. `orphaned` is true if its guard was
- * killed, which ends the VM as well. Null if the VM had no guard.
+ * killed, which ends the VM as well; a guard that is only late says nothing about the end. Null if the VM had no guard.
  */
 export async function guardedEnd(
   dir: RunDir,
@@ -151,11 +151,12 @@ export async function guardedEnd(
   const end = performance.now() + statusMs;
   for (;;) {
     const guard = Number((await readText(dir, "guard")).split(/\s/)[1]);
-    const isOver = !(guard > 1) || !isGuard(guard, dir) || performance.now() >= end;
+    const isGone = !(guard > 1) || !isGuard(guard, dir);
+    const isLate = performance.now() >= end;
     const [first = "", status = ""] = (await readText(dir, "guard")).split("\n");
     if (first === "") return null;
     if (status !== "") return { waited: asWaited(Number(status)), orphaned: false };
-    if (isOver) return { waited: null, orphaned: true };
+    if (isGone || isLate) return { waited: null, orphaned: isGone };
     await delay(5);
   }
 }

@@ -30,7 +30,7 @@ import {
 import { spawned, SupervisedVm } from "./supervised-vm.ts";
 import { checkSpec } from "./vm-name.ts";
 import { Watchdog } from "./watchdog.ts";
-import { findVmProcess, processState, recognize, signalVm } from "./vm-process.ts";
+import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
 
 /**
@@ -165,7 +165,7 @@ class LocalDriver implements VmDriver {
   async #running(dir: RunDir): Promise<SupervisedVm | null> {
     const uuid = uuidOf(dir);
     const held = this.#vms.get(uuid);
-    if (held !== undefined && !held.closed && recognize(held.identity) === "same") return held;
+    if (held !== undefined && !held.closed && isRunning(held.identity)) return held;
 
     const stored = await readIdentity(dir);
     const identity = stored === null ? null : processIdentity(stored);

@@ -18,7 +18,7 @@ import type { Mechanism, VmCommand, VmControl } from "./mechanism.ts";
 import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./program-user.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import type { ExitRecord } from "./vm-exit.ts";
-import { endStragglers, processState, signalVm } from "./vm-process.ts";
+import { endStragglers, processState, signalKnown } from "./vm-process.ts";
 
 export interface ProcessDriverOptions {
   /**
@@ -107,13 +107,13 @@ function processControl(identity: VmIdentity, mark: string): VmControl {
   return {
     pause: async () => {
       await writeFile(mark, "", { mode: 0o600 });
-      signalVm(identity, "SIGSTOP");
+      signalKnown(identity, "SIGSTOP");
     },
     resume: async () => {
-      signalVm(identity, "SIGCONT");
+      signalKnown(identity, "SIGCONT");
       await rm(mark, { force: true });
     },
-    askToStop: async () => void signalVm(identity, "SIGTERM"),
+    askToStop: async () => void signalKnown(identity, "SIGTERM"),
     quit: async () => undefined, // SIGTERM follows
     status: async () => {
       if (processState(identity.pid)?.state !== "T") return "running";

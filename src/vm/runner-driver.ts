@@ -20,7 +20,7 @@ import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { localDriver } from "./local-driver.ts";
 import type { VmCommand, VmControl } from "./mechanism.ts";
 import { isVmName } from "./vm-name.ts";
-import { processState, signalVm, uuidVariable } from "./vm-process.ts";
+import { processState, signalKnown, uuidVariable } from "./vm-process.ts";
 
 export interface RunnerDriverOptions {
   /** Contains a directory, or a link to one, with the name of each image. */
@@ -73,7 +73,7 @@ function runnerControl(identity: VmIdentity, dir: RunDir): VmControl {
     askToStop: async () => {
       if (asking) return;
       const script = join(dir.path, "booted/bin/microvm-shutdown");
-      if (!(await isExecutable(script))) return void signalVm(identity, "SIGTERM");
+      if (!(await isExecutable(script))) return void signalKnown(identity, "SIGTERM");
       asking = true;
       const child = spawn(script, [], {
         cwd: dir.path,
@@ -82,7 +82,7 @@ function runnerControl(identity: VmIdentity, dir: RunDir): VmControl {
         env: { PATH: "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", LANG: "C", BLIXARD_VM_PID: String(identity.pid) },
       });
       child.unref();
-      child.once("error", () => signalVm(identity, "SIGTERM"));
+      child.once("error", () => signalKnown(identity, "SIGTERM"));
       child.once("exit", () => (asking = false));
     },
     quit: async () => undefined, // SIGTERM follows

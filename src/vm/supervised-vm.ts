@@ -32,7 +32,7 @@ import { holdSharedVolume } from "./held-volume.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
-import { recognize, signalVm } from "./vm-process.ts";
+import { isRunning, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 
@@ -136,9 +136,9 @@ export class SupervisedVm implements VmHandle {
   }
 
   async status(deadlineMs: number): Promise<VmStatus> {
-    if (this.#exit !== null || recognize(this.identity) !== "same") return "gone";
+    if (this.#exit !== null || !isRunning(this.identity)) return "gone";
     const status = await this.#control.status(deadlineMs);
-    if (recognize(this.identity) !== "same") return "gone";
+    if (!isRunning(this.identity)) return "gone";
     if (status !== "running") return status;
     if (await this.#isMarkedReady()) return "running";
     const isUp = await this.#upWatch();
@@ -158,9 +158,9 @@ export class SupervisedVm implements VmHandle {
     if (!options.force && (await this.#stopGracefully(options.graceMs))) return this.ended;
     await this.#note("kill");
     await this.#control.quit(forcedEnd.quitMs);
-    signalVm(this.identity, "SIGTERM");
+    signalKnown(this.identity, "SIGTERM");
     if (await this.#goneWithin(forcedEnd.terminateMs)) return this.ended;
-    signalVm(this.identity, "SIGKILL");
+    signalKnown(this.identity, "SIGKILL");
     if (await this.#goneWithin(forcedEnd.killMs)) return this.ended;
     const { name, pid } = this.identity;
     throw new UserError("DRIVER_FAILED", `${titleOf(name)}: process ${pid} does not end after SIGKILL`, {
@@ -240,7 +240,7 @@ export class SupervisedVm implements VmHandle {
       const status = await this.#control.status(Math.min(askMs, leftMs));
       // A blocked guest runs as soon as its disk works.
       if (status === wanted || (status === "blocked" && wanted === "running")) return;
-      if (recognize(this.identity) !== "same") break;
+      if (!isRunning(this.identity)) break;
       await ask(Math.min(askMs, leftMs));
       await delay(pollIntervalMs);
     }
@@ -302,7 +302,7 @@ export class SupervisedVm implements VmHandle {
 
   #checkProcess(): void {
     if (this.#isChild) return; // the `exit` event follows, and has more information
-    if (recognize(this.identity) !== "same") void this.#reportExit(null);
+    if (!isRunning(this.identity)) void this.#reportExit(null);
   }
 
   /**

@@ -48,19 +48,33 @@ export function optionValue(argv: readonly string[], option: string): string | n
 }
 
 /**
+ * Whether the process with this pid and start time is alive. This is sufficient for a process that this daemon has
+ * started or recognized. The uuid is no sign of life: it is invisible during `exec`, which can take seconds on a busy
+ * machine.
+ */
+export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTime">): boolean {
+  const now = processState(pid);
+  // With another start time, the pid was used again.
+  return now !== null && now.state !== "Z" && now.state !== "X" && now.startTime === startTime;
+}
+
+/**
  * `same`: the process of this VM is alive. `other`: pid and start time match a live process that does not have the
  * uuid.
  */
 export function recognize(identity: VmIdentity): "same" | "other" | "gone" {
-  const now = processState(identity.pid);
-  if (now === null || now.state === "Z" || now.state === "X") return "gone";
-  if (now.startTime !== identity.startTime) return "gone"; // the pid was used again: the VM has ended
+  if (!isRunning(identity)) return "gone";
   return claimedUuid(identity.pid) === identity.uuid ? "same" : "other";
 }
 
 /** Sends `signal` if the pid still belongs to this VM. Returns false if nothing was sent. */
 export function signalVm(identity: VmIdentity, signal: NodeJS.Signals): boolean {
-  if (recognize(identity) !== "same") return false;
+  return recognize(identity) === "same" && signalKnown(identity, signal);
+}
+
+/** Does the same for a process that this daemon has started or recognized; see `isRunning`. */
+export function signalKnown(identity: VmIdentity, signal: NodeJS.Signals): boolean {
+  if (!isRunning(identity)) return false;
   try {
     // SIGKILL also goes to the processes that the VM has started in its process group. Each VM leads its own session.
     process.kill(signal === "SIGKILL" && leadsItsGroup(identity.pid) ? -identity.pid : identity.pid, signal);

@@ -5,15 +5,21 @@
 
 import { execFileSync } from "node:child_process";
 import {
+  closeSync,
+  constants,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
+  writeSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -21,11 +27,11 @@ import { afterAll, describe, expect, test } from "vitest";
 
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { findGuardSupport } from "../../../src/vm/guard.ts";
+import { findGuardSupport, guardSupport, startGuarded } from "../../../src/vm/guard.ts";
 import { runnerDriver } from "../../../src/vm/runner-driver.ts";
 import { commandLine, processState } from "../../../src/vm/vm-process.ts";
 import { readWatchdog } from "../../../src/vm/watchdog.ts";
-import { Fixture, type TestVm, killAll, until } from "./fixture.ts";
+import { Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";
 
 const fixture = new Fixture("process");
 const leaseMs = 6_000;
@@ -151,6 +157,96 @@ test("a runner that does not become its hypervisor, but starts it, ends together
   await until(() => pids.every(isGone), patienceMs, "the hypervisor has ended");
   rmSync(runnersDirectory, { recursive: true });
 }, 90_000);
+
+/**
+ * Gives `text` to the next reader of the lease, which is a named pipe. Later readers get a new pipe. Returns false if
+ * the guard has ended the VM instead of reading.
+ */
+async function serveLease({ dir }: TestVm, text: string): Promise<boolean> {
+  const lease = join(dir.path, "lease");
+  execFileSync("mkfifo", [`${lease}.new`]);
+  let pipe = -1;
+  const isRead = (): boolean => {
+    try {
+      pipe = openSync(lease, constants.O_WRONLY | constants.O_NONBLOCK);
+    } catch {
+      // there is no reader yet
+    }
+    return pipe >= 0;
+  };
+  await until(() => isRead() || existsSync(join(dir.path, "fenced.json")), patienceMs, "the guard reads the lease");
+  if (pipe < 0) return false;
+  renameSync(`${lease}.new`, lease);
+  writeSync(pipe, text);
+  closeSync(pipe);
+  return true;
+}
+
+async function guardedByPipe(): Promise<TestVm> {
+  const vm = fixture.vm();
+  mkdirSync(vm.dir.path, { recursive: true });
+  execFileSync("mkfifo", [join(vm.dir.path, "lease")]);
+  const command = { file: "sh", argv: ["-c", "sleep 600; exit", "-uuid", vm.uuid] };
+  await startGuarded(command, "web", vm.dir, (await guardSupport()).link);
+  return vm;
+}
+
+describe("a guard on a busy machine", { timeout: 90_000 }, () => {
+  // A shell reads one byte at a time, so the daemon can renew the lease between its two halves.
+  const torn = (): string => `${Math.floor(sinceBootMs()) + 600_000} ${Math.floor(sinceBootMs()) + 602_000}\n`;
+
+  test("reads the lease again if it was renewed during the reading", async () => {
+    const vm = await guardedByPipe();
+    expect([await serveLease(vm, torn()), await serveLease(vm, torn())]).toEqual([true, true]);
+    expect(fixture.running(vm)).not.toBeNull();
+    expect(await serveLease(vm, "1 1\n")).toBe(true);
+    await until(() => fixture.running(vm) === null, patienceMs, "the VM ends with the lease that is complete");
+  });
+
+  test("ends the VM if the lease is never complete", async () => {
+    const vm = await guardedByPipe();
+    for (let readings = 1; await serveLease(vm, torn()); readings++) expect(readings).toBeLessThan(10);
+    await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
+  });
+
+  test("does not end the VM for a lease that was valid when the reading began", async () => {
+    const vm = await guardedByPipe();
+    const lease = join(vm.dir.path, "lease");
+    // This returns when the guard has begun to read, and keeps it waiting.
+    const held = await open(lease, "w");
+    const untilMs = Math.floor(sinceBootMs()) + 50;
+    await until(() => sinceBootMs() > untilMs, patienceMs, "the lease that the guard reads is outdated");
+    expect(await serveLease(vm, `${untilMs} ${untilMs}\n`)).toBe(true);
+    await held.close();
+    expect(await serveLease(vm, "1 1\n")).toBe(true);
+    await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
+  });
+
+  test.concurrent("that is late with the exit status does not count as killed", async () => {
+    const vm = fixture.vm();
+    const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+    const parent = await processOf("parent", vm);
+    process.kill(parent, "SIGSTOP");
+    process.kill(handle.identity.pid, "SIGKILL");
+    const exit = await handle.ended.finally(() => process.kill(parent, "SIGCONT"));
+    expect([exit.how, handle.lostGuard]).toEqual(["unknown", false]);
+  });
+
+  // A process shows no uuid during `exec`, which can take seconds on such a machine. This runner never shows it again.
+  test.concurrent("keeps a VM whose process does not show its uuid, and the daemon can stop it", async () => {
+    const runnersDirectory = mkdtempSync(join(tmpdir(), "blixard-runners-"));
+    mkdirSync(join(runnersDirectory, "bare/bin"), { recursive: true });
+    const script = "#!/bin/sh\nexec env -i sleep 100\n";
+    writeFileSync(join(runnersDirectory, "bare/bin/microvm-run"), script, { mode: 0o700 });
+    const vm = fixture.vm({ driver: "runner", image: "bare" as VmSpec["image"] });
+    const handle = await runnerDriver({ runnersDirectory }).start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+    await until(() => commandLine(handle.identity.pid)[0] === "sleep", patienceMs, "the runner becomes its program");
+    rmSync(runnersDirectory, { recursive: true });
+    expect(await handle.status(5_000)).not.toBe("gone");
+    expect(await handle.stop(forced)).toMatchObject({ how: "host-kill" });
+    expect(isGone(handle.identity.pid)).toBe(true);
+  });
+});
 
 /** Returns a directory in which `setpriv` is the one of busybox, as on Alpine; null if busybox is not installed. */
 function busyboxPrograms(): string | null {
