@@ -101,7 +101,7 @@ export class Executor {
     known: () => this.#worker.isReady,
     running: () => {
       const { processes, launching } = this.#worker;
-      return processes.size + launching - countOutliving(this.#worker, this.#ports.machine());
+      return processes.size + launching.size - countOutliving(this.#worker, this.#ports.machine());
     },
     renew: (untilMs) => this.handle({ kind: "lease-renewed", untilMs }),
     endAll: () => this.handle({ kind: "lease-ended" }),

@@ -45,7 +45,7 @@ class LocalDriver implements VmDriver {
   readonly #mechanism: Mechanism;
   /** The only handle of each VM: QMP serves one client at a time, so a second handle would get no answers. */
   readonly #vms = new Map<string, SupervisedVm>();
-  readonly #starting = new Map<string, Promise<VmHandle>>();
+  readonly #starting = new Map<string, { readonly handle: Promise<VmHandle>; readonly watchdog: Watchdog }>();
 
   constructor(mechanism: Mechanism) {
     this.#mechanism = mechanism;
@@ -71,17 +71,23 @@ class LocalDriver implements VmDriver {
     linkedSince?: number,
   ): Promise<VmHandle> {
     const going = this.#starting.get(uuid);
-    if (going !== undefined) return going;
-    const start = this.#start({ spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince })
+    if (going !== undefined) return going.handle;
+    const watchdog = new Watchdog(dir);
+    const handle = this.#start({ spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince }, watchdog)
       .catch((error: unknown) => {
         throw explain(error, spec.name);
       })
       .finally(() => this.#starting.delete(uuid));
-    this.#starting.set(uuid, start);
-    return start;
+    this.#starting.set(uuid, { handle, watchdog });
+    return handle;
   }
 
-  async #start({ spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince }: Launch): Promise<VmHandle> {
+  async renewStart(uuid: string, untilMs: number): Promise<void> {
+    await this.#starting.get(uuid)?.watchdog.extend(untilMs);
+  }
+
+  async #start(order: Launch, watchdog: Watchdog): Promise<VmHandle> {
+    const { spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince } = order;
     checkSpec(spec, uuid);
     assert(spec.driver === this.name, "a VM is started by the driver that its specification names");
     assert(uuidOf(dir) === uuid, "a VM is started in its own run directory");
@@ -100,7 +106,6 @@ class LocalDriver implements VmDriver {
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);
     if (kindOf(spec.name) === "task") await recordAttempt(dir, generation);
-    const watchdog = new Watchdog(dir);
     const { available: hasGuard } = await guardSupport();
     if (leaseUntilMs !== undefined) await (hasGuard ? watchdog.writeLease(leaseUntilMs) : watchdog.renew(leaseUntilMs));
     try {
@@ -130,7 +135,7 @@ class LocalDriver implements VmDriver {
   }
 
   async adopt(dir: RunDir): Promise<Adoption> {
-    await this.#starting.get(uuidOf(dir))?.catch(() => undefined);
+    await this.#starting.get(uuidOf(dir))?.handle.catch(() => undefined);
     const running = await this.#running(dir);
     if (running !== null) return { kind: "running", handle: running };
     if (!(await runDirectoryExists(dir))) return { kind: "absent" };
@@ -145,7 +150,7 @@ class LocalDriver implements VmDriver {
 
   async remove(dir: RunDir): Promise<void> {
     const uuid = uuidOf(dir);
-    await this.#starting.get(uuid)?.catch(() => undefined);
+    await this.#starting.get(uuid)?.handle.catch(() => undefined);
     const alive = (await this.#running(dir))?.identity ?? findVmProcess(uuid, dir.path);
     if (alive !== null) {
       throw new UserError("WRONG_STATE", `${titleOf(alive.name)} still runs as process ${alive.pid}`, {

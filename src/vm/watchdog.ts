@@ -35,6 +35,8 @@ export class Watchdog {
   #process: WatchdogProcess | null = null;
   #work: Promise<void> = Promise.resolve();
   #dismissed = false;
+  /** Whether the run directory is ready for the lease. */
+  #isWriting = false;
 
   constructor(dir: RunDir) {
     this.#dir = dir;
@@ -46,14 +48,19 @@ export class Watchdog {
    */
   renew(untilMs: number): Promise<void> {
     this.#extend(untilMs);
-    this.#work = this.#work.catch(() => undefined).then(() => this.#renew());
-    return this.#work;
+    return this.#inTurn(() => this.#renew());
   }
 
   /** Writes the lease before a guard starts the VM. The watchdog may be started later. */
-  async writeLease(untilMs: number): Promise<void> {
+  writeLease(untilMs: number): Promise<void> {
     this.#extend(untilMs);
-    await this.#write();
+    return this.#inTurn(() => this.#write());
+  }
+
+  /** Extends the lease of a VM that is being started. Before the first `writeLease` or `renew`, nothing is written. */
+  async extend(untilMs: number): Promise<void> {
+    if (this.#isWriting) await this.writeLease(untilMs);
+    else this.#extend(untilMs);
   }
 
   /** Ends the watchdog, because the VM could not be started. */
@@ -63,8 +70,14 @@ export class Watchdog {
     if (this.#process !== null && isAlive(this.#process, uuidOf(this.#dir))) process.kill(this.#process.pid, "SIGKILL");
   }
 
+  /** Runs `work` after the earlier work, so that no older lease overwrites a newer one. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#isWriting = true;
+    this.#work = this.#work.catch(() => undefined).then(() => (this.#dismissed ? undefined : work()));
+    return this.#work;
+  }
+
   async #renew(): Promise<void> {
-    if (this.#dismissed) return;
     await this.#write();
     const uuid = uuidOf(this.#dir);
     this.#process ??= await readWatchdog(this.#dir);

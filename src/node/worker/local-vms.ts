@@ -31,6 +31,8 @@ export class LocalVms {
   readonly #handles = new Map<string, VmHandle>();
   /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its volume, or its deletion. */
   readonly #exclusive = new Map<string, Promise<unknown>>();
+  /** The launches in progress, by uuid, with their latest deadline. */
+  readonly #launches = new Map<string, { readonly driver: VmDriver; untilMs: number | undefined }>();
   /** Processes that the worker does not know yet. */
   #new: VmHandle[] = [];
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
@@ -86,6 +88,8 @@ export class LocalVms {
         return this.#adopt(request.uuid);
       case "launch":
         return this.#launch(request);
+      case "renew":
+        return void (await this.#renew(request));
       case "check-volume":
         return void (await this.#afterOthers(request.uuid, () =>
           runs.requireVolume(runs.of(request.uuid), request.spec, request.hasRun),
@@ -128,7 +132,7 @@ export class LocalVms {
       LocalRequest,
       {
         kind:
-          | ("await-guest" | "ask-guest" | "pause" | "resume" | "stop" | "renew" | "probe" | "find-addresses")
+          | ("await-guest" | "ask-guest" | "pause" | "resume" | "stop" | "probe" | "find-addresses")
           | "fit-disks";
       }
     >,
@@ -147,8 +151,6 @@ export class LocalVms {
         return void (await handle.resume(answerMs));
       case "stop":
         return void (await handle.stop(request));
-      case "renew":
-        return void (await handle.renew(request.untilMs));
       case "probe":
         return this.#probe(request, handle);
       case "fit-disks":
@@ -174,13 +176,22 @@ export class LocalVms {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
     const { runs, networks } = this.#options;
     const [dir, isInNetwork] = [runs.of(uuid), portNic(spec) !== undefined];
+    const launch = { driver: this.#driver(spec.driver), untilMs: leaseUntilMs };
+    this.#launches.set(uuid, launch);
     return this.#afterOthers(uuid, async () => {
-      const driver = this.#driver(spec.driver);
       if (isInNetwork) await networks.prepare(spec, uuid);
-      const handle = await driver.start(spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince);
+      const handle = await launch.driver.start(spec, uuid, generation, dir, launch.untilMs, waits, linkedSince);
       if (isInNetwork) networks.connect(spec, uuid);
       return { launchedMs: this.#add(handle) };
-    });
+    }).finally(() => this.#launches.delete(uuid));
+  }
+
+  /** Extends the deadline of a process, or of the launch that will make it. */
+  #renew({ uuid, untilMs }: Extract<Request, { kind: "renew" }>): Promise<void> {
+    const launch = this.#launches.get(uuid);
+    if (launch === undefined) return this.#running(uuid).renew(untilMs);
+    launch.untilMs = Math.max(launch.untilMs ?? 0, untilMs);
+    return launch.driver.renewStart(uuid, untilMs);
   }
 
   /** Runs `work` while the VM does not run here. A start or a deletion waits until the work has ended. */

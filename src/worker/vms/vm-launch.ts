@@ -11,7 +11,7 @@ import { titleOf } from "../../base/workload-name.ts";
 import { prepareVolume, isTracked, traceDisk } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
-import type { Process, Steps, Worker } from "./worker.ts";
+import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
 import { prepareCopy } from "./second-copy.ts";
 
 /** The start has not failed: it is left to the next check. */
@@ -58,23 +58,24 @@ function* startProcess(
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   const waits = line.event === "AwaitVm";
   if (!waits) worker.launched.set(uuid, generation);
-  worker.launching += 1;
   if (!waits && isTracked(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked });
   trace(worker, line);
   const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
   if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
   const leaseUntilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
+  const launching = { uuid, name: spec.name, isFree };
+  worker.launching.add(launching);
   try {
     const { launchedMs } = yield* request(worker, {
       ...{ kind: "launch", uuid, spec, generation },
       ...{ leaseUntilMs, waits, ...linked },
     });
-    return addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree }, waits);
+    return addProcess(worker, { ...launching, generation, launchedMs }, waits);
   } catch (error) {
     trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: "unknown" });
     throw error;
   } finally {
-    worker.launching -= 1;
+    worker.launching.delete(launching);
   }
 }
 
@@ -92,17 +93,20 @@ export function addProcess(
   return added;
 }
 
-/** Extends the deadline for all VMs here, including those that start later (row W6). */
+/**
+ * Extends the deadline for all VMs here, including those that start later (row W6). A launch in progress needs it, too,
+ * because it may take longer than a lease.
+ */
 export function renewLease(worker: Worker, untilMs: number): void {
   worker.leaseUntilMs = Math.max(worker.leaseUntilMs ?? 0, untilMs);
-  for (const running of worker.processes.values()) workBeside(worker, renewProcess(worker, running));
+  for (const leased of [...worker.processes.values(), ...worker.launching]) workBeside(worker, renewProcess(worker, leased));
   worker.isDue = true;
 }
 
 /**
  * Extends the deadline of one process. If this fails, its watchdog ends the VM, because no VM may outlive the lease.
  */
-export function* renewProcess(worker: Worker, { uuid, name, isFree }: Process): Steps {
+export function* renewProcess(worker: Worker, { uuid, name, isFree }: LeasedProcess): Steps {
   const untilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
   if (untilMs === undefined) return;
   try {

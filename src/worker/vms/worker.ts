@@ -76,6 +76,9 @@ export interface Work {
 
 export type Outcome = { readonly ok: true; readonly result: Result } | { readonly ok: false; readonly reason: string };
 
+/** What the renewal of a lease needs to know about a process. */
+export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree">;
+
 export interface Worker extends StepContext {
   readonly options: WorkerOptions;
   machine: MachineState;
@@ -85,8 +88,8 @@ export interface Worker extends StepContext {
   isReady: boolean;
   /** By uuid of the VM. */
   readonly processes: Map<string, Process>;
-  /** The number of processes that are being started. */
-  launching: number;
+  /** The processes that are being started. */
+  readonly launching: Set<LeasedProcess>;
   /** How the last process of each VM ended, until the next one is started. */
   readonly ended: Map<string, EndedProcess>;
   /** The generation for which this daemon has last started a process of each VM, or has tried to. */
@@ -162,7 +165,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     ...context,
     isReady: false,
     processes: new Map(),
-    launching: 0,
+    launching: new Set(),
     ended: new Map(),
     launched: new Map(),
     seen: new Set(),

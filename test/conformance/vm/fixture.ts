@@ -30,6 +30,7 @@ function leasing(driver: VmDriver, leaseMs: number): VmDriver {
     probe: () => driver.probe(),
     start: (spec, uuid, generation, dir, untilMs = sinceBootMs() + leaseMs, waits = false) =>
       driver.start(spec, uuid, generation, dir, untilMs, waits),
+    renewStart: (uuid, untilMs) => driver.renewStart(uuid, untilMs),
     makeVolume: (spec, dir) => driver.makeVolume(spec, dir),
     adopt: (dir) => driver.adopt(dir),
     remove: (dir) => driver.remove(dir),

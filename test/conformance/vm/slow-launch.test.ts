@@ -1,0 +1,43 @@
+/** A launch may take longer than a lease. The renewals in the meantime count for its process (row W6). */
+
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
+import { LocalVms } from "../../../src/node/worker/local-vms.ts";
+import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
+import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { Watchdog } from "../../../src/vm/watchdog.ts";
+import { Fixture, forced, type TestVm } from "./fixture.ts";
+
+const fixture = new Fixture("process");
+afterAll(() => fixture.end());
+
+const leaseOf = ({ dir }: TestVm): number => Number.parseInt(readFileSync(join(dir.path, "lease"), "latin1"), 10);
+
+test.each(["waits for other work", "is with the driver"])("a renewal reaches a launch that %s", async (stage) => {
+  const vm = fixture.vm();
+  const { uuid, spec, dir } = vm;
+  const runs = { of: (uuid: string) => runDirectory(dirname(dir.path), uuid) };
+  const options = { drivers: new Map([["process", fixture.driver()]]), runs };
+  const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined);
+  let proceed = (): void => undefined;
+  if (stage === "waits for other work") void vms.whileStopped(uuid, () => new Promise<void>((go) => (proceed = go)));
+
+  const launch = vms.perform({ kind: "launch", uuid, spec, generation: 1, leaseUntilMs: 1, waits: false });
+  const untilMs = Math.floor(sinceBootMs()) + 600_000;
+  await vms.perform({ kind: "renew", uuid, untilMs });
+  proceed();
+  await launch;
+
+  expect(leaseOf(vm)).toBe(untilMs);
+  expect(await vms.handleOf(uuid)?.stop(forced)).toMatchObject({ how: "host-kill" });
+});
+
+test("a renewal reaches a guard that has not reported its VM yet", async () => {
+  const vm = fixture.vm();
+  await fixture.driver().makeVolume(vm.spec, vm.dir);
+  const watchdog = new Watchdog(vm.dir);
+  await Promise.all([watchdog.writeLease(1_000), watchdog.extend(3_000), watchdog.extend(2_000)]);
+  expect(leaseOf(vm)).toBe(3_000);
+});
