@@ -203,6 +203,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     askOwner: async ({ owner, uuid }) =>
       owner === id ? vmHere(uuid) : askVmHere(network().transport, trace, owner, uuid),
     drivers: () => [...probes].filter(([, { available }]) => available).map(([driver]) => driver),
+    withoutKvm: probes.get("qemu")?.withoutKvm ?? null,
   };
 }
 

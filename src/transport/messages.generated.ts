@@ -2986,18 +2986,21 @@ export interface DriverStatus {
   readonly name: string;
   readonly available: boolean;
   readonly detail: string;
+  readonly withoutKvm: WithoutKvm | null;
 }
 
 export function writeDriverStatus(writer: Writer, message: Init<DriverStatus>): void {
   if (message.name) writer.string(10, message.name);
   if (message.available) writer.bool(16, message.available);
   if (message.detail) writer.string(26, message.detail);
+  if (message.withoutKvm !== undefined && message.withoutKvm !== null) writer.nested(34, writeWithoutKvm, message.withoutKvm);
 }
 
 export function readDriverStatus(reader: Reader, end: number): DriverStatus {
   let name: string = "";
   let available: boolean = false;
   let detail: string = "";
+  let withoutKvm: WithoutKvm | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -3010,12 +3013,51 @@ export function readDriverStatus(reader: Reader, end: number): DriverStatus {
       case 26:
         detail = reader.string("detail");
         break;
+      case 34:
+        withoutKvm = reader.nested(readWithoutKvm);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, available, detail };
+  return { name, available, detail, withoutKvm };
+}
+
+export interface WithoutKvm {
+  readonly code: string;
+  readonly reason: string;
+  readonly next: string;
+}
+
+export function writeWithoutKvm(writer: Writer, message: Init<WithoutKvm>): void {
+  if (message.code) writer.string(10, message.code);
+  if (message.reason) writer.string(18, message.reason);
+  if (message.next) writer.string(26, message.next);
+}
+
+export function readWithoutKvm(reader: Reader, end: number): WithoutKvm {
+  let code: string = "";
+  let reason: string = "";
+  let next: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        code = reader.string("code");
+        break;
+      case 18:
+        reason = reader.string("reason");
+        break;
+      case 26:
+        next = reader.string("next");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { code, reason, next };
 }
 
 export interface GroupStatus {
@@ -9554,16 +9596,19 @@ export function readWorkerListRequest(reader: Reader, end: number): WorkerListRe
 export interface WorkerResponse {
   readonly index: number;
   readonly worker: WorkerView | null;
+  readonly withoutKvm: WithoutKvm | null;
 }
 
 export function writeWorkerResponse(writer: Writer, message: Init<WorkerResponse>): void {
   if (message.index) writer.uint(8, message.index);
   if (message.worker !== undefined && message.worker !== null) writer.nested(18, writeWorkerView, message.worker);
+  if (message.withoutKvm !== undefined && message.withoutKvm !== null) writer.nested(26, writeWithoutKvm, message.withoutKvm);
 }
 
 export function readWorkerResponse(reader: Reader, end: number): WorkerResponse {
   let index: number = 0;
   let worker: WorkerView | null = null;
+  let withoutKvm: WithoutKvm | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9573,12 +9618,15 @@ export function readWorkerResponse(reader: Reader, end: number): WorkerResponse 
       case 18:
         worker = reader.nested(readWorkerView);
         break;
+      case 26:
+        withoutKvm = reader.nested(readWithoutKvm);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, worker };
+  return { index, worker, withoutKvm };
 }
 
 export interface WorkerListResponse {

@@ -22,6 +22,15 @@ export interface Probe {
   readonly reason?: string;
   readonly version?: string;
   readonly accel: "kvm" | "tcg" | "none";
+  /** Why the guests of this driver are emulated. Absent if they are not, or if the driver is not available. */
+  readonly withoutKvm?: KvmObstacle;
+}
+
+/** Why a machine cannot use KVM, and what its operator can do. */
+export interface KvmObstacle {
+  readonly code: "no-x86" | "no-nesting" | "no-processor-flag" | "no-device" | "no-permission" | "device-error";
+  readonly reason: string;
+  readonly next: string;
 }
 
 /**

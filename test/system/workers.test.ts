@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { findKvmObstacle } from "../../src/vm/qemu/accelerator.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -42,6 +43,18 @@ test("a worker offers four CPUs for each processor, and keeps the sizes that a r
   const reset = await register("--reset", "--memory", "2GiB");
   expect(reset).toMatchObject({ cpus: first.cpus, memoryMib: 2_048, labels: ["zone=a"] });
   expect(reset.diskMib).toBeGreaterThan(0);
+});
+
+test("a worker without KVM says why, and that its guests are slower", async ({ skip }) => {
+  const withoutKvm = await findKvmObstacle();
+  if (reason !== null || withoutKvm === null) return skip(reason ?? "this machine has KVM");
+  const registered = succeeded(await other.cli(["worker", "register", "--node", one.name, "--json"]));
+  expect(registered.json).toMatchObject({ withoutKvm });
+  expect((await one.json(["node", "status"])).drivers).toContainEqual(expect.objectContaining({ withoutKvm }));
+  for (const text of [registered.stderr, succeeded(await one.cli(["node", "status"])).stdout]) {
+    expect(text).toContain(`guests are emulated and many times slower: ${withoutKvm.reason}`);
+    expect(text).toContain(withoutKvm.next);
+  }
 });
 
 test("a drain that cannot go on says which VM stays, and why", async () => {

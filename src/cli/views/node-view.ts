@@ -5,6 +5,7 @@ import type { GroupStatus, NodeStatusResponse, TraceCheck } from "../../transpor
 import type { Answer } from "../terminal/answer.ts";
 import { checkText } from "./check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
+import { driverWithoutKvm, kvmFields } from "./kvm-view.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
 import { formatBytes } from "../flags/size.ts";
@@ -25,6 +26,7 @@ export function nodeStatus(status: NodeStatusResponse): Answer {
       nextLevel: nextLevel || null,
       clusterId: clusterId || null,
       groups: groups.map(groupJson),
+      drivers: status.drivers.map((driver) => ({ ...driver, withoutKvm: driverWithoutKvm(driver) })),
     },
     text: (paint) => renderFields(fieldsOf(status), paint),
   };
@@ -162,5 +164,6 @@ function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell]
       ({ name, available, detail }) =>
         [`driver ${name}`, `${available ? "available" : "not available"}${detail && `: ${detail}`}`] as const,
     ),
+    ...status.drivers.flatMap((driver) => kvmFields(driverWithoutKvm(driver))),
   ];
 }

@@ -9,6 +9,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
+import { kvmNotes, workerWithoutKvm } from "./kvm-view.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { renderRoomTaken } from "./reservation-view.ts";
 import { formatMebibytes } from "../flags/size.ts";
@@ -80,10 +81,13 @@ export function workerStatus(node: string, response: WorkerListResponse, taken: 
   };
 }
 
-export function workerRegistered({ worker, index }: WorkerResponse): Answer {
-  if (worker === null) return { json: { worker: null, index }, text: () => `registered, index ${index}` };
+export function workerRegistered(response: WorkerResponse): Answer {
+  const { worker, index } = response;
+  const withoutKvm = workerWithoutKvm(response);
+  if (worker === null) return { json: { worker: null, index, withoutKvm }, text: () => `registered, index ${index}` };
   return {
-    json: { worker, index },
+    json: { worker, index, withoutKvm },
+    notes: kvmNotes(worker.name, withoutKvm),
     text: () => {
       const { name, cpus, memoryMib, diskMib, drivers } = worker;
       return `worker ${name} registered: ${cpus} CPUs, ${formatMebibytes(memoryMib)} memory, ${formatMebibytes(diskMib)} disk, drivers ${drivers.join(", ") || "none"}`;

@@ -67,8 +67,8 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     canSign: parts.certificates.canSign,
-    drivers: [...probes].map(([name, { available, reason, version: of, accel }]) => {
-      return { name, available, detail: reason ?? `${of ?? ""} ${accel}`.trim() };
+    drivers: [...probes].map(([name, { available, reason, version: of, accel, withoutKvm }]) => {
+      return { name, available, detail: reason ?? `${of ?? ""} ${accel}`.trim(), withoutKvm: withoutKvm ?? null };
     }),
   };
 }

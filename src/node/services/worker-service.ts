@@ -18,6 +18,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
+import type { KvmObstacle } from "../../vm/driver.ts";
 import { isDeviceName } from "../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
@@ -46,6 +47,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
+  readonly withoutKvm: KvmObstacle | null;
   readonly qemu: Pick<LocalQemu, "describe">;
   readonly overlay: Pick<LocalOverlay, "describe" | "correct">;
 }
@@ -103,7 +105,7 @@ async function register(
   asked: WorkerRegisterRequest,
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
-  const { self, requests, replica } = parts;
+  const { self, requests, replica, withoutKvm } = parts;
   const { cpus, memoryMib, diskMib, node, labels, clearLabels } = asked;
   requireCluster(parts);
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
@@ -131,7 +133,7 @@ async function register(
   const { index } = await requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
   await parts.overlay.correct();
   const worker = getWorker(replica.machine, self.id);
-  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
+  return { index, withoutKvm, worker: worker === undefined ? null : viewOf(replica.machine, worker) };
 }
 
 /** Only the daemon of a node knows what its machine offers, so it gets the request. */

@@ -2,20 +2,70 @@
 
 import { open, readFile } from "node:fs/promises";
 
-/**
- * Returns `kvm` if /dev/kvm can be opened and the processor has VMX or SVM. On a nested host without these flags
- * /dev/kvm can be opened as well, but then QEMU aborts or the guest fails; `accel=kvm:tcg` does not fall back in this
- * case.
- */
+import type { KvmObstacle } from "../driver.ts";
+
+/** Returns `kvm` if nothing is in the way of it. */
 export async function detectAccelerator(): Promise<"kvm" | "tcg"> {
-  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(() => "");
-  if (!hasVirtualization(cpuinfo)) return "tcg";
+  return (await findKvmObstacle()) === null ? "kvm" : "tcg";
+}
+
+/**
+ * Returns why KVM cannot be used, or null if the processor has VMX or SVM and the device can be opened. On a nested
+ * host without these flags the device can be opened as well, but then QEMU aborts or the guest fails; `accel=kvm:tcg`
+ * does not fall back in this case.
+ */
+export async function findKvmObstacle(cpuinfoPath = "/proc/cpuinfo", device = "/dev/kvm"): Promise<KvmObstacle | null> {
+  const cpuinfo = await readFile(cpuinfoPath, "utf8").catch(() => "");
+  if (!hasVirtualization(cpuinfo)) return processorObstacle(cpuinfo);
   try {
-    await (await open("/dev/kvm", "r+")).close();
-    return "kvm";
-  } catch {
-    return "tcg";
+    await (await open(device, "r+")).close();
+    return null;
+  } catch (error) {
+    return deviceObstacle(device, (error as NodeJS.ErrnoException).code ?? String(error), cpuinfo);
   }
+}
+
+function processorObstacle(cpuinfo: string): KvmObstacle {
+  if (!/^flags\s*:/m.test(cpuinfo))
+    return {
+      code: "no-x86",
+      reason: "/proc/cpuinfo shows no x86 processor",
+      next: "Run VMs on an x86-64 machine whose daemon can read /proc/cpuinfo.",
+    };
+  if (/^flags\s*:.*\bhypervisor\b/m.test(cpuinfo))
+    return {
+      code: "no-nesting",
+      reason: "this machine is a VM whose processor has no VMX or SVM flag",
+      next: "Enable nested virtualization on its host, or use a physical machine.",
+    };
+  return {
+    code: "no-processor-flag",
+    reason: "the processor has no VMX or SVM flag",
+    next: "Enable Intel VT-x or AMD-V in the firmware settings of the machine.",
+  };
+}
+
+/** Explains the error with which `device` could not be opened. */
+export function deviceObstacle(device: string, errorCode: string, cpuinfo: string): KvmObstacle {
+  const load = `Run \`modprobe ${/^flags\s*:.*\bvmx\b/m.test(cpuinfo) ? "kvm_intel" : "kvm_amd"}\``;
+  const restart = "Then restart the daemon.";
+  if (errorCode === "ENOENT")
+    return {
+      code: "no-device",
+      reason: `${device} is missing`,
+      next: `${load}; if that fails, check the firmware settings. A container needs the device from its host. ${restart}`,
+    };
+  if (errorCode === "EACCES" || errorCode === "EPERM")
+    return {
+      code: "no-permission",
+      reason: `the daemon has no permission to open ${device}`,
+      next: `Add its user to the group of the device, usually kvm, or allow the device in its container. ${restart}`,
+    };
+  return {
+    code: "device-error",
+    reason: `${device} cannot be opened: ${errorCode}`,
+    next: `${load}, and look for errors of KVM in \`dmesg\`. ${restart}`,
+  };
 }
 
 /** True when the flags in /proc/cpuinfo include VMX or SVM. */

@@ -22,7 +22,7 @@ import {
   tapOf,
   userAddress,
 } from "../../machine/model/nic.ts";
-import { detectAccelerator, emulationArguments } from "./accelerator.ts";
+import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver } from "../driver.ts";
 import { GuestAgent } from "../guest-agent.ts";
@@ -97,7 +97,8 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
 }
 
 async function probe(options: QemuDriverOptions): Promise<Probe> {
-  const accel = options.accel ?? (await detectAccelerator());
+  const obstacle = options.accel === undefined ? await findKvmObstacle() : null;
+  const accel = options.accel ?? (obstacle === null ? "kvm" : "tcg");
   let version: string;
   try {
     const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: 5_000 });
@@ -107,7 +108,7 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
   }
   try {
     await findGuestParts(options.parts);
-    return { available: true, version, accel };
+    return { available: true, version, accel, ...(obstacle === null ? {} : { withoutKvm: obstacle }) };
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     return { available: false, reason: `${error.message} ${error.place.next ?? ""}`.trim(), version, accel };
