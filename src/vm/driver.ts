@@ -22,6 +22,15 @@ export interface Probe {
   readonly reason?: string;
   readonly version?: string;
   readonly accel: "kvm" | "tcg" | "none";
+  /** Why the guests of this driver are emulated. Absent if they are not, or if the driver is not available. */
+  readonly withoutKvm?: KvmObstacle;
+}
+
+/** Why a machine cannot use KVM, and what its operator can do. */
+export interface KvmObstacle {
+  readonly code: "no-x86" | "no-nesting" | "no-processor-flag" | "no-device" | "no-permission" | "device-error";
+  readonly reason: string;
+  readonly next: string;
 }
 
 /**
@@ -258,6 +267,8 @@ export interface VmDriver {
     waits?: boolean,
     linkedSince?: number,
   ): Promise<VmHandle>;
+  /** Extends the lease of a VM whose `start` is in progress, which may take longer than a lease. Otherwise does nothing. */
+  renewStart(uuid: string, untilMs: number): Promise<void>;
   /** Creates the volume of a VM, with the content of its image, and syncs it. An existing volume is not changed. */
   makeVolume(spec: VmSpec, dir: RunDir): Promise<void>;
   adopt(dir: RunDir): Promise<Adoption>;
