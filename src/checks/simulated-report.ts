@@ -165,7 +165,7 @@ export function shardsText(stats: ShardStats): string {
   const count = (name: keyof ShardStats): string => stats[name].toLocaleString("en-US");
   return [
     `${batchesIn(stats).toLocaleString("en-US")} batches over several shards: ${count("committed")} committed, ${count("refused")} refused, ${count("late")} aborted without a vote, ${count("answered")} answered before`,
-    `${count("writes")} writes in one group, ${count("reads")} reads, ${count("repeats")} requests repeated after their reply, ${count("lateCommands")} late commands`,
+    `${count("writes")} writes in one group, ${count("reads")} reads, ${count("listings")} listings, ${count("repeats")} requests repeated after their reply, ${count("lateCommands")} late commands`,
     `${count("splits")} new shards, ${count("refoundings")} foundings given up, ${count("moves")} moves of members, ${count("recoveries")} recoveries with ${count("replayed")} outcomes sent again, ${count("metaLeaders")} leaders of meta`,
   ].join("\n");
 }

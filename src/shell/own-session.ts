@@ -3,6 +3,7 @@
  * it has been received.
  */
 
+import { UserError } from "../base/errors.ts";
 import type { Command, Reply } from "../machine/model/commands.ts";
 import { clientOfNode } from "../machine/model/requester.ts";
 import type { LogRequests } from "./log-requests.ts";
@@ -30,5 +31,12 @@ export class OwnSession {
     } finally {
       this.#open.delete(sequence);
     }
+  }
+
+  /** Like `submit`, but also throws if the command was refused. */
+  *execute(command: Command, timeoutMs: number): Task<Extract<Reply, { ok: true }>> {
+    const reply = yield* this.submit(command, timeoutMs);
+    if (!reply.ok) throw new UserError(reply.code, reply.message);
+    return reply;
   }
 }

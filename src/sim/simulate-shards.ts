@@ -1,6 +1,6 @@
 /**
  * Simulates a cluster whose keys move from `meta` into more and more shards, while clients send batches over them.
- * Consensus, state, planning and the driver of batches are the daemon's. The same seed gives the same run.
+ * Consensus, state and all of `shell/shards` are the daemon's. The same seed gives the same run.
  */
 
 import { mostShards } from "../machine/model/shard-layout.ts";

@@ -2,21 +2,16 @@
 
 import { randomInt } from "node:crypto";
 import { apply } from "../../machine/apply.ts";
-import { StateLoader, type MachineState } from "../../machine/state/state.ts";
+import { StateLoader } from "../../machine/state/state.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { seededRandom } from "../../raft/random.ts";
 import { Replica } from "../../replica/replica.ts";
-import type { Storage, StoredGroup } from "../../storage/storage.ts";
+import type { LoadedGroup } from "../../shell/shards/local-groups.ts";
+import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { monotonicClock } from "./concrete.ts";
 import type { DaemonConfig } from "./config.ts";
 import { makeRoom } from "./v8-flags.ts";
-
-export interface LoadedGroup {
-  /** Stored data without the rows; undefined if nothing was written yet. */
-  readonly stored: StoredGroup | undefined;
-  readonly machine: MachineState;
-}
 
 /** Loads a group. The state is built while the rows are read. */
 export async function loadGroup(storage: Storage, group: GroupId): Promise<LoadedGroup> {

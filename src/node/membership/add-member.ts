@@ -2,13 +2,13 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { Member } from "../../raft/configuration.ts";
-import type { Requests } from "../requests/requests.ts";
+import type { GroupRequests } from "../../shell/shards/local-groups.ts";
 
 /**
  * Adds a learner. The leader promotes it when it has caught up, if the group wants its vote. So after a crash at any
  * step, a repeated call or the next leader continues.
  */
-export async function addMember(requests: Requests, member: Member, timeoutMs: number): Promise<void> {
+export async function addMember(requests: GroupRequests, member: Member, timeoutMs: number): Promise<void> {
   try {
     await requests.change({ kind: "add-learner", member }, timeoutMs);
   } catch (error) {

@@ -11,10 +11,11 @@ import type { ClusterEvent, EventsRequest, EventsResponse } from "../../transpor
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Feed } from "../requests/followers.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import { mergedEvents, type EventLogs, type EventPage } from "../shards/merged-events.ts";
-import { parsePosition } from "../shards/position.ts";
-import { requestPage } from "../shards/request-page.ts";
-import { compacted } from "../shards/tree-questions.ts";
+import { parsePosition } from "../../shell/shards/position.ts";
+import { requestPage } from "../../replica/request-page.ts";
+import { compacted } from "../../shell/shards/tree-questions.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
 import { checkStart } from "./watch-service.ts";
 
@@ -80,12 +81,14 @@ function checkCursors(meta: MachineState, cursors: ReadonlyMap<number, number>, 
 
 function logsOf({ replica, shards: { keys } }: ServiceParts, wanted: Wanted, timeoutMs: number): EventLogs {
   const ask = (shard: number, cursor: number, mayOmit: boolean) =>
-    keys.persist(timeoutMs, (leftMs) => {
-      const { parted = 0, quiet = 0, opened = 0 } = getShard(replica.machine, shard)?.indexes ?? {};
-      // A shard gets no requests before it is open.
-      const after = Math.max(cursor, parted) >= quiet ? Math.max(cursor, opened) : cursor;
-      return keys.calls.attempt(shard, { kind: "requests", after, mayOmit }, leftMs);
-    });
+    promiseOf(
+      keys.persist(timeoutMs, (leftMs) => {
+        const { parted = 0, quiet = 0, opened = 0 } = getShard(replica.machine, shard)?.indexes ?? {};
+        // A shard gets no requests before it is open.
+        const after = Math.max(cursor, parted) >= quiet ? Math.max(cursor, opened) : cursor;
+        return keys.calls.attempt(shard, { kind: "requests", after, mayOmit }, leftMs);
+      }),
+    );
   return {
     shards: () => layoutOf(replica.machine).count,
     pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),

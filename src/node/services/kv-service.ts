@@ -34,12 +34,13 @@ import type { Init } from "../../transport/wire.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import type { Answered } from "../../shell/attempts.ts";
 import { maxMessageBytes } from "../host/concrete.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import { envelopeOf, hashedEnvelope, requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { watchKeys } from "./watch-service.ts";
 import { freshness, needsLeader } from "../requests/freshness.ts";
 import { keyHeldBack } from "../../machine/decisions/share.ts";
-import type { KeyEnvelope } from "../shards/key-groups.ts";
+import type { KeyEnvelope } from "../../shell/shards/key-groups.ts";
 
 const listLimit = 1_000;
 /** Maximum size of a response without its keys. */
@@ -52,7 +53,7 @@ export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
   const write = async (request: RequestId | null, operation: KvOperation, context: CallContext) => {
     requireCluster(parts);
     const envelope = { ...envelopeOf(request, operation, context.caller), command: operation };
-    const { reply, group } = await keys.submit(envelope, timeoutOf(context));
+    const { reply, group } = await promiseOf(keys.submit(envelope, timeoutOf(context)));
     if (!reply.ok) throw group === "meta" ? parts.requests.errorOf(reply) : errorIn(parts, group, reply);
     return { index: reply.index, version: (reply.value as KvWritten).version };
   };
@@ -64,7 +65,7 @@ export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
     delete: (message, context) => write(message.request, deletionOf(message), context),
     async get({ key, read }, context) {
       requireCluster(parts);
-      const { item, ...rest } = await keys.get({ key, read }, timeoutOf(context));
+      const { item, ...rest } = await promiseOf(keys.get({ key, read }, timeoutOf(context)));
       return { ...rest, item: itemOf(item, key, parts) };
     },
 
@@ -74,8 +75,8 @@ export function kvService(parts: ServiceParts): ServiceHandlers["kv"] {
         limit: limit === 0 ? listLimit : Math.min(limit, listLimit),
         bytes: maxMessageBytes - freshnessBytes,
       };
-      const { records: items, more: truncated, ...rest } = await keys.list({ ...asked, ...most }, timeoutOf(context));
-      return { freshness: rest.freshness, position: rest.position, items, truncated };
+      const page = await promiseOf(keys.list({ ...asked, ...most }, timeoutOf(context)));
+      return { freshness: page.freshness, position: page.position, items: page.records, truncated: page.more };
     },
 
     batch: (request, context) => writeBatch(parts, request, context),
@@ -96,7 +97,7 @@ async function writeBatch(
   requireCluster(parts);
   const command: BatchCommand = { kind: "kv-batch", operations: asked.operations.map(operationOf) };
   const envelope = { ...hashedEnvelope(parts, asked, command, context), command };
-  const { reply, group } = await parts.shards.keys.submit(envelope, timeoutOf(context));
+  const { reply, group } = await promiseOf(parts.shards.keys.submit(envelope, timeoutOf(context)));
   const { index } = reply;
   if (reply.ok) return { index, results: (reply.value as BatchWritten).items };
   const refusal = { code: reply.code, message: reply.message, node: parts.replica.raft.self, group };
@@ -174,7 +175,9 @@ class ProgramSession implements SessionHandler {
         if (!this.#ended)
           this.#stream.respond({ sequence, result: { kind: "opened", value: operation.value }, appliedIndex });
       };
-      return shards.keys.isSharded ? void shards.keys.lowestIndex().then(opened) : opened(replica.appliedIndex);
+      return shards.keys.isSharded
+        ? void promiseOf(shards.keys.lowestIndex()).then(opened)
+        : opened(replica.appliedIndex);
     }
     if (this.#client === "") throw new UserError("INVALID_ARGUMENT", "a session must be opened before it is used");
     switch (operation.kind) {
@@ -244,7 +247,7 @@ class ProgramSession implements SessionHandler {
 
   #later(envelope: KeyEnvelope): void {
     const { sequence } = envelope;
-    this.#parts.shards.keys.submit(envelope, sessionTimeoutMs).then(
+    promiseOf(this.#parts.shards.keys.submit(envelope, sessionTimeoutMs)).then(
       ({ reply }) => this.#answer(sequence, reply, "key" in envelope.command ? envelope.command.key : ""),
       (error: unknown) => this.#refuse(sequence, error),
     );
@@ -274,7 +277,7 @@ class ProgramSession implements SessionHandler {
   #read(sequence: number, key: string, read: Read | null): void {
     const { keys } = this.#parts.shards;
     const slow = (): void => {
-      keys.get({ key, read }, sessionTimeoutMs).then(
+      promiseOf(keys.get({ key, read }, sessionTimeoutMs)).then(
         (value) => this.#found(sequence, value),
         (error: unknown) => this.#refuse(sequence, error),
       );

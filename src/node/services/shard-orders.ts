@@ -13,6 +13,8 @@ import type {
   TreeSize,
 } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
+import { all } from "../../shell/task.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { recordAccess } from "./access-record.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
@@ -43,7 +45,8 @@ export async function openedFor(
   const owners = new Set(keys.map((key) => shardOf(key, layout)));
   // A batch over several shards is an entry of `meta`, too.
   const groups = owners.size > 1 ? [0, ...owners] : [...owners];
-  await Promise.all(groups.flatMap((shard) => calls.refreshIndex(shard, Math.min(indexWithinMs, timeoutMs / 2)) ?? []));
+  const withinMs = Math.min(indexWithinMs, timeoutMs / 2);
+  await promiseOf(all(groups.flatMap((shard) => calls.refreshIndex(shard, withinMs) ?? [])));
   return Math.min(...groups.map((shard) => calls.indexOf(shard)));
 }
 
@@ -57,7 +60,9 @@ export async function transferInShard(
   const { shard } = ledBy(parts.replica.machine, group, member);
   await recordAccess(parts, context, "cluster-transfer", member === null ? group : `${group} to ${member.name}`);
   const question = { kind: "transfer", to: member?.id ?? null } as const;
-  const leader = await keys.persist(timeoutOf(context), (leftMs) => keys.calls.attempt(shard, question, leftMs));
+  const leader = await promiseOf(
+    keys.persist(timeoutOf(context), (leftMs) => keys.calls.attempt(shard, question, leftMs)),
+  );
   return { leaderId: leader ?? "" };
 }
 

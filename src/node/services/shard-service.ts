@@ -9,7 +9,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import type { Sharding } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { recoveryOf } from "../shards/shard-recovery.ts";
+import { recoveryOf } from "../../shell/shards/shard-recovery.ts";
 import { recordAccess } from "./access-record.ts";
 import { hashedEnvelope, requireLevel, timeoutOf, type ServiceParts } from "./service-parts.ts";
 

@@ -10,7 +10,7 @@ import { requireCluster, timeoutOf } from "./service-parts.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import { monotonicClock } from "../host/concrete.ts";
 import { firstCursors, isAhead, watchShards } from "../shards/shard-watch.ts";
-import { compactedChanges, notYet, pageBytes, pageEntries } from "../shards/tree-questions.ts";
+import { compactedChanges, notYet, pageBytes, pageEntries } from "../../shell/shards/tree-questions.ts";
 
 /** Time for the shards of a watch to answer, before it has begun. */
 const firstAnswerMs = 10_000;

@@ -6,7 +6,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";
-import { positionText } from "./position.ts";
+import { positionText } from "../../shell/shards/position.ts";
 
 export interface EventPage {
   /** The events of each entry that has some. */

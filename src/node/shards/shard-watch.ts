@@ -9,9 +9,11 @@ import type { KeyChange } from "../../machine/state/history.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Clock } from "../../shell/ports.ts";
-import type { KeyGroups } from "./key-groups.ts";
-import { parsePosition, positionText } from "./position.ts";
-import { takesAll, type TreeAnswer, type TreeQuestion } from "./tree-questions.ts";
+import type { KeyGroups } from "../../shell/shards/key-groups.ts";
+import { parsePosition, positionText } from "../../shell/shards/position.ts";
+import { takesAll, type TreeAnswer, type TreeQuestion } from "../../shell/shards/tree-questions.ts";
+import type { Task } from "../../shell/task.ts";
+import { promiseOf } from "../host/task-promise.ts";
 
 /** For each shard, the index after which changes are wanted. Null: from now on. */
 export type Cursors = Map<number, number | null>;
@@ -151,11 +153,12 @@ async function pageOf(
   isFirst: boolean,
   hasBegun: boolean,
 ): Promise<Page> {
-  return keys.persist(hasBegun ? Infinity : timeoutMs, async (leftMs) => {
+  const page = keys.persist(hasBegun ? Infinity : timeoutMs, function* (leftMs): Task<Page> {
     if (signal.aborted) return { entries: [], reached: cursor ?? 0, more: false, gave: [] };
     const { quiet = 0, opened = 0 } = getShard(meta(), shard)?.indexes ?? {};
     const after = cursor !== null && cursor >= quiet ? Math.max(cursor, opened) : cursor;
     const question = { kind: "changes", prefix, after, waitMs: mayWait ? markerMs : 0, isFirst } as const;
-    return keys.calls.attempt(shard, question, Math.min(leftMs, 2 * markerMs));
+    return yield* keys.calls.attempt(shard, question, Math.min(leftMs, 2 * markerMs));
   });
+  return promiseOf(page);
 }

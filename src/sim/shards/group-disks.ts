@@ -2,7 +2,7 @@
 
 import type { GroupId } from "../../raft/message.ts";
 import type { Pending } from "../../shell/ports.ts";
-import type { GroupWrite } from "../../storage/storage.ts";
+import type { GroupWrite, Row } from "../../storage/storage.ts";
 import { Disk } from "../disk/disk.ts";
 import { pending } from "../node/virtual-timers.ts";
 import type { ShardNode } from "./shard-node.ts";
@@ -11,6 +11,7 @@ export class GroupDisks {
   writes = 0;
   readonly #node: ShardNode;
   readonly #disks = new Map<GroupId, Disk>();
+  #staged: readonly Row[] = [];
   #queue: { readonly writes: readonly GroupWrite[]; readonly done: () => void }[] = [];
 
   constructor(node: ShardNode) {
@@ -28,6 +29,13 @@ export class GroupDisks {
     return pending(this.#node, (done) => {
       if (this.#queue.push({ writes, done }) === 1) this.#start();
     });
+  }
+
+  /** Stages the next rows of the one group that is being founded. */
+  stageSnapshot(group: GroupId, token: string, rows: readonly Row[], isFirst: boolean): Pending<void> {
+    this.#staged = isFirst ? rows : [...this.#staged, ...rows];
+    this.of(group).stage(token, this.#staged);
+    return this.write([]);
   }
 
   #start(): void {

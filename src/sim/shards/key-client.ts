@@ -1,19 +1,17 @@
 /** A program that reads and writes keys at any node, and sends each request again until it has an answer. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Command, KvOperation, Reply } from "../../machine/model/commands.ts";
-import type { Layout } from "../../machine/model/shard-layout.ts";
-import { layoutOf } from "../../machine/state/shards.ts";
+import type { KvOperation, Reply } from "../../machine/model/commands.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
+import type { KeyEnvelope, KeyGroups } from "../../shell/shards/key-groups.ts";
+import type { Listed } from "../../shell/shards/merged-listing.ts";
 import { run, spawn, type Task } from "../../shell/task.ts";
 import type { Chance } from "../world/chance.ts";
 import { describeError, recordProblem } from "../world/world.ts";
 import type { KeyRequest } from "./key-model.ts";
-import { onlyShardOf, readKey, writeKeys } from "./key-requests.ts";
 import type { KeyState } from "./key-tree.ts";
-import type { ShardNode } from "./shard-node.ts";
-import type { ShardWorld } from "./shard-world.ts";
-import { attemptMs } from "./simulated-group.ts";
+import { beginListing } from "./listing-check.ts";
+import { attemptMs, type ShardWorld } from "./shard-world.ts";
 
 export interface Workload {
   readonly keys: readonly string[];
@@ -21,8 +19,8 @@ export interface Workload {
   readonly thinkMs: number;
 }
 
-/** Probability that an attempt uses any earlier number of shards. */
-const outdatedChance = 0.05;
+const timeoutMs = 2 * attemptMs;
+const read = { consistent: true };
 
 export class KeyClient {
   readonly name: string;
@@ -69,8 +67,16 @@ export class KeyClient {
       // The other shards of a batch may not know its outcome yet.
       if (chance.happens(0.15)) for (const key of chosen) yield* this.read(key);
       else if (chance.happens(0.1)) yield* this.read(chance.pick(keys));
+      else if (chance.happens(0.05)) yield* this.#listSome(keys);
     }
     this.isBusy = false;
+  }
+
+  #listSome(keys: readonly string[]): Task<unknown> {
+    const chance = this.#chance;
+    const directory = chance.pick(keys).replace(/[^/]*$/, "");
+    const after = chance.happens(0.3) ? chance.pick(keys) : "";
+    return this.list(chance.pick(["/", "/", "/d1", directory]), after, chance.pick([1_000, 1_000, 40, 3]));
   }
 
   #operationOn(key: string): KvOperation {
@@ -91,28 +97,39 @@ export class KeyClient {
   *send(request: KeyRequest, attempts = Infinity): Task<Reply | null> {
     const { client, sequence, operations } = request;
     const [only, second] = operations;
-    const command: Command = only !== undefined && second === undefined ? only : { kind: "kv-batch", operations };
+    const command: KeyEnvelope["command"] =
+      only !== undefined && second === undefined ? only : { kind: "kv-batch", operations };
     const hash = second === undefined ? {} : { request: hashRequest(JSON.stringify(operations)) };
     const acknowledged = Math.min(sequence, this.#kept?.request.sequence ?? sequence);
-    const reply = yield* this.#persist(attempts, (node, layout) => {
-      request.isDirect ||= onlyShardOf(operations, layout) !== undefined;
-      return writeKeys(node, { client, sequence, acknowledged, ...hash, command }, operations, layout);
-    });
+    const envelope = { client, sequence, acknowledged, ...hash, command };
+    const reply = (yield* this.#persist(attempts, (keys) => keys.submit(envelope, timeoutMs)))?.reply ?? null;
     if (reply === null) this.givenUp += 1;
     else this.#world.model.checkReply(request, reply);
     if (reply?.ok === true) this.acknowledged += 1;
     return reply;
   }
 
-  *read(key: string): Task<KeyState | null> {
+  *read(key: string): Task<KeyState> {
     const check = this.#world.model.beginRead(key);
-    const seen = yield* this.#persist(Infinity, (node, layout) => readKey(node, key, layout));
-    if (seen !== null) check(seen);
+    const answer = yield* this.#persist(Infinity, (keys) => keys.get({ key, read }, timeoutMs));
+    const seen = { value: answer?.item?.value ?? null, version: answer?.item?.version ?? 0 };
+    check(seen);
     this.#world.shardStats.reads += 1;
     return seen;
   }
 
-  *#persist<Value>(attempts: number, work: (node: ShardNode, layout: Layout) => Task<Value>): Task<Value | null> {
+  /** Reads one page. Returns null if one attempt gives none. */
+  *list(prefix: string, after = "", limit = 1_000): Task<Listed | null> {
+    const listing = { prefix, after, limit, bytes: Infinity, read };
+    const check = beginListing(this.#world, listing);
+    const page = yield* this.#persist(1, (keys) => keys.list(listing, timeoutMs));
+    if (page === null) return null;
+    check(page);
+    this.#world.shardStats.listings += 1;
+    return page;
+  }
+
+  *#persist<Value>(attempts: number, work: (keys: KeyGroups) => Task<Value>): Task<Value | null> {
     for (let count = 1; ; count += 1) {
       const answer = yield* this.#attempt(work);
       if (answer !== null) return answer.value;
@@ -122,23 +139,20 @@ export class KeyClient {
     }
   }
 
-  *#attempt<Value>(work: (node: ShardNode, layout: Layout) => Task<Value>): Task<{ readonly value: Value } | null> {
+  *#attempt<Value>(work: (keys: KeyGroups) => Task<Value>): Task<{ readonly value: Value } | null> {
     const [world, chance] = [this.#world, this.#chance];
     const node = chance.pick([...world.nodes.values()]);
     if (node.state === "down") return null;
     return (yield (done) => {
       const timer = world.scheduler.after(3 * attemptMs, () => done(null));
-      const timeoutMs = timer.atMs;
       const answer = (result: unknown): void => {
-        if (world.scheduler.nowMs >= timeoutMs) return;
+        if (world.scheduler.nowMs >= timer.atMs) return;
         world.scheduler.cancel(timer);
         world.scheduler.after(0.2, () => done(result));
       };
       node.enter(() => {
-        const { count, depth } = layoutOf(node.meta.replica.machine);
-        const layout = { count: chance.happens(outdatedChance) ? chance.below(count + 1) : count, depth };
         run(
-          work(node, layout),
+          work(node.duties.keys),
           (value) => answer({ value }),
           (error) => (error instanceof UserError ? answer(null) : recordProblem(world, describeError(error))),
         );

@@ -9,7 +9,7 @@ import type { Applied, AppliedEntry } from "../../machine/apply.ts";
 import { getBatch } from "../../machine/batch-steps.ts";
 import { openEnvelope } from "../../machine/envelope.ts";
 import { mostBatches } from "../../machine/model/batch-record.ts";
-import type { Command, KvOperation, Reply } from "../../machine/model/commands.ts";
+import type { Command, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
 import { shardName, shardOf } from "../../machine/model/shard-layout.ts";
 import { getShard, isOver, layoutOf, openGroupOf, ownsKey, shareOf } from "../../machine/state/shards.ts";
 import { emptyState, type MachineState } from "../../machine/state/state.ts";
@@ -77,6 +77,12 @@ export class KeyModel {
     const request = { client, sequence, operations, isDirect: false, isInDoubt: false };
     this.#requests.set(nameOf(request), request);
     return request;
+  }
+
+  /** Call it when a node submits a command to one group. */
+  observeSubmission(envelope: Envelope): void {
+    const request = envelope.command.kind.startsWith("kv-") ? this.#requests.get(nameOf(envelope)) : undefined;
+    if (request !== undefined) request.isDirect = true;
   }
 
   checkReply(request: KeyRequest, reply: Reply): void {
@@ -156,6 +162,7 @@ export class KeyModel {
       case "batch-decide":
         return this.#observeDecision(command.id);
       case "batch-finish":
+        if (![...this.#opened.values()].includes(group)) shardStats.replayed += 1;
         return this.#checkKeys(group, getBatch(this.meta, command.id)?.operations ?? [], "NobodySeesHalf");
       case "batch-end":
         return this.#checkEnd(command.id);

@@ -8,17 +8,17 @@ import { digest } from "../../machine/state/state.ts";
 import { isMember, isVoter } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import { run } from "../../shell/task.ts";
+import { recoveryOf } from "../../shell/shards/shard-recovery.ts";
+import { run, tried, type Task } from "../../shell/task.ts";
 import { goodDisk } from "../faults/faults.ts";
 import { Chance } from "../world/chance.ts";
 import { goodLinks, Network } from "../world/network.ts";
 import { Scheduler } from "../world/scheduler.ts";
-import { clusterId, noStats, recordProblem } from "../world/world.ts";
+import { clusterId, describeError, noStats, recordProblem } from "../world/world.ts";
 import type { KeyClient } from "./key-client.ts";
 import { KeyModel } from "./key-model.ts";
 import { ShardNode } from "./shard-node.ts";
-import { leaderOfGroup, noShardStats, type ShardWorld } from "./shard-world.ts";
-import { attemptMs, tried } from "./simulated-group.ts";
+import { attemptMs, leaderOfGroup, noShardStats, type ShardWorld } from "./shard-world.ts";
 
 const metaVoters = 3;
 const quietWithinMs = 90_000;
@@ -81,16 +81,25 @@ export class ShardCluster {
 
   /** Submits a command to `meta` until it has a reply. */
   submit(command: Command): void {
-    const { world } = this;
     const envelope = { client: clientOfNode(`operator-${++this.#commands}`), sequence: 1, acknowledged: 1, command };
-    let isAnswered = false;
+    this.#repeat((leader) => leader.meta.propose(envelope));
+  }
+
+  /** Repeats work at the leader of `meta` until it gives a result. */
+  #repeat<Value>(work: (leader: ShardNode) => Task<Value | undefined>, done = (_: Value): void => {}): void {
+    const { world } = this;
+    let isOver = false;
+    const end = (result: Value | undefined): void => {
+      if (isOver || result === undefined) return;
+      isOver = true;
+      this.#openCommands -= 1;
+      done(result);
+    };
     const attempt = (): void => {
-      if (isAnswered) return void (this.#openCommands -= 1);
+      if (isOver) return;
       const leader = leaderOfGroup(world, "meta");
-      const fail = (error: unknown): void => recordProblem(world, String(error));
-      leader?.enter(() =>
-        run(tried(leader.meta.submit(envelope)), (reply) => (isAnswered ||= reply !== undefined), fail),
-      );
+      const fail = (error: unknown): void => recordProblem(world, describeError(error));
+      leader?.enter(() => run(tried(work(leader)), end, fail));
       world.scheduler.after(100, attempt);
     };
     this.#openCommands += 1;
@@ -106,10 +115,14 @@ export class ShardCluster {
     const group = getShard(world.model.meta, shard)?.group ?? "";
     world.lost.set(group, survivor?.id ?? null);
     for (const node of this.nodes) if (node !== survivor) node.enter(() => node.close(group));
-    const founder = (survivor ?? world.chance.pick(this.nodes)).id;
+    function* recovery({ id, meta, duties }: ShardNode): Task<Command | undefined> {
+      const record = getShard(meta.replica.machine, shard);
+      if (record?.group !== group || record.founder !== null) return undefined;
+      return recoveryOf(record, yield* duties.survivors(record, attemptMs), id, survivor === null);
+    }
     this.#openCommands += 1;
     world.scheduler.after(delayMs, () => {
-      this.submit({ kind: "shard-recover", shard, group, founder, isEmpty: survivor === null });
+      this.#repeat(recovery, (command) => this.submit(command));
       this.#openCommands -= 1;
     });
   }
@@ -148,7 +161,7 @@ export class ShardCluster {
       const foreign = [...model.tree.keys].find((key) => !ownsKey(state, key) && state.kv.peek(key) !== undefined);
       if (foreign !== undefined) return `Bounded: ${group} has not deleted ${foreign}`;
       const digests = this.nodes
-        .flatMap(({ groups }) => groups.get(group) ?? [])
+        .flatMap((node) => node.find(group) ?? [])
         .map(({ replica }) => digest(replica.machine));
       if (new Set(digests).size !== 1) return `Progress: the members of ${group} differ`;
     }

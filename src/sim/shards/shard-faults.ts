@@ -11,8 +11,7 @@ import { goodLinks } from "../world/network.ts";
 import { countFault } from "../world/world.ts";
 import type { ShardCluster } from "./shard-cluster.ts";
 import type { ShardNode } from "./shard-node.ts";
-import { leaderOfGroup, type CommittedCommand, type ShardWorld } from "./shard-world.ts";
-import { attemptMs } from "./simulated-group.ts";
+import { attemptMs, leaderOfGroup, type CommittedCommand, type ShardWorld } from "./shard-world.ts";
 
 /** Mean time between two faults of a kind, in milliseconds. */
 const moments = {
@@ -135,7 +134,7 @@ export class ShardFaults {
     if (open.length === 0) return;
     const { shard, group } = chance.pick(open);
     const survivor = chance.pick(
-      this.#cluster.nodes.filter((node) => node.groups.has(group ?? "")).concat(this.#cluster.nodes[0] ?? []),
+      this.#cluster.nodes.filter((node) => node.find(group ?? "")).concat(this.#cluster.nodes[0] ?? []),
     );
     const lagMs = chance.exponential(150);
     const isEmpty = chance.happens(0.2);
@@ -143,7 +142,7 @@ export class ShardFaults {
     // Decisions that rest on the lost group may then arrive after its recovery has begun.
     if (this.#world.faults.has("late")) this.#world.slowUntilMs = this.#world.scheduler.nowMs + lagMs;
     this.#after(lagMs, () => {
-      const raft = survivor.groups.get(group ?? "")?.replica.raft;
+      const raft = survivor.find(group ?? "")?.replica.raft;
       if (raft === undefined || lost.has(raft.group) || survivor.disks.of(raft.group).snapshot().applied.index === 0)
         return;
       const { configuration } = configurationInForce(raft);

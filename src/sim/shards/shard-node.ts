@@ -1,4 +1,4 @@
-/** A simulated node with several groups. It runs the loop and the replicas of the daemon, and no VMs. */
+/** A simulated node with several groups. It runs the loop, the replicas and the shard duties of the daemon, no VMs. */
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
@@ -9,6 +9,9 @@ import { defaultRaftOptions, type RaftOptions } from "../../raft/state.ts";
 import { Replica, type Output } from "../../replica/replica.ts";
 import { Attempts } from "../../shell/attempts.ts";
 import { Loop } from "../../shell/loop.ts";
+import type { Pending } from "../../shell/ports.ts";
+import { LocalGroups, type LoadedGroup } from "../../shell/shards/local-groups.ts";
+import { ShardDuties } from "../../shell/shards/shard-duties.ts";
 import { run, wait, type Task } from "../../shell/task.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { MemoryTrace } from "../node/memory-trace.ts";
@@ -17,9 +20,9 @@ import { SimulatedProcess } from "../node/simulated-process.ts";
 import { pending, virtualTimers } from "../node/virtual-timers.ts";
 import { clusterId, describeError, recordProblem } from "../world/world.ts";
 import { GroupDisks } from "./group-disks.ts";
-import { ShardDuties } from "./shard-duties.ts";
-import type { ShardWorld } from "./shard-world.ts";
-import { attemptMs, noAnswer, SimulatedGroup } from "./simulated-group.ts";
+import { loadedGroup, logOf, shardPorts, storedState } from "./shard-ports.ts";
+import { attemptMs, noAnswer, type ShardWorld } from "./shard-world.ts";
+import { SimulatedGroup } from "./simulated-group.ts";
 
 /** A short log, so that members that were away need snapshots. */
 const raft: RaftOptions = { ...defaultRaftOptions, heartbeatMs: 100, keepEntries: 200, maxPromoteLag: 64 };
@@ -33,9 +36,10 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
   readonly clock: NodeClock;
   readonly disks = new GroupDisks(this);
   readonly lines: MemoryTrace;
-  readonly groups = new Map<GroupId, SimulatedGroup>();
   trace = noTrace();
-  #parts: { readonly loop: Loop; readonly duties: ShardDuties } | null = null;
+  #loop: Loop | null = null;
+  #groups: LocalGroups<SimulatedGroup> | null = null;
+  #duties: ShardDuties | null = null;
   #ids = 0;
 
   constructor(world: ShardWorld, member: Member) {
@@ -50,7 +54,16 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
   }
 
   get loop(): Loop {
-    return present(this.#parts, "the node runs").loop;
+    return present(this.#loop, "the node runs");
+  }
+
+  get duties(): ShardDuties {
+    return present(this.#duties, "the node runs");
+  }
+
+  /** Returns undefined if the group does not run here. */
+  find(id: GroupId): SimulatedGroup | undefined {
+    return this.#groups?.get(id);
   }
 
   get meta(): SimulatedGroup {
@@ -59,7 +72,7 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
 
   /** Throws `UserError` if the group does not run here. */
   group(id: GroupId): SimulatedGroup {
-    const group = this.groups.get(id);
+    const group = this.find(id);
     if (group === undefined) throw noAnswer;
     return group;
   }
@@ -74,20 +87,29 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     this.incarnation += 1;
     this.enter(() => {
       if (this.world.hasTraces) this.trace = this.lines.open(this.incarnation, this.clock.wallMs(), (event) => event);
-      const parts = { loop: this.#newLoop(), duties: new ShardDuties(this) };
-      this.#parts = parts;
-      this.open("meta");
-      parts.loop.start();
+      const loop = (this.#loop = this.#newLoop());
+      const groups = (this.#groups = this.#newGroups());
+      const duties = (this.#duties = new ShardDuties(shardPorts(this, groups)));
+      loop.start();
       this.every(this.chance.between(0, maintainEveryMs), maintainEveryMs, () => {
-        for (const { attempts } of this.groups.values()) attempts.expire();
-        parts.duties.maintain();
+        groups.expire();
+        duties.maintain();
       });
+    });
+  }
+
+  #newGroups(): LocalGroups<SimulatedGroup> {
+    return new LocalGroups(this.#startGroup("meta", storedState(this, "meta")), {
+      ...{ self: this.id, loop: this.loop, log: logOf(this), forget() {} },
+      load: (id) => this.startTask(loadedGroup(this, id)),
+      start: (id, loaded) => this.#startGroup(id, loaded),
+      fail: (error) => this.onError(error),
     });
   }
 
   #newLoop(): Loop {
     const { incarnation, trace } = this;
-    const isAlive = (): boolean => this.incarnation === incarnation && this.#parts !== null;
+    const isAlive = (): boolean => this.incarnation === incarnation && this.#loop !== null;
     return new Loop({
       ...{ storage: this.disks, tickMs: 20, diskStallMs: raft.electionTimeoutMs * 3 },
       trace: { flush: () => void (isAlive() && trace.flush()) },
@@ -95,19 +117,18 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
       timers: virtualTimers(this),
       send: (message, clock) => void (isAlive() && this.#sendMessage(message, clock)),
       output: (group, output) => void (isAlive() && this.#carryOut(group, output)),
-      gather: (busy) => this.groups.forEach(({ attempts }) => attempts.gather(busy)),
+      gather: (busy) => this.#groups?.gather(busy),
       fatal: (error) => {
         throw error;
       },
     });
   }
 
-  /** Starts a group with what the disk has of it. */
-  open(group: GroupId): SimulatedGroup {
+  #startGroup(group: GroupId, loaded: LoadedGroup): SimulatedGroup {
     const { world, loop, trace } = this;
     const clock = (): number => this.clock.localMs();
     const replica = new Replica({
-      ...{ group, self: this.id, raft, rows, trace, stored: this.disks.of(group).load(), nowMs: clock() },
+      ...{ group, self: this.id, raft, rows, trace, ...loaded, nowMs: clock() },
       random: this.chance.stream(this.newId()),
       apply: (state, entry) => {
         const applied = apply(state, entry);
@@ -120,21 +141,16 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     loop.add(replica);
     const wallClock = (): number => this.clock.wallMs();
     const attempts = new Attempts({ group, loop, clock, wallClock, bound: 100_000, count: { add() {} } });
-    const opened = new SimulatedGroup(this, replica, attempts);
-    this.groups.set(group, opened);
-    return opened;
+    return new SimulatedGroup(this, replica, attempts);
   }
 
   close(id: GroupId): void {
-    const group = this.groups.get(id);
-    if (group === undefined) return;
-    this.groups.delete(id);
-    this.loop.remove(id);
-    group.attempts.close();
+    const group = this.find(id);
+    if (group !== undefined) this.#groups?.close(group);
   }
 
   #carryOut(id: GroupId, output: Output): void {
-    const group = this.groups.get(id);
+    const group = this.find(id);
     if (group === undefined || group.attempts.settle(output)) return;
     if (output.kind === "fetch-snapshot") return group.fetchSnapshot(output.from, output.atLeastIndex);
     if (output.kind === "role" && output.role === "Leader") {
@@ -143,7 +159,7 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     }
     if (output.kind !== "role" && output.kind !== "applied") return;
     group.notifyWaiters();
-    if (id === "meta") this.#parts?.duties.wake();
+    if (id === "meta") this.#duties?.wake();
   }
 
   #sendMessage(message: RaftMessage, clock: number): void {
@@ -184,6 +200,10 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     );
   }
 
+  startTask<Value>(task: Task<Value>): Pending<Value> {
+    return pending(this, (done, failed) => run(task, done, failed));
+  }
+
   *sleep(ms: number): Task<void> {
     yield (done) => this.later(ms, () => done(undefined));
   }
@@ -197,19 +217,19 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     if (isPowerCut) return void (stats.powerCuts += 1);
     for (const other of nodes.keys())
       if (other !== this.id)
-        this.#send(other, 0, ({ groups, loop }) => {
-          for (const group of groups.keys()) loop.handle(group, { kind: "gone", peer: this.id });
+        this.#send(other, 0, (node) => {
+          for (const { id } of [node.meta, ...(node.#groups?.shards ?? [])])
+            node.loop.handle(id, { kind: "gone", peer: this.id });
         });
   }
 
   #stop(state: "down" | "broken"): void {
     this.state = state;
-    this.#parts?.loop.stop();
-    this.#parts = null;
+    this.#loop?.stop();
+    [this.#loop, this.#groups, this.#duties] = [null, null, null];
     this.trace.close();
     this.trace = noTrace();
     this.disks.crash();
-    this.groups.clear();
     this.clearInbox();
   }
 

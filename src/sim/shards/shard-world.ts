@@ -1,11 +1,18 @@
 /** State that all parts of a simulated cluster with shards share. */
 
+import { UserError } from "../../base/errors.ts";
 import type { Command, Reply } from "../../machine/model/commands.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { FaultKind } from "../faults/fault-kinds.ts";
 import type { World } from "../world/world.ts";
 import type { KeyModel } from "./key-model.ts";
 import type { ShardNode } from "./shard-node.ts";
+
+/** The simulated network loses messages, so an attempt does not wait long. */
+export const attemptMs = 400;
+
+/** The reason of every failed attempt, because making an error is slow. */
+export const noAnswer = new UserError("NO_QUORUM", "the group did not answer in time");
 
 export const noShardStats = () => ({
   /** Batches over several shards, by outcome. `late`: a shard has not voted. `answered`: a shard had the reply. */
@@ -16,6 +23,7 @@ export const noShardStats = () => ({
   /** Operations and batches that one group has carried out. */
   writes: 0,
   reads: 0,
+  listings: 0,
   /** Requests that were sent again after their reply. */
   repeats: 0,
   /** New shards, and foundings that were given up. */
@@ -65,7 +73,7 @@ export interface ShardWorld extends Pick<World, "scheduler" | "chance" | "networ
 /** Returns the running node that leads the group in the highest term. */
 export function leaderOfGroup(world: ShardWorld, id: GroupId): ShardNode | undefined {
   const termOf = (node: ShardNode): number => {
-    const raft = node.state === "up" ? node.groups.get(id)?.replica.raft : undefined;
+    const raft = node.state === "up" ? node.find(id)?.replica.raft : undefined;
     return raft?.role === "Leader" ? raft.currentTerm : 0;
   };
   return [...world.nodes.values()].filter((node) => termOf(node) > 0).sort((a, b) => termOf(b) - termOf(a))[0];

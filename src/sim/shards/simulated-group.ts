@@ -1,39 +1,28 @@
-/** One group on a simulated node: its replica, and the requests through its log. */
+/** One group on a simulated node: its replica, and the port for requests through its log. Each makes one attempt. */
 
-import { UserError } from "../../base/errors.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
+import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
-import type { Pending } from "../../shell/ports.ts";
-import { spawn, wait, type Task } from "../../shell/task.ts";
+import type { Clock, Pending } from "../../shell/ports.ts";
+import type { Group, GroupRequests } from "../../shell/shards/local-groups.ts";
+import { spawn, tried, wait, type Task } from "../../shell/task.ts";
 import { pulledSnapshot } from "../node/snapshot-pull.ts";
 import { pending } from "../node/virtual-timers.ts";
+import { disturb } from "./late-commands.ts";
 import type { ShardNode } from "./shard-node.ts";
+import { attemptMs, noAnswer } from "./shard-world.ts";
 
-/** The simulated network loses messages, so an attempt does not wait long. */
-export const attemptMs = 400;
-
-/** The reason of every failed attempt, because making an error is slow. */
-export const noAnswer = new UserError("NO_QUORUM", "the group did not answer in time");
-
-/** Returns undefined if the task fails with a `UserError`. */
-export function* tried<Value>(task: Task<Value>): Task<Value | undefined> {
-  try {
-    return yield* task;
-  } catch (error) {
-    if (error instanceof UserError) return undefined;
-    throw error;
-  }
-}
-
-export class SimulatedGroup {
+export class SimulatedGroup implements Group, GroupRequests {
   readonly id: GroupId;
   readonly replica: Replica;
   readonly attempts: Attempts;
+  readonly requests: GroupRequests = this;
+  readonly clock: Clock = () => this.#node.clock.localMs();
   readonly #node: ShardNode;
-  #waiters: { isMet: () => boolean; readonly done: (isMet: boolean) => void }[] = [];
+  readonly #waiters: (() => void)[] = [];
 
   constructor(node: ShardNode, replica: Replica, attempts: Attempts) {
     this.id = replica.raft.group;
@@ -48,48 +37,75 @@ export class SimulatedGroup {
 
   /** Call it when the leader or the applied index has changed. */
   notifyWaiters(): void {
-    if (this.#waiters.length === 0) return;
-    this.#waiters = this.#waiters.filter(({ isMet, done }) => !isMet() || void done(true));
+    for (const done of this.#waiters.splice(0)) done();
   }
 
-  /** Waits for a change after which the condition holds. Gives false after `ms`. */
-  nextChange(ms: number, isMet = (): boolean => true): Pending<boolean> {
+  nextChange(ms: number): Pending<void> {
     return pending(this.#node, (done) => {
-      const waiter = { isMet, done };
-      this.#waiters.push(waiter);
-      this.#node.later(ms, () => {
-        waiter.isMet = () => true;
-        done(false);
-      });
+      this.#waiters.push(done);
+      this.#node.later(Math.max(1, ms), done);
     });
   }
 
-  *until(isMet: () => boolean, ms = attemptMs): Task<void> {
-    if (!isMet() && !(yield* wait(this.nextChange(ms, isMet)))) throw noAnswer;
+  submit(envelope: Envelope, timeoutMs: number): Pending<Reply> {
+    return this.#node.startTask(this.#disturbed(envelope, timeoutMs));
   }
 
-  /** Makes one attempt at this replica. */
-  *attempt(start: (attempts: Attempts, done: (attempt: Attempt) => void) => void): Task<Attempt> {
-    return yield* wait(pending<Attempt>(this.#node, (done) => start(this.attempts, done)));
+  *#disturbed(envelope: Envelope, timeoutMs: number): Task<Reply> {
+    if (timeoutMs <= 0) throw noAnswer;
+    this.#node.world.model.observeSubmission(envelope);
+    yield* disturb(this.#node, this.id, envelope);
+    return yield* this.propose(envelope);
   }
 
   /** Makes one attempt at the leader. If the command is accepted, waits a while until this node has applied it. */
-  *submit(envelope: Envelope): Task<Reply> {
+  *propose(envelope: Envelope): Task<Reply> {
     const { leader } = this.replica.raft;
     if (leader === null) throw noAnswer;
     const payload = encodeEnvelope(envelope);
     const attempt = yield* this.#node.call(leader, (node) =>
-      node.group(this.id).attempt((attempts, done) => attempts.propose("command", payload, attemptMs, done)),
+      node
+        .group(this.id)
+        .#attempt("replied", (attempts, done) => attempts.propose("command", payload, attemptMs, done)),
     );
-    if (attempt.kind !== "replied") throw noAnswer;
     const { reply } = attempt;
-    if (reply.ok) yield* tried(this.until(() => this.replica.appliedIndex >= reply.index));
+    const deadline = this.clock() + attemptMs;
+    while (reply.ok && this.replica.appliedIndex < reply.index && this.clock() < deadline)
+      yield* wait(this.nextChange(deadline - this.clock()));
     return reply;
   }
 
-  *linearize(): Task<void> {
-    const attempt = yield* this.attempt((attempts, done) => attempts.read(attemptMs, done));
-    if (attempt.kind !== "readable") throw noAnswer;
+  linearize(): Pending<void> {
+    return this.#node.startTask(this.#linearize());
+  }
+
+  *#linearize(): Task<void> {
+    yield* this.#attempt("readable", (attempts, done) => attempts.read(attemptMs, done));
+  }
+
+  change(change: ConfigurationChange): Pending<unknown> {
+    return this.#node.startTask(this.#change(change));
+  }
+
+  *#change(change: ConfigurationChange): Task<void> {
+    yield* this.#attempt("changed", (attempts, done) => attempts.change(change, attemptMs, done));
+    this.#node.world.stats.configurationChanges += 1;
+  }
+
+  transfer(to: NodeId | null): Pending<unknown> {
+    return this.#node.startTask(
+      this.#attempt("transferred", (attempts, done) => attempts.transfer(to, attemptMs, done)),
+    );
+  }
+
+  /** Makes one attempt at this replica. Throws `UserError` if its result is of another kind. */
+  *#attempt<Kind extends Attempt["kind"]>(
+    kind: Kind,
+    start: (attempts: Attempts, done: (attempt: Attempt) => void) => void,
+  ): Task<Extract<Attempt, { kind: Kind }>> {
+    const attempt = yield* wait(pending<Attempt>(this.#node, (done) => start(this.attempts, done)));
+    if (attempt.kind !== kind) throw noAnswer;
+    return attempt as Extract<Attempt, { kind: Kind }>;
   }
 
   fetchSnapshot(from: NodeId, atLeastIndex: number): void {
@@ -99,7 +115,7 @@ export class SimulatedGroup {
   *#fetch(from: NodeId, atLeastIndex: number): Task<void> {
     const node = this.#node;
     const snapshot = yield* tried(node.call(from, (other) => other.group(this.id).#durableRows(atLeastIndex)));
-    if (node.groups.get(this.id) !== this) return;
+    if (node.find(this.id) !== this) return;
     if (snapshot === undefined) return node.loop.handle(this.id, { kind: "snapshot-failed" });
     const token = node.newId();
     node.disks.of(this.id).stage(token, snapshot.rows);

@@ -8,6 +8,9 @@ export type ShardMistake = SourceMistake & Partial<ShardOptions>;
 /** Short runs with few faults: most mistakes show at a split. */
 export const mistakeRun: ShardOptions = { seed: 1, nodes: 4, seconds: 4, clients: 12, faults: [], hasTraces: false };
 
+/** A run that makes no progress goes on for a long time, which is cheap only with few clients. */
+const idle = { seconds: 2, clients: 1 };
+
 const [batch, share] = ["machine/decisions/batch.ts", "machine/decisions/share.ts"];
 
 export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
@@ -140,5 +143,97 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["AppliedOnce"],
     faults: ["lose-disk"],
     pace: 0.1,
+  },
+  "a founder does not wait until the parent has given the keys away": {
+    file: "shell/shards/founder.ts",
+    right: "if (!hasGiven(machine, shard)) return null;",
+    wrong: "",
+    caughtBy: ["OneHome"],
+  },
+  "a founder copies no keys": {
+    file: "shell/shards/founder.ts",
+    right: "if (value !== null) page.push",
+    wrong: 'if (value !== null && table !== "kv") page.push',
+    caughtBy: ["NothingLost"],
+  },
+  "a member does not start its shard": {
+    file: "shell/shards/local-groups.ts",
+    right: "if (isFounder && loaded.stored === undefined)",
+    wrong: "if (loaded.stored === undefined)",
+    caughtBy: ["Progress"],
+    ...idle,
+  },
+  "the next shard is not planned": {
+    file: "shell/shards/shard-planning.ts",
+    right: "    this.#isBusy = false;\n",
+    wrong: "",
+    caughtBy: ["Progress"],
+    ...idle,
+  },
+  "nobody keeps the shards": {
+    file: "shell/shards/shard-duties.ts",
+    right: "    this.#keeping.maintain();\n",
+    wrong: "",
+    caughtBy: ["Progress", "Bounded"],
+    ...idle,
+  },
+  "a recovered shard is opened without the batches that it has lost": {
+    file: "shell/shards/shard-keeping.ts",
+    right: "for (const finish of missed) yield* this.#submit(group, finish);",
+    wrong: "",
+    caughtBy: ["AllOrNothing"],
+    faults: ["lose-disk"],
+    pace: 0.2,
+  },
+  "a shard is recovered at a node without its files": {
+    file: "shell/shards/shard-recovery.ts",
+    right: "founder: best?.node ?? self",
+    wrong: "founder: self",
+    caughtBy: ["Progress"],
+    faults: ["lose-disk"],
+    pace: 0.1,
+    ...idle,
+  },
+  "a batch is answered before its outcome": {
+    file: "shell/shards/key-groups.ts",
+    right: "if (id === undefined) return { reply: begun, group };",
+    wrong: "return { reply: begun, group };",
+    caughtBy: ["AppliedOnce"],
+  },
+  "a member is asked for a stale read": {
+    file: "shell/shards/shard-calls.ts",
+    right: "{ question, atLeast: known.written }",
+    wrong: "{ question: { ...question, read: null }, atLeast: 0 }",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
+  },
+  "a listing has the keys that its shard has given away": {
+    file: "shell/shards/tree-questions.ts",
+    right: "shardOf(key, layout) === share.shard",
+    wrong: "true",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf", "Pages"],
+  },
+  "a read is answered by a group that has given the key away": {
+    file: "shell/shards/tree-questions.ts",
+    right: "if (moved !== null) throw",
+    wrong: "if (false) throw",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
+  },
+  "a consistent read does not ask the leader": {
+    file: "shell/freshness.ts",
+    right: "read?.consistent === true || ",
+    wrong: "",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
+  },
+  "the keys of several shards are not sorted": {
+    file: "shell/shards/merged-listing.ts",
+    right: "(one.key < other.key ? -1 : 1)",
+    wrong: "0",
+    caughtBy: ["ReadsAreFresh", "NobodySeesHalf", "Pages"],
+  },
+  "a position is before its listing": {
+    file: "shell/shards/position.ts",
+    right: "${index ?? 0}",
+    wrong: "0",
+    caughtBy: ["Pages"],
   },
 };

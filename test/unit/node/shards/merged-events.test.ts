@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { ShownEvent } from "../../../../src/machine/state/events.ts";
 import { type EventLogs, type MergedEvents, mergedEvents } from "../../../../src/node/shards/merged-events.ts";
-import { parsePosition } from "../../../../src/node/shards/position.ts";
+import { parsePosition } from "../../../../src/shell/shards/position.ts";
 
 /** For each group, the times of its entries from index 1 on; 0: an entry without events. Pages have three entries. */
 function logsOf(times: readonly (readonly number[])[], dropped = 0, pause = async (): Promise<void> => {}): EventLogs {

@@ -5,26 +5,24 @@ import type { Command } from "../../machine/model/commands.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";
 import { shareOf } from "../../machine/state/shards.ts";
+import type { Member } from "../../raft/configuration.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import { nextKeepingStep, upkeepOf, waitsForAllMs } from "../../shell/keeping-step.ts";
-import type { MemberStep } from "../../shell/member-step.ts";
-import { OwnSession } from "../../shell/own-session.ts";
-import type { Clock } from "../../shell/ports.ts";
-import type { Log } from "../host/log.ts";
-import { promiseOf } from "../host/task-promise.ts";
-import { addMember } from "../membership/add-member.ts";
-import type { Group, Groups } from "./groups.ts";
+import { nextKeepingStep, upkeepOf, waitsForAllMs, type KeepingStep } from "../keeping-step.ts";
+import type { MemberStep } from "../member-step.ts";
+import { OwnSession } from "../own-session.ts";
+import type { Clock, Pending, ShellLog } from "../ports.ts";
+import { spawn, wait, type Task } from "../task.ts";
+import type { Group, GroupRequests, Groups } from "./local-groups.ts";
 
 const stepWithinMs = 5_000;
 const foundingPauseMs = 5;
 
-type Step = () => Promise<unknown>;
-
 export interface ShardKeepingParts {
   readonly groups: Groups;
   readonly clock: Clock;
-  readonly log: Log;
+  readonly log: ShellLog;
   readonly newId: () => string;
+  readonly addMember: (requests: GroupRequests, member: Member, timeoutMs: number) => Pending<unknown>;
 }
 
 export class ShardKeeping {
@@ -38,30 +36,34 @@ export class ShardKeeping {
 
   /** Runs periodically. `meta` has a part in this, too: it deletes the keys that the first shard has taken. */
   maintain(): void {
-    const { groups, log } = this.#parts;
-    for (const group of [groups.meta, ...groups.shards]) {
-      if (this.#busy.has(group) || group.replica.raft.role !== "Leader") continue;
-      this.#busy.add(group);
-      this.#keep(group)
-        .catch((error: unknown) =>
-          log.debug("shard not kept yet", { group: groupName(group.id), error: String(error) }),
-        )
-        .finally(() => this.#busy.delete(group));
-    }
+    const { groups } = this.#parts;
+    for (const group of [groups.meta, ...groups.shards])
+      if (!this.#busy.has(group) && group.replica.raft.role === "Leader") spawn(this.#attempt(group));
   }
 
-  async #keep(group: Group): Promise<void> {
+  *#attempt(group: Group): Task<void> {
+    this.#busy.add(group);
+    try {
+      yield* this.#keep(group);
+    } catch (error) {
+      this.#parts.log.debug("shard not kept yet", { group: groupName(group.id), error: String(error) });
+    }
+    this.#busy.delete(group);
+  }
+
+  *#keep(group: Group): Task<void> {
     const { groups, clock } = this.#parts;
     const beganMs = clock();
     while (group.replica.raft.role === "Leader" && groups.get(group.id) === group) {
       const record = this.#recordOf(group);
-      const step = record === undefined ? null : this.#forMembers(group, record, clock() - beganMs > waitsForAllMs);
+      const isLate = clock() - beganMs > waitsForAllMs;
+      const step = record === undefined ? null : nextKeepingStep(group.replica, groups.meta.replica, record, isLate);
       const upkeep = step === null ? upkeepOf(groups.meta.replica.machine, group.replica.machine) : null;
-      if (step !== null) await step();
-      else if (upkeep !== null) await this.#submit(group, upkeep);
+      if (record !== undefined && step !== null) yield* this.#carryOut(group, record, step);
+      else if (upkeep !== null) yield* this.#submit(group, upkeep);
       else if (record?.founder == null) return;
       // Writers wait for a founding.
-      else await group.requests.nextChange(foundingPauseMs);
+      else yield* wait(group.requests.nextChange(foundingPauseMs));
     }
   }
 
@@ -70,44 +72,41 @@ export class ShardKeeping {
     return record?.group === id ? record : undefined;
   }
 
-  #forMembers(group: Group, record: ShardRecord, isLate: boolean): Step | null {
-    const { meta } = this.#parts.groups;
-    const { raft } = group.replica;
-    const { index } = configurationInForce(raft);
-    const step = nextKeepingStep(group.replica, meta.replica, record, isLate);
-    if (step === null) return null;
-    if (step.kind === "open") return () => this.#open(group, record);
-    if (step.kind !== "settle") return () => this.#change(group, record, step);
-    return async () => {
-      // A leader that was deposed may not know the latest configuration.
-      await group.requests.linearize(stepWithinMs);
-      if (configurationInForce(raft).index !== index) return;
-      await this.#submit(meta, { kind: "shard-settle", shard: record.shard, since: record.changedIndex });
-    };
+  #carryOut(group: Group, record: ShardRecord, step: KeepingStep): Task<void> {
+    if (step.kind === "open") return this.#open(group, record);
+    return step.kind === "settle" ? this.#settle(group, record) : this.#change(group, record, step);
   }
 
-  async #change(group: Group, record: ShardRecord, step: MemberStep): Promise<void> {
-    const { groups, log } = this.#parts;
+  *#settle({ replica: { raft }, requests }: Group, { shard, changedIndex }: ShardRecord): Task<void> {
+    const { index } = configurationInForce(raft);
+    // A leader that was deposed may not know the latest configuration.
+    yield* wait(requests.linearize(stepWithinMs));
+    if (configurationInForce(raft).index !== index) return;
+    yield* this.#submit(this.#parts.groups.meta, { kind: "shard-settle", shard, since: changedIndex });
+  }
+
+  *#change(group: Group, record: ShardRecord, step: MemberStep): Task<void> {
+    const { groups, log, addMember } = this.#parts;
     const { requests, replica } = group;
     // An outdated row might name a node that has stopped the group.
-    await groups.meta.requests.linearize(stepWithinMs);
+    yield* wait(groups.meta.requests.linearize(stepWithinMs));
     if (this.#recordOf(group)?.changedIndex !== record.changedIndex || replica.raft.role !== "Leader") return;
-    if (step.kind === "add-learner") await addMember(requests, step.member, stepWithinMs);
-    else if (step.kind === "transfer") await requests.transfer(step.to, stepWithinMs);
-    else await requests.change(step, stepWithinMs);
+    if (step.kind === "add-learner") yield* wait(addMember(requests, step.member, stepWithinMs));
+    else if (step.kind === "transfer") yield* wait(requests.transfer(step.to, stepWithinMs));
+    else yield* wait(requests.change(step, stepWithinMs));
     const member = "member" in step ? step.member.id : "to" in step ? step.to : "id" in step ? step.id : null;
     log.info("members changed", { group: groupName(group.id), change: step.kind, member });
   }
 
   /** A recovered shard first gets the batches that it has lost. */
-  async #open(group: Group, { shard, source }: ShardRecord): Promise<void> {
+  *#open(group: Group, { shard, source }: ShardRecord): Task<void> {
     const { groups, log } = this.#parts;
     const { replica } = group;
     const missed = source === undefined ? [] : missedFinishes(groups.meta.replica.machine, replica.machine);
-    for (const finish of missed) await this.#submit(group, finish);
+    for (const finish of missed) yield* this.#submit(group, finish);
     const parted = shareOf(replica.machine)?.parted ?? 0;
     // Nothing has written keys since, unless the shard is open already. Then `meta` ignores the index.
-    await this.#submit(groups.meta, {
+    yield* this.#submit(groups.meta, {
       kind: "shard-open",
       shard,
       group: group.id,
@@ -117,10 +116,9 @@ export class ShardKeeping {
     log.info("shard opened", { group: groupName(group.id), keys: replica.machine.kv.size });
   }
 
-  async #submit(group: Group, command: Command): Promise<void> {
+  *#submit(group: Group, command: Command): Task<void> {
     const session = this.#sessions.get(group) ?? new OwnSession(group.requests, this.#parts.newId());
     this.#sessions.set(group, session);
-    const reply = await promiseOf(session.submit(command, stepWithinMs));
-    if (!reply.ok) throw new Error(reply.message);
+    yield* session.execute(command, stepWithinMs);
   }
 }

@@ -6,10 +6,11 @@ import type { ShardCommand } from "../../machine/model/shard-record.ts";
 import { holdersOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
 import { isMember } from "../../raft/configuration.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import type { Log } from "../host/log.ts";
-import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import type { Group } from "./groups.ts";
-import { nextShardCommand } from "../../shell/shard-plan.ts";
+import { OwnSession } from "../own-session.ts";
+import type { ShellLog } from "../ports.ts";
+import { nextShardCommand } from "../shard-plan.ts";
+import { spawn, type Task } from "../task.ts";
+import type { Group } from "./local-groups.ts";
 
 const submitWithinMs = 5_000;
 /** A member that is still there so long after it left its shards was not removed, and may join shards again. */
@@ -17,18 +18,20 @@ const retiredForMs = 60_000;
 
 export class ShardPlanning {
   readonly #meta: Group;
-  readonly #log: Log;
+  readonly #log: ShellLog;
+  readonly #newId: () => string;
   readonly #vacatedMs = new Map<NodeId, number>();
   #isBusy = false;
 
-  constructor(meta: Group, log: Log) {
+  constructor(meta: Group, log: ShellLog, newId: () => string) {
     this.#meta = meta;
     this.#log = log;
+    this.#newId = newId;
   }
 
   /** Runs periodically. A command that fails is planned again. */
   maintain(): void {
-    const { replica, requests } = this.#meta;
+    const { replica } = this.#meta;
     const { raft, machine } = replica;
     if (raft.role !== "Leader") return this.#vacatedMs.clear();
     if (this.#isBusy || raft.log.termAt(replica.appliedIndex) !== raft.currentTerm) return;
@@ -36,16 +39,19 @@ export class ShardPlanning {
     const silentMs = (id: NodeId): number => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs);
     const command =
       nextShardCommand({ meta: machine, configuration, leader: raft.self, silentMs }) ?? this.#endRetiring();
-    if (command === null) return;
+    if (command !== null) spawn(this.#submit(command));
+  }
+
+  *#submit(command: ShardCommand): Task<void> {
     this.#isBusy = true;
     const about = { command: command.kind, ...("shard" in command ? { group: shardName(command.shard) } : {}) };
-    requests
-      .execute(oneTimeEnvelope(command), submitWithinMs)
-      .then(
-        () => this.#log.info("shards planned", about),
-        (error: unknown) => this.#log.debug("shards not planned yet", { ...about, error: String(error) }),
-      )
-      .finally(() => (this.#isBusy = false));
+    try {
+      yield* new OwnSession(this.#meta.requests, this.#newId()).execute(command, submitWithinMs);
+      this.#log.info("shards planned", about);
+    } catch (error) {
+      this.#log.debug("shards not planned yet", { ...about, error: String(error) });
+    }
+    this.#isBusy = false;
   }
 
   #endRetiring(): ShardCommand | null {

@@ -7,11 +7,12 @@ import { UserError } from "../../base/errors.ts";
 import { getBatch, isUnvoted, replyOfOutcome } from "../../machine/batch-steps.ts";
 import type { BatchBegun } from "../../machine/model/batch-record.ts";
 import type { BatchCommand, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
-import { shardName, shardOf, shardsUnder } from "../../machine/model/shard-layout.ts";
+import { shardName, shardOf, shardsUnder, type Layout } from "../../machine/model/shard-layout.ts";
 import { layoutOf, partsOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { Clock } from "../../shell/ports.ts";
-import type { Group } from "./groups.ts";
+import type { Clock } from "../ports.ts";
+import { all, any, tried, wait, type Task } from "../task.ts";
+import type { Group } from "./local-groups.ts";
 import { mergedListing, type Listed } from "./merged-listing.ts";
 import { mayPass, type ShardCalls } from "./shard-calls.ts";
 import type { Listing, TreeAnswer, TreeQuestion } from "./tree-questions.ts";
@@ -25,6 +26,12 @@ export interface GroupReply {
 export type KeyEnvelope = Envelope & { readonly command: KvOperation | BatchCommand };
 type Get = Extract<TreeQuestion, { kind: "get" }>;
 
+/** A write across its attempts. `isInDoubt`: one of them may have been applied. */
+interface Write {
+  envelope: KeyEnvelope;
+  isInDoubt: boolean;
+}
+
 const retryMs = 20;
 const indexWithinMs = 250;
 /** Size of the keys and values in one answer between daemons. As JSON text they may be six times as large. */
@@ -34,11 +41,14 @@ export class KeyGroups {
   readonly calls: ShardCalls;
   readonly #meta: Group;
   readonly #clock: Clock;
+  readonly #layoutOf: (meta: MachineState) => Layout;
 
-  constructor(meta: Group, calls: ShardCalls, clock: Clock) {
+  /** `knownLayout` may return any earlier layout, because a group refuses the keys that it has given away. */
+  constructor(meta: Group, calls: ShardCalls, knownLayout = layoutOf) {
     this.#meta = meta;
     this.calls = calls;
-    this.#clock = clock;
+    this.#clock = meta.clock;
+    this.#layoutOf = knownLayout;
   }
 
   get #machine(): MachineState {
@@ -60,59 +70,57 @@ export class KeyGroups {
   }
 
   /** Returns an index that every group has applied that may get a request about keys: the `opened` of a session. */
-  async lowestIndex(): Promise<number> {
+  *lowestIndex(): Task<number> {
     const layout = layoutOf(this.#machine);
     const shards = [...shardsUnder("", layout), ...(layout.count > 1 ? [0] : [])];
-    await Promise.all(shards.flatMap((shard) => this.calls.refreshIndex(shard, indexWithinMs) ?? []));
+    yield* all(shards.flatMap((shard) => this.calls.refreshIndex(shard, indexWithinMs) ?? []));
     return Math.min(...shards.map((shard) => this.calls.indexOf(shard)));
   }
 
   /** Carries out an operation or a batch. Throws `UserError` if there is no reply in time. */
-  submit(first: KeyEnvelope, timeoutMs: number): Promise<GroupReply> {
+  submit(first: KeyEnvelope, timeoutMs: number): Task<GroupReply> {
     const { command } = first;
     const operations = command.kind === "kv-batch" ? command.operations : [command];
-    let envelope = first;
-    let isInDoubt = false;
-    const attempt = async (leftMs: number): Promise<GroupReply> => {
-      const layout = layoutOf(this.#machine);
-      const [shard = layout.count && 1, other] = new Set(operations.map(({ key }) => shardOf(key, layout)));
-      const refreshing = other === undefined ? this.calls.refreshIndex(shard, indexWithinMs) : undefined;
-      if (refreshing !== undefined) await refreshing;
-      const opened = this.calls.indexOf(shard);
-      try {
-        if (other !== undefined) return await this.#span(envelope, operations, leftMs);
-        return {
-          reply: await this.calls.attempt(shard, { kind: "submit", envelope }, leftMs),
-          group: shardName(shard),
-        };
-      } catch (error) {
-        const mayBeApplied = mayPass(error) && ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"].includes(error.code);
-        isInDoubt ||= mayBeApplied;
-        if (mayBeApplied && other === undefined) envelope = { opened, ...envelope };
-        throw error;
-      }
-    };
-    return this.persist(timeoutMs, attempt, () => isInDoubt);
+    const write: Write = { envelope: first, isInDoubt: false };
+    return this.persist(timeoutMs, (leftMs) => this.#write(write, operations, leftMs), write);
+  }
+
+  *#write(write: Write, operations: readonly KvOperation[], leftMs: number): Task<GroupReply> {
+    const { envelope } = write;
+    const layout = this.#layoutOf(this.#machine);
+    const [shard = layout.count && 1, other] = new Set(operations.map(({ key }) => shardOf(key, layout)));
+    const refreshing = other === undefined ? this.calls.refreshIndex(shard, indexWithinMs) : undefined;
+    if (refreshing !== undefined) yield* refreshing;
+    const opened = this.calls.indexOf(shard);
+    try {
+      if (other !== undefined) return yield* this.#span(envelope, operations, leftMs);
+      return { reply: yield* this.calls.attempt(shard, { kind: "submit", envelope }, leftMs), group: shardName(shard) };
+    } catch (error) {
+      const mayBeApplied = mayPass(error) && ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"].includes(error.code);
+      write.isInDoubt ||= mayBeApplied;
+      if (mayBeApplied && other === undefined) write.envelope = { opened, ...envelope };
+      throw error;
+    }
   }
 
   /** Lets the leader of `meta` carry out a batch over several shards, and waits for the outcome. */
-  async #span(envelope: Envelope, operations: readonly KvOperation[], timeoutMs: number): Promise<GroupReply> {
+  *#span(envelope: Envelope, operations: readonly KvOperation[], timeoutMs: number): Task<GroupReply> {
     const deadline = this.#clock() + timeoutMs;
     const { command: _, acknowledged: __, ...asked } = envelope;
     const begin: Envelope = { ...envelope, command: { kind: "batch-begin", asked, operations } };
-    const begun = await this.calls.attempt(0, { kind: "submit", envelope: begin }, timeoutMs);
+    const begun = yield* this.calls.attempt(0, { kind: "submit", envelope: begin }, timeoutMs);
     const { id: group, replica, requests } = this.#meta;
     // Without an id, it is the reply from the time when `meta` had the keys.
     const { id } = begun.ok ? (begun.value as Partial<BatchBegun>) : {};
     if (id === undefined) return { reply: begun, group };
-    for (; ; await requests.nextChange(deadline - this.#clock())) {
+    for (; ; yield* wait(requests.nextChange(deadline - this.#clock()))) {
       const batch = getBatch(this.#machine, id);
       const outcome = batch?.outcome;
       if (outcome?.is === "answered") {
-        const reply = await this.calls.attempt(outcome.shard, { kind: "reply", envelope }, deadline - this.#clock());
+        const reply = yield* this.calls.attempt(outcome.shard, { kind: "reply", envelope }, deadline - this.#clock());
         return { reply: reply ?? forgotten(envelope, id), group: shardName(outcome.shard) };
       }
-      const earlier = isUnvoted(outcome) ? await this.#earlierReply(envelope, operations, deadline) : null;
+      const earlier = isUnvoted(outcome) ? yield* this.#earlierReply(envelope, operations, deadline) : null;
       if (earlier !== null) return earlier;
       if (outcome?.is === "committed")
         for (const [locked, index] of Object.entries(outcome.locks)) this.calls.noteWrite(locked, index);
@@ -124,50 +132,51 @@ export class KeyGroups {
   }
 
   /** Returns the reply from the time when one group had all these keys. Each of their shards has taken it along. */
-  #earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Promise<GroupReply | null> {
+  *#earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Task<GroupReply | null> {
+    const { calls } = this;
     const parts = partsOf(this.#machine, operations);
-    const answers = parts.map(async ({ shard }) => {
-      const reply = await this.calls.attempt(shard, { kind: "reply", envelope }, deadline - this.#clock());
+    const leftMs = deadline - this.#clock();
+    const answers = parts.map(function* ({ shard }): Task<GroupReply | null> {
+      const reply = yield* calls.attempt(shard, { kind: "reply", envelope }, leftMs);
       return reply && { reply, group: shardName(shard) };
     });
-    return Promise.any(answers).catch(() => {
-      throw new UserError("TIMEOUT", "no shard of the batch answers", { group: shardName(parts[0]?.shard ?? 0) });
-    });
+    const first = yield* tried(any(answers));
+    if (first !== undefined) return first;
+    throw new UserError("TIMEOUT", "no shard of the batch answers", { group: shardName(parts[0]?.shard ?? 0) });
   }
 
-  get(asked: Omit<Get, "kind">, timeoutMs: number): Promise<TreeAnswer<Get>> {
+  get(asked: Omit<Get, "kind">, timeoutMs: number): Task<TreeAnswer<Get>> {
     return this.persist(timeoutMs, (leftMs) =>
-      this.calls.attempt(shardOf(asked.key, layoutOf(this.#machine)), { kind: "get", ...asked }, leftMs),
+      this.calls.attempt(shardOf(asked.key, this.#layoutOf(this.#machine)), { kind: "get", ...asked }, leftMs),
     );
   }
 
   /** Over several shards, the part of each shard is exact, but they are not of the same moment. */
-  list(listing: Listing, timeoutMs: number): Promise<Listed> {
-    return this.persist(timeoutMs, async (leftMs) => {
-      const layout = layoutOf(this.#machine);
-      const pages = shardsUnder(listing.prefix, layout).map(async (shard) => {
-        const bytes = this.calls.local(shard) === undefined ? Math.min(listing.bytes, forwardedBytes) : listing.bytes;
-        return { shard, ...(await this.calls.attempt(shard, { kind: "list", ...listing, bytes, layout }, leftMs)) };
-      });
-      return mergedListing(await Promise.all(pages), listing);
-    });
+  list(listing: Listing, timeoutMs: number): Task<Listed> {
+    return this.persist(timeoutMs, (leftMs) => this.#list(listing, leftMs));
   }
 
-  /** Repeats an attempt while its errors may pass. `isInDoubt`: a write may have been applied. */
-  async persist<Value>(
-    timeoutMs: number,
-    attempt: (leftMs: number) => Promise<Value>,
-    isInDoubt = (): boolean => false,
-  ): Promise<Value> {
+  *#list(listing: Listing, leftMs: number): Task<Listed> {
+    const { calls } = this;
+    const layout = this.#layoutOf(this.#machine);
+    const pages = shardsUnder(listing.prefix, layout).map(function* (shard) {
+      const bytes = calls.local(shard) === undefined ? Math.min(listing.bytes, forwardedBytes) : listing.bytes;
+      return { shard, ...(yield* calls.attempt(shard, { kind: "list", ...listing, bytes, layout }, leftMs)) };
+    });
+    return mergedListing(yield* all(pages), listing);
+  }
+
+  /** Repeats an attempt while its errors may pass. */
+  *persist<Value>(timeoutMs: number, attempt: (leftMs: number) => Task<Value>, write?: Write): Task<Value> {
     const deadline = this.#clock() + timeoutMs;
     for (;;) {
       try {
-        return await attempt(deadline - this.#clock());
+        return yield* attempt(deadline - this.#clock());
       } catch (error) {
         // The requests of `meta` have done all that is possible.
         if (!mayPass(error) || (!this.isSharded && error.code !== "CHANGE_PENDING")) throw error;
-        if (deadline - this.#clock() <= retryMs) throw this.#failure(error, timeoutMs, isInDoubt());
-        await this.#meta.requests.nextChange(retryMs);
+        if (deadline - this.#clock() <= retryMs) throw this.#failure(error, timeoutMs, write?.isInDoubt === true);
+        yield* wait(this.#meta.requests.nextChange(retryMs));
       }
     }
   }

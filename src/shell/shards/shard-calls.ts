@@ -2,6 +2,7 @@
 
 import { UserError, type ErrorCode } from "../../base/errors.ts";
 import { regionOf } from "../../machine/decisions/region.ts";
+import type { Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { groupName, shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardRecord } from "../../machine/model/shard-record.ts";
@@ -9,10 +10,10 @@ import { getShard, holdersOf, shareOf } from "../../machine/state/shards.ts";
 import { isMember } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import type { Clock } from "../../shell/ports.ts";
-import type { Group, Groups } from "./groups.ts";
+import type { Clock, Pending } from "../ports.ts";
+import { tried, wait, type Task } from "../task.ts";
+import type { Group, Groups } from "./local-groups.ts";
 import { answerTree, type TreeAnswer, type TreeQuestion } from "./tree-questions.ts";
-import type { Reply } from "../../machine/model/commands.ts";
 
 export interface TreeCall {
   readonly question: TreeQuestion;
@@ -31,7 +32,7 @@ export interface ShardCallsParts {
   readonly groups: Groups;
   readonly clock: Clock;
   readonly isConnected: (member: NodeId) => boolean;
-  readonly call: (member: NodeId, group: GroupId, call: TreeCall, timeoutMs: number) => Promise<TreeResult>;
+  readonly call: (member: NodeId, group: GroupId, call: TreeCall, timeoutMs: number) => Pending<TreeResult>;
 }
 
 /** What this node has learned about a group from answers. */
@@ -112,32 +113,41 @@ export class ShardCalls {
   }
 
   /** Makes one attempt. Throws an error for which `mayPass` is true if another attempt is worth it. */
-  async attempt<Question extends TreeQuestion>(
+  *attempt<Question extends TreeQuestion>(
     shard: number,
     question: Question,
     timeoutMs: number,
-  ): Promise<TreeAnswer<Question>> {
-    if (shard === 0) return (await answerTree(this.#parts.groups.meta, question, 0, timeoutMs)) as TreeAnswer<Question>;
+  ): Task<TreeAnswer<Question>> {
+    if (shard === 0)
+      return (yield* answerTree(this.#parts.groups.meta, question, 0, timeoutMs)) as TreeAnswer<Question>;
     const record = this.#recordOf(shard);
     if (record?.founder !== null)
       throw new UserError("CHANGE_PENDING", `${shardName(shard)} is being founded`, { group: shardName(shard) });
     const known = this.#knownOf(record);
     const group = this.local(shard);
     const limitMs = limitOf(question, group, timeoutMs);
-    const answer = await (group === undefined
+    const answer = yield* group === undefined
       ? this.#askMember(record, known, question, limitMs)
-      : this.#askHere(group, record, known, question, limitMs));
+      : this.#askHere(group, record, known, question, limitMs);
     if (question.kind === "submit") this.noteWrite(known.group, (answer as Reply).index);
     return answer as TreeAnswer<Question>;
   }
 
-  #askHere(group: Group, record: ShardRecord, known: Known, question: TreeQuestion, ms: number): Promise<unknown> {
+  #askHere(group: Group, record: ShardRecord, known: Known, question: TreeQuestion, ms: number): Task<unknown> {
     const answer = answerTree(group, question, known.written, ms);
     if (question.kind !== "changes" && question.kind !== "requests") return answer;
-    return answer.catch((error: unknown) => this.#askOthers(error, record, question, ms, this.#parts.self));
+    return this.#orFromOthers(answer, record, question, ms);
   }
 
-  async #askMember(record: ShardRecord, known: Known, question: TreeQuestion, timeoutMs: number): Promise<unknown> {
+  *#orFromOthers(answer: Task<unknown>, record: ShardRecord, question: TreeQuestion, timeoutMs: number): Task<unknown> {
+    try {
+      return yield* answer;
+    } catch (error) {
+      return yield* this.#askOthers(error, record, question, timeoutMs, this.#parts.self);
+    }
+  }
+
+  *#askMember(record: ShardRecord, known: Known, question: TreeQuestion, timeoutMs: number): Task<unknown> {
     const { self, clock, call, isConnected } = this.#parts;
     const members = holdersOf(record).filter((member) => member !== self && isConnected(member));
     const near = this.#near(members, known, question);
@@ -145,16 +155,13 @@ export class ShardCalls {
     const group = groupName(known.group);
     if (member === undefined) throw new UserError("UNREACHABLE", "none of its members can be reached", { group });
     try {
-      const { answer, index, leader } = await call(
-        member,
-        known.group,
-        { question, atLeast: known.written },
-        timeoutMs,
+      const { answer, index, leader } = yield* wait(
+        call(member, known.group, { question, atLeast: known.written }, timeoutMs),
       );
       Object.assign(known, { index: Math.max(index, known.index), seenMs: clock(), target: leader ?? member });
       return answer;
     } catch (error) {
-      if (!mayPass(error)) return this.#askOthers(error, record, question, timeoutMs, member);
+      if (!mayPass(error)) return yield* this.#askOthers(error, record, question, timeoutMs, member);
       if (member === near) known.nearFailedMs = clock();
       else if (known.target === member || !members.includes(known.target ?? ""))
         known.target = members[(members.indexOf(member) + 1) % members.length] ?? null;
@@ -173,22 +180,28 @@ export class ShardCalls {
   }
 
   /** A member that has just got a snapshot lacks changes that others have. Throws `error` if nobody has them. */
-  async #askOthers(error: unknown, record: ShardRecord, question: TreeQuestion, timeoutMs: number, asked: NodeId) {
+  *#askOthers(
+    error: unknown,
+    record: ShardRecord,
+    question: TreeQuestion,
+    timeoutMs: number,
+    asked: NodeId,
+  ): Task<unknown> {
     const { self, call, isConnected } = this.#parts;
     if (!(error instanceof UserError) || error.code !== "COMPACTED") throw error;
     for (const member of holdersOf(record).filter((one) => one !== self && one !== asked && isConnected(one))) {
-      const result = await call(member, record.group ?? "", { question, atLeast: 0 }, timeoutMs).catch(() => null);
-      if (result !== null) return result.answer;
+      const result = yield* tried(wait(call(member, record.group ?? "", { question, atLeast: 0 }, timeoutMs)));
+      if (result !== undefined) return result.answer;
     }
     throw error;
   }
 
   /** Answers the call of another daemon. */
-  async answer(id: GroupId, { question, atLeast }: TreeCall, timeoutMs: number): Promise<TreeResult> {
+  *answer(id: GroupId, { question, atLeast }: TreeCall, timeoutMs: number): Task<TreeResult> {
     const group = this.#usable(id);
     if (group === undefined)
       throw new UserError("UNREACHABLE", `node ${this.#parts.self} does not have it`, { group: groupName(id) });
-    const answer = await answerTree(group, question, atLeast, Math.max(timeoutMs / 2, timeoutMs - wayBackMs));
+    const answer = yield* answerTree(group, question, atLeast, Math.max(timeoutMs / 2, timeoutMs - wayBackMs));
     return { answer, index: group.replica.appliedIndex, leader: group.replica.raft.leader };
   }
 
@@ -212,11 +225,11 @@ export class ShardCalls {
     return this.local(shard)?.replica.appliedIndex ?? (record === undefined ? 0 : this.#knownOf(record).index);
   }
 
-  /** Asks a member if `indexOf` would be old. Undefined: it is recent. */
-  refreshIndex(shard: number, timeoutMs: number): Promise<unknown> | undefined {
+  /** Returns the task that asks a member if `indexOf` would be old. Undefined: it is recent. */
+  refreshIndex(shard: number, timeoutMs: number): Task<unknown> | undefined {
     const record = this.#recordOf(shard);
     if (record === undefined || this.local(shard) !== undefined) return undefined;
     if (this.#parts.clock() - this.#knownOf(record).seenMs < indexLastsMs) return undefined;
-    return this.attempt(shard, { kind: "index" }, timeoutMs).catch(() => undefined);
+    return tried(this.attempt(shard, { kind: "index" }, timeoutMs));
   }
 }

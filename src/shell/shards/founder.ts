@@ -1,7 +1,5 @@
 /** Founds the shards that `meta` has given to this node: writes the first state to the disk, and leads at once. */
 
-import { randomUUID } from "node:crypto";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
@@ -13,13 +11,13 @@ import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import { foundGroup, recoveryGap, recoveryStateOf } from "../../replica/recovery-state.ts";
-import type { Loop } from "../../shell/loop.ts";
-import type { Storage } from "../../storage/storage.ts";
+import type { GroupWrite, Row } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
-import { loadGroup } from "../host/load-group.ts";
-import type { Log } from "../host/log.ts";
-import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import type { Groups } from "./groups.ts";
+import type { Loop } from "../loop.ts";
+import { OwnSession } from "../own-session.ts";
+import type { Pending, ShellLog } from "../ports.ts";
+import { spawn, tried, wait, type Task } from "../task.ts";
+import type { Groups } from "./local-groups.ts";
 import type { ShardCalls } from "./shard-calls.ts";
 
 export interface FounderParts {
@@ -27,10 +25,17 @@ export interface FounderParts {
   readonly groups: Groups;
   readonly calls: ShardCalls;
   readonly loop: Loop;
-  readonly storage: Storage;
-  readonly trace: TraceWriter;
-  readonly log: Log;
+  readonly storage: {
+    write(writes: readonly GroupWrite[]): Pending<void>;
+    stageSnapshot(group: GroupId, token: string, rows: readonly Row[], isFirst: boolean): Pending<void>;
+  };
+  readonly trace: Pick<TraceWriter, "append" | "flush">;
+  readonly log: ShellLog;
   readonly epoch: () => number;
+  /** Returns an id that no node has used before. */
+  readonly newId: () => string;
+  /** Lets the other work of this node run. */
+  readonly nextTurn: () => Pending<void>;
   /** Called when the new group runs. */
   readonly founded: () => void;
 }
@@ -69,21 +74,24 @@ export class Founder {
 
   /** Call it periodically, and when `meta` has changed. */
   maintain(): void {
-    const { self, groups, log } = this.#parts;
+    const { self, groups } = this.#parts;
     const record = listShards(groups.meta.replica.machine).find(
       ({ founder, voters, group }) =>
         founder === self && voters.length > 0 && (group === null || groups.isUnfounded(group)),
     );
-    if (this.#isBusy || this.#isStopped || record === undefined) return;
+    if (!this.#isBusy && !this.#isStopped && record !== undefined) spawn(this.#attempt(record));
+  }
+
+  *#attempt(record: ShardRecord): Task<void> {
+    const { groups, log } = this.#parts;
     this.#isBusy = true;
-    this.#found(record)
-      .catch(async (error: unknown) => {
-        log.warn("the shard is not founded yet", { group: shardName(record.shard), error: String(error) });
-        await groups.meta.requests.nextChange(1_000);
-      })
-      .finally(() => {
-        [this.#isBusy, this.#group] = [false, null];
-      });
+    try {
+      yield* this.#found(record);
+    } catch (error) {
+      log.warn("the shard is not founded yet", { group: shardName(record.shard), error: String(error) });
+      yield* wait(groups.meta.requests.nextChange(1_000));
+    }
+    [this.#isBusy, this.#group] = [false, null];
   }
 
   stop(): void {
@@ -91,29 +99,28 @@ export class Founder {
   }
 
   /** A group is founded once. After a failure or a restart, the founder asks for another id. */
-  async #found({ shard, source }: ShardRecord): Promise<void> {
-    const { self, groups } = this.#parts;
+  *#found({ shard, source }: ShardRecord): Task<void> {
+    const { self, groups, newId } = this.#parts;
     const { requests, replica } = groups.meta;
-    const claim = oneTimeEnvelope({ kind: "shard-found", shard, node: self });
-    const { index, value } = await requests.execute<ShardFound>(claim, stepWithinMs);
-    this.#group = value.group;
-    if (replica.appliedIndex < index) await requests.linearize(stepWithinMs);
-    const isWanted = (): boolean => !this.#isStopped && getShard(replica.machine, shard)?.group === value.group;
-    for (; isWanted(); await requests.nextChange(retryMs)) {
-      const origin = await (source === undefined ? this.#fromParent(shard) : this.#fromRemains(shard, source));
-      if (origin !== null) return this.#write(value.group, origin, isWanted);
+    const claim = { kind: "shard-found", shard, node: self } as const;
+    const { index, value } = yield* new OwnSession(requests, newId()).execute(claim, stepWithinMs);
+    const { group } = value as ShardFound;
+    this.#group = group;
+    if (replica.appliedIndex < index) yield* wait(requests.linearize(stepWithinMs));
+    const isWanted = (): boolean => !this.#isStopped && getShard(replica.machine, shard)?.group === group;
+    for (; isWanted(); yield* wait(requests.nextChange(retryMs))) {
+      const origin = yield* source === undefined ? this.#fromParent(shard) : this.#fromRemains(shard, source);
+      if (origin !== null) return yield* this.#write(group, origin, isWanted);
     }
   }
 
   /** Returns null if the parent has not given the keys away yet. */
-  async #fromParent(shard: number): Promise<Origin | null> {
-    const { groups, calls } = this.#parts;
+  *#fromParent(shard: number): Task<Origin | null> {
+    const { groups, calls, newId } = this.#parts;
     const layout = { count: shard, depth: wantedLayout(groups.meta.replica.machine).depth };
     const parent = calls.local(parentOf(shard));
     if (parent === undefined) return null;
-    await parent.requests
-      .submit(oneTimeEnvelope({ kind: "shard-part", ...layout }), stepWithinMs)
-      .catch(() => undefined);
+    yield* tried(new OwnSession(parent.requests, newId()).submit({ kind: "shard-part", ...layout }, stepWithinMs));
     const { machine } = parent.replica;
     if (!hasGiven(machine, shard)) return null;
     const { index: lastIndex, term: lastTerm } = parent.replica.appliedState();
@@ -121,8 +128,8 @@ export class Founder {
   }
 
   /** Returns null while the lost group still runs here. Without a source, only the settings of `meta` are taken. */
-  async #fromRemains(shard: number, source: GroupId): Promise<Origin | null> {
-    const { groups, storage } = this.#parts;
+  *#fromRemains(shard: number, source: GroupId): Task<Origin | null> {
+    const { groups } = this.#parts;
     if (groups.get(source) !== undefined) return null;
     const { machine: meta } = groups.meta.replica;
     const opened = getShard(meta, shard)?.indexes?.opened ?? 0;
@@ -133,7 +140,7 @@ export class Founder {
         lastIndex: opened + recoveryGap,
         lastTerm: 1,
       };
-    const { stored, machine: rows } = await loadGroup(storage, source);
+    const { stored, machine: rows } = yield* groups.load(source);
     if (stored === undefined || shareOf(rows) === undefined)
       throw new UserError(
         "NOT_FOUND",
@@ -144,10 +151,10 @@ export class Founder {
   }
 
   /** The trace line is written before the state that it describes. */
-  async #write(group: GroupId, origin: Origin, isWanted: () => boolean): Promise<void> {
-    const { self, groups, storage, trace, loop, epoch, founded } = this.#parts;
-    const token = randomUUID();
-    const machine = await this.#stage(group, token, origin);
+  *#write(group: GroupId, origin: Origin, isWanted: () => boolean): Task<void> {
+    const { self, groups, storage, trace, loop, epoch, newId, founded } = this.#parts;
+    const token = newId();
+    const machine = yield* this.#stage(group, token, origin);
     if (!isWanted()) return;
     const all = members(committedConfiguration(groups.meta.replica.raft).configuration);
     const member = present(
@@ -157,7 +164,7 @@ export class Founder {
     const { event, hardState, applied } = foundGroup({ ...origin, machine, currentTerm: 0 }, member, epoch());
     trace.append(group, event);
     trace.flush();
-    await storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]);
+    yield* wait(storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]));
     const logStart = { index: applied.index, term: applied.term };
     const opened = groups.open(group, {
       stored: { group, hardState, applied, logStart, entries: [], rows: [] },
@@ -168,25 +175,26 @@ export class Founder {
     opened.replica.raft.electionDeadlineMs = 0;
     loop.handle(group, { kind: "tick" });
     for (let waits = 0; opened.replica.raft.role !== "Leader" && waits < 20; waits += 1)
-      await opened.requests.nextChange(retryMs);
+      yield* wait(opened.requests.nextChange(retryMs));
     founded();
   }
 
   /** Copies the rows in portions, so that the other groups of this node go on. Returns the state of these rows. */
-  async #stage(group: GroupId, token: string, { machine, share }: Origin): Promise<MachineState> {
+  *#stage(group: GroupId, token: string, { machine, share }: Origin): Task<MachineState> {
+    const { storage, nextTurn } = this.#parts;
     const loader = new StateLoader();
-    let page: { table: string; key: string; value: string }[] = [];
+    let page: Row[] = [];
     let isFirst = true;
-    const flush = async (): Promise<void> => {
+    function* flush(): Task<void> {
       loader.add(page);
-      await this.#parts.storage.stageSnapshot(group, token, page, isFirst);
+      yield* wait(storage.stageSnapshot(group, token, page, isFirst));
       [page, isFirst] = [[], false];
-    };
+    }
     for (const rows of foundingRows(machine, share)) {
       for (const { table, key, value } of rows) if (value !== null) page.push({ table, key, value });
-      await (page.length >= pageRows ? flush() : nextTurn());
+      yield* page.length >= pageRows ? flush() : wait(nextTurn());
     }
-    await flush();
+    yield* flush();
     return loader.finish();
   }
 }

@@ -14,12 +14,12 @@ import { ownsKey, shareOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import type { Replica } from "../../replica/replica.ts";
+import { requestPage, type RequestPage } from "../../replica/request-page.ts";
 import type { Freshness, Read } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { monotonicClock } from "../host/concrete.ts";
-import { freshness, needsLeader } from "../requests/freshness.ts";
-import type { Group } from "./groups.ts";
-import { requestPage, type RequestPage } from "./request-page.ts";
+import { freshnessOf, mustAskLeader } from "../freshness.ts";
+import { wait, type Task } from "../task.ts";
+import type { Group } from "./local-groups.ts";
 
 type Reading = { readonly read: Partial<Read> | null };
 
@@ -63,15 +63,13 @@ export const pageBytes = 256 * 1024;
  * Answers when the group has applied `atLeast`. Throws `CHANGE_PENDING` if the keys have left the group or stay
  * locked: then the question must be asked again.
  */
-export function answerTree(group: Group, question: TreeQuestion, atLeast: number, timeoutMs: number): Promise<unknown> {
-  const deadline = monotonicClock() + timeoutMs;
+export function answerTree(group: Group, question: TreeQuestion, atLeast: number, timeoutMs: number): Task<unknown> {
+  const deadline = group.clock() + timeoutMs;
   switch (question.kind) {
     case "submit":
       return submit(group, question.envelope, deadline);
     case "reply":
-      return group.requests.linearize(timeoutMs).then(() => {
-        return findReply(group.replica.machine, question.envelope, group.replica.appliedIndex) ?? null;
-      });
+      return replyTo(group, question.envelope, timeoutMs);
     case "get":
       return get(group, question, atLeast, deadline);
     case "list":
@@ -83,22 +81,27 @@ export function answerTree(group: Group, question: TreeQuestion, atLeast: number
     case "transfer":
       return transfer(group, question.to, deadline);
     case "index":
-      return Promise.resolve(null);
+      return nothing();
   }
+}
+
+// oxlint-disable-next-line require-yield -- a task that does not wait
+function* nothing(): Task<null> {
+  return null;
 }
 
 const again = ({ id }: Group, why: string): UserError => new UserError("CHANGE_PENDING", why, { group: groupName(id) });
 
 /** Waits until `obstacle` returns null. */
-async function until(group: Group, deadline: number, obstacle: () => string | null): Promise<void> {
+function* until(group: Group, deadline: number, obstacle: () => string | null): Task<void> {
   for (let why = obstacle(); why !== null; why = obstacle()) {
-    if (monotonicClock() >= deadline) throw again(group, why);
-    await group.requests.nextChange(deadline - monotonicClock());
+    if (group.clock() >= deadline) throw again(group, why);
+    yield* wait(group.requests.nextChange(deadline - group.clock()));
   }
 }
 
 /** A request that would be held back does not go to the log. */
-async function submit(group: Group, envelope: Envelope, deadline: number): Promise<Reply> {
+function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply> {
   const { replica, requests } = group;
   const obstacle = (): string | null => {
     const { machine } = replica;
@@ -108,10 +111,15 @@ async function submit(group: Group, envelope: Envelope, deadline: number): Promi
     if (held.message[0] === "key-moved") throw again(group, why);
     return why;
   };
-  if (obstacle() !== null) await until(group, deadline, obstacle);
-  const reply = await requests.submit(envelope, deadline - monotonicClock());
+  if (obstacle() !== null) yield* until(group, deadline, obstacle);
+  const reply = yield* wait(requests.submit(envelope, deadline - group.clock()));
   if (!reply.ok && reply.code === "CHANGE_PENDING") throw again(group, reply.message);
   return reply;
+}
+
+function* replyTo({ replica, requests }: Group, envelope: Envelope, timeoutMs: number): Task<Reply | null> {
+  yield* wait(requests.linearize(timeoutMs));
+  return findReply(replica.machine, envelope, replica.appliedIndex) ?? null;
 }
 
 const lacks =
@@ -120,50 +128,52 @@ const lacks =
     replica.appliedIndex < index ? `node ${replica.raft.self} has not applied index ${index} yet` : null;
 
 /**
- * Waits until the state may be read. A locked key may be written already in the eyes of a reader of another shard.
- * Only the locks that exist now matter: later ones are of batches that are decided after this read began.
+ * Waits until the state may be read, and returns whether the read is consistent. A locked key may be written already in
+ * the eyes of a reader of another shard. Only the locks that exist now matter: later ones are of batches that are
+ * decided after this read began.
  */
-async function ready(
+function* ready(
   group: Group,
   { read }: Reading,
   atLeast: number,
   deadline: number,
   keysIn: (state: MachineState) => readonly string[],
-): Promise<Init<Freshness>> {
+): Task<boolean> {
   const { replica, requests } = group;
-  const consistent = needsLeader(replica, read);
-  if (consistent) await requests.linearize(deadline - monotonicClock());
-  if (replica.appliedIndex < atLeast) await until(group, deadline, lacks(group, atLeast));
+  const consistent = mustAskLeader(replica, read, group.clock);
+  if (consistent) yield* wait(requests.linearize(deadline - group.clock()));
+  if (replica.appliedIndex < atLeast) yield* until(group, deadline, lacks(group, atLeast));
   for (const [key, batch] of keysIn(replica.machine).map((key) => [key, replica.machine.locks.get(key)] as const)) {
     if (batch === undefined) continue;
     const why = textOf(["key-locked", key, batch], Infinity);
     const isLocked = (): boolean => readHeldBack(replica.machine, key, batch)?.message[0] === "key-locked";
-    await until(group, deadline, () => (isLocked() ? why : null));
+    yield* until(group, deadline, () => (isLocked() ? why : null));
   }
-  return { stale: !consistent };
+  return consistent;
 }
-
-const freshnessOf = (replica: Replica, { stale }: Init<Freshness>): Init<Freshness> => freshness(replica, !stale);
 
 /** Records may decode their fields on demand, which JSON does not do. */
 function plain({ key, value, version, createdIndex, changedIndex }: KvRecord): KvRecord {
   return { key, value, version, createdIndex, changedIndex };
 }
 
-async function get(group: Group, asked: Asked<"get">, atLeast: number, deadline: number) {
+function* get(group: Group, asked: Asked<"get">, atLeast: number, deadline: number) {
   const { key } = asked;
-  const read = await ready(group, asked, atLeast, deadline, () => [key]);
+  const consistent = yield* ready(group, asked, atLeast, deadline, () => [key]);
   const { machine } = group.replica;
   const moved = readHeldBack(machine, key);
   if (moved !== null) throw again(group, textOf(moved.message, Infinity));
   const item = kvGet(machine, key);
-  return { freshness: freshnessOf(group.replica, read), item: item === undefined ? null : plain(item) };
+  return {
+    freshness: freshnessOf(group.replica, consistent, group.clock),
+    item: item === undefined ? null : plain(item),
+  };
 }
 
-async function list(group: Group, asked: Asked<"list">, atLeast: number, deadline: number) {
+function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: number) {
   const { prefix, limit, after, bytes, layout } = asked;
   const lockedIn = ({ locks }: MachineState): readonly string[] => locks.keys().filter((key) => key.startsWith(prefix));
-  const read = await ready(group, asked, atLeast, deadline, lockedIn);
+  const consistent = yield* ready(group, asked, atLeast, deadline, lockedIn);
   const { machine } = group.replica;
   const share = shareOf(machine);
   const isNarrow = isInOneDirectory(prefix, share?.depth ?? 1);
@@ -172,27 +182,27 @@ async function list(group: Group, asked: Asked<"list">, atLeast: number, deadlin
   // The group may still have keys that it has given away.
   const isOwn = share === undefined || isNarrow ? undefined : (key: string) => shardOf(key, layout) === share.shard;
   const { records, more } = kvList(machine, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
-  return { freshness: freshnessOf(group.replica, read), records: records.map(plain), more };
+  return { freshness: freshnessOf(group.replica, consistent, group.clock), records: records.map(plain), more };
 }
 
-async function changes(group: Group, asked: Asked<"changes">, atLeast: number, deadline: number) {
+function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadline: number) {
   const { replica, requests } = group;
   const { prefix, waitMs, isFirst } = asked;
-  if (asked.after === null) await until(group, deadline, lacks(group, atLeast));
+  if (asked.after === null) yield* until(group, deadline, lacks(group, atLeast));
   let after = asked.after ?? replica.appliedIndex;
   const hasLeft = (): boolean => leftAt(replica.machine, prefix) <= after;
   if (isFirst && after > replica.appliedIndex && !hasLeft()) {
-    await requests.linearize(deadline - monotonicClock());
+    yield* wait(requests.linearize(deadline - group.clock()));
     if (after > replica.appliedIndex && !hasLeft()) throw notYet(replica, after);
   }
-  const untilMs = monotonicClock() + waitMs;
-  for (const began = after; ; await requests.nextChange(untilMs - monotonicClock())) {
+  const untilMs = group.clock() + waitMs;
+  for (const began = after; ; yield* wait(requests.nextChange(untilMs - group.clock()))) {
     const gave = shareOf(replica.machine)?.gave ?? [];
     if (hasLeft()) return { entries: [], reached: after, more: false, gave };
     if (after < replica.history.floor) throw compactedChanges(replica, after);
     const { entries, reached, more } = replica.history.after(after, prefix, pageEntries, pageBytes);
     const hasNews = entries.length > 0 || more || gave.some(({ index }) => began < index && index <= reached);
-    if (hasNews || reached - began >= pageEntries || monotonicClock() >= untilMs) {
+    if (hasNews || reached - began >= pageEntries || group.clock() >= untilMs) {
       const shown = entries.map(({ index, changes: all }) => ({
         index,
         changes: all.map((change) => ({ ...change, record: change.record && plain(change.record) })),
@@ -203,10 +213,10 @@ async function changes(group: Group, asked: Asked<"changes">, atLeast: number, d
   }
 }
 
-async function requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">, atLeast: number, deadline: number) {
+function* requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">, atLeast: number, deadline: number) {
   const { replica, requests } = group;
-  await until(group, deadline, lacks(group, atLeast));
-  if (after > replica.appliedIndex) await requests.linearize(deadline - monotonicClock());
+  yield* until(group, deadline, lacks(group, atLeast));
+  if (after > replica.appliedIndex) yield* wait(requests.linearize(deadline - group.clock()));
   if (after > replica.appliedIndex) throw notYet(replica, after);
   const page = requestPage(replica, after, replica.appliedIndex);
   if (page.missingUpTo > 0 && !mayOmit) throw compacted(replica, "requests", after, page.missingUpTo, "");
@@ -214,10 +224,11 @@ async function requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">
 }
 
 /** The former leader reports only that it has stepped down. */
-async function transfer({ replica, requests }: Group, to: NodeId | null, deadline: number): Promise<NodeId | null> {
-  await requests.transfer(to, deadline - monotonicClock());
+function* transfer(group: Group, to: NodeId | null, deadline: number): Task<NodeId | null> {
+  const { replica, requests } = group;
+  yield* wait(requests.transfer(to, deadline - group.clock()));
   const isKnown = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
-  while (!isKnown() && monotonicClock() < deadline) await requests.nextChange(deadline - monotonicClock());
+  while (!isKnown() && group.clock() < deadline) yield* wait(requests.nextChange(deadline - group.clock()));
   return isKnown() ? replica.raft.leader : null;
 }
 

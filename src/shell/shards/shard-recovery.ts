@@ -8,8 +8,10 @@ import { shareOf } from "../../machine/state/shards.ts";
 import { hasQuorum, type Configuration, type Member } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import type { Storage } from "../../storage/storage.ts";
-import type { Groups } from "./groups.ts";
+import type { StoredGroup } from "../../storage/storage.ts";
+import type { Pending } from "../ports.ts";
+import { all, wait, type Task } from "../task.ts";
+import type { Groups } from "./local-groups.ts";
 
 /** What one node has of a group. */
 export interface Remains {
@@ -21,33 +23,40 @@ export interface Remains {
 
 export type Survivor = Remains & { readonly node: NodeId; readonly name: string };
 
+/** Reads the log of a group from the disk, without its rows. */
+export type ReadLog = (id: GroupId) => Pending<StoredGroup | undefined>;
+
 /** Returns null if this node has no keys of the group. */
-export async function remainsOf(groups: Groups, storage: Storage, id: GroupId): Promise<Remains | null> {
+export function* remainsOf(groups: Groups, readLog: ReadLog, id: GroupId): Task<Remains | null> {
   const replica = groups.get(id)?.replica;
   if (replica !== undefined) {
     const { lastTerm, lastIndex } = replica.raft.log;
     const { configuration } = configurationInForce(replica.raft);
     return shareOf(replica.machine) === undefined ? null : { lastTerm, lastIndex, configuration };
   }
-  const [stored] = await storage.load(() => {}, id);
+  const stored = yield* wait(readLog(id));
   if (stored === undefined || stored.applied.index === 0) return null;
   const { term: lastTerm, index: lastIndex } = stored.entries.at(-1) ?? stored.applied;
   return { lastTerm, lastIndex };
 }
 
 /** Asks all members. Returns those that have something of the shard, the one with the latest log first. */
-export async function survivorsOf(
+export function* survivorsOf(
   { group, source }: ShardRecord,
-  all: readonly Member[],
-  ask: (member: NodeId, group: GroupId) => Promise<Remains | null>,
-): Promise<readonly Survivor[]> {
+  members: readonly Member[],
+  ask: (member: NodeId, group: GroupId) => Task<Remains | null>,
+): Task<readonly Survivor[]> {
   const id = source || group;
   if (id === null) return [];
-  const answers = all.map(async ({ id: node, name }) => {
-    const remains = await ask(node, id).catch(() => null);
-    return remains === null ? [] : [{ ...remains, node, name }];
+  const answers = members.map(function* ({ id: node, name }): Task<readonly Survivor[]> {
+    try {
+      const remains = yield* ask(node, id);
+      return remains === null ? [] : [{ ...remains, node, name }];
+    } catch {
+      return [];
+    }
   });
-  const survivors = (await Promise.all(answers)).flat();
+  const survivors = (yield* all(answers)).flat();
   return survivors.sort((one, other) => other.lastTerm - one.lastTerm || other.lastIndex - one.lastIndex);
 }
 

@@ -2,8 +2,9 @@
 
 import { expect, test } from "vitest";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
-import type { Group } from "../../../../src/node/shards/groups.ts";
-import { answerTree } from "../../../../src/node/shards/tree-questions.ts";
+import { promiseOf } from "../../../../src/node/host/task-promise.ts";
+import type { Group } from "../../../../src/shell/shards/local-groups.ts";
+import { answerTree } from "../../../../src/shell/shards/tree-questions.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 
 /** Returns the answer of a member that has the entries 71 and 72. */
@@ -19,7 +20,8 @@ function ask(after: number, mayOmit: boolean): Promise<unknown> {
     machine: MachineLog.started().state,
     raft: { log, self: "n1", group: "shard-1-9" },
   };
-  return answerTree({ replica } as unknown as Group, { kind: "requests", after, mayOmit }, 0, 60_000);
+  const group = { replica, clock: () => 0 } as unknown as Group;
+  return promiseOf(answerTree(group, { kind: "requests", after, mayOmit }, 0, 60_000));
 }
 
 const requests = [{ operations: [{ key: "/71" }] }, { operations: [{ key: "/72" }] }];

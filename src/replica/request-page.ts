@@ -1,7 +1,7 @@
 /** Reads requests about keys from the entries that the log of a group still has in memory. */
 
-import { keyRequestOf, type KeyRequest } from "../../machine/key-requests.ts";
-import type { Replica } from "../../replica/replica.ts";
+import { keyRequestOf, type KeyRequest } from "../machine/key-requests.ts";
+import type { Replica } from "./replica.ts";
 
 export interface RequestPage {
   readonly requests: readonly KeyRequest[];

@@ -3,8 +3,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
-import { mergedListing } from "../../../../src/node/shards/merged-listing.ts";
-import { parsePosition, positionText } from "../../../../src/node/shards/position.ts";
+import { mergedListing } from "../../../../src/shell/shards/merged-listing.ts";
+import { parsePosition, positionText } from "../../../../src/shell/shards/position.ts";
 
 test("a position is read as it was written", () => {
   const pairs = fc.array(fc.tuple(fc.nat(16), fc.integer({ min: 0, max: 10 ** 14 })), { minLength: 1 });

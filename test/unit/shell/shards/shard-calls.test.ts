@@ -1,7 +1,7 @@
 /** How a request reaches a shard. */
 
 import { expect, test } from "vitest";
-import { limitOf } from "../../../../src/node/shards/shard-calls.ts";
+import { limitOf } from "../../../../src/shell/shards/shard-calls.ts";
 
 test("a write is not repeated while its leader only takes long; a read, or a write without a leader, is", () => {
   const withLeader = (leader: string | null) => ({ replica: { raft: { leader } } }) as never;
