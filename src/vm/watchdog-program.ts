@@ -156,8 +156,13 @@ for (;;) {
     }
     if (pid === 0) process.exit(0);
   }
-  if (pid !== 0 && sinceBootMs() >= untilMs) {
+  // The VM has ended and was deleted before this process had read its identity.
+  if (pid === 0 && readlinkSync("/proc/self/cwd").endsWith(" (deleted)")) process.exit(0);
+  const leftMs = untilMs - sinceBootMs();
+  if (leftMs > 0) await delay(Math.min(lookMs, leftMs));
+  else if (pid === 0) await delay(lookMs);
+  else {
     await within(lookMs, readLease); // the lease may have been renewed
     if (sinceBootMs() >= untilMs) await fence();
-  } else await delay(Math.max(1, Math.min(lookMs, untilMs - sinceBootMs())));
+  }
 }
