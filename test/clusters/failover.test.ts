@@ -118,7 +118,7 @@ test("after a worker is paused with SIGSTOP, its VM ends and then runs on anothe
   report("stopped", await waitForFailover(owner, "paused"));
   owner.resume();
   await eventually(() => held(owner) > before, 90_000, `${owner.name} holds another lease`);
-  const vm = await cluster.vm("paused", owner);
+  const vm = await cluster.vmWithPid("paused", owner);
   expect(vm.ownerId).not.toBe(owner.id);
   expect(guestsIn(run.directory, uuid).map(({ pid }) => pid)).toEqual([vm.pid]);
   expect(two()).toEqual([]);
@@ -149,7 +149,7 @@ test("a VM that ends while its only daemon stands still starts again by an entry
   await alone.work("--cpus", "2", "--memory", "512", "--disk", "64");
   const node = alone.any;
   const { vm } = await node.json(["vm", "create", "lone", "--driver", "process", "--restart", "never", "--wait"]);
-  const { pid, generation } = await alone.vm("lone");
+  const { pid, generation } = await alone.vmWithPid("lone");
   node.pause();
   await eventually(() => !isAlive(pid), 90_000, "the watchdog has ended the VM");
   node.resume();

@@ -31,7 +31,7 @@ async function nextLeader(): Promise<TestNode> {
 test("after the leader is killed, writes continue within 5 s, none is lost or repeated, and its VM continues to run", async () => {
   const leader = await cluster.leader();
   const { vm } = await leader.json(["vm", "create", "web", "--driver", "process", "--node", leader.name, "--wait"]);
-  const { pid } = await cluster.vm("web", leader);
+  const { pid } = await cluster.vmWithPid("web", leader);
   expect(vm).toMatchObject({ observed: "running", ownerId: leader.id });
   expect(isAlive(pid)).toBe(true);
 
@@ -51,7 +51,7 @@ test("after the leader is killed, writes continue within 5 s, none is lost or re
   await stream.stop();
   await cluster.converged();
   for (const node of cluster.nodes) await stream.check(node);
-  expect(await cluster.vm("web", leader)).toMatchObject({ observed: "running", pid });
+  expect(await cluster.vmWithPid("web", leader)).toMatchObject({ observed: "running", pid });
   expect(isAlive(pid)).toBe(true);
 });
 

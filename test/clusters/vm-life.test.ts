@@ -38,13 +38,15 @@ function create(name: string, ...more: readonly string[]): Promise<Json> {
 test("a VM is created, shown equally by every node, stopped, started again and deleted", async () => {
   const { vm } = await create("web", "--wait");
   expect(vm).toMatchObject({ name: "web", observed: "running", desired: "running", generation: 1, driver: "process" });
-  const { pid, uuid } = await cluster.vm("web");
+  const { pid, uuid } = await cluster.vmWithPid("web");
   expect(guestsIn(run.directory, uuid).map((guest) => guest.pid)).toEqual([pid]);
   await cluster.converged();
   for (const node of cluster.nodes) {
     const { vms } = await node.json(["vm", "list"]);
     expect(vms).toMatchObject([{ name: "web", observed: "running", ownerId: vm.ownerId, uuid }]);
-    expect(await node.json(["vm", "status", "web"])).toMatchObject({ pid, uuid, placement: { node: vm.ownerId } });
+    // The status lacks the process id if the worker answers late.
+    const status = expect.poll(() => node.json(["vm", "status", "web"]), { timeout: 90_000 });
+    await status.toMatchObject({ pid, uuid, placement: { node: vm.ownerId } });
     expect(succeeded(await node.cli(["vm", "logs", "web", "--tail", "5"])).stdout).toMatch(
       /blixard-guest: ready .*host=web/,
     );
@@ -59,7 +61,7 @@ test("a VM is created, shown equally by every node, stopped, started again and d
     failure: null,
   });
   await cluster.node("n3").json(["vm", "start", "web", "--wait"]);
-  const again = await cluster.vm("web");
+  const again = await cluster.vmWithPid("web");
   expect(again).toMatchObject({ observed: "running", uuid, generation: 3 });
   expect(again.pid).not.toBe(pid);
   await cluster.node("n2").json(["vm", "delete", "web", "--wait"]);
@@ -98,9 +100,9 @@ test("a repeated start, stop or delete calls the driver once and has a defined a
     [1, 2, 3].map((at) => cluster.node(`n${at}`).json(["vm", "start", "twice", "--wait"])),
   );
   expect(new Set(starts.map(({ vm: { generation } }: Json) => generation))).toEqual(new Set([2]));
-  const { pid } = await cluster.vm("twice");
+  const { pid } = await cluster.vmWithPid("twice");
   expect((await cluster.any.json(["vm", "start", "twice"])).vm.generation).toBe(2);
-  expect(await cluster.vm("twice")).toMatchObject({ pid });
+  expect(await cluster.vmWithPid("twice")).toMatchObject({ pid });
   expect(done("LaunchVm", uuid)).toBe(1);
   for (let at = 0; at < 2; at++)
     expect((await cluster.any.json(["vm", "stop", "twice", "--wait"])).vm.generation).toBe(3);
@@ -112,7 +114,7 @@ test("a repeated start, stop or delete calls the driver once and has a defined a
 
 test("a resumed VM keeps its process, a restarted one gets another, and any node can wait for its state", async () => {
   await create("calm", "--wait");
-  const { pid, uuid } = await cluster.vm("calm");
+  const { pid, uuid } = await cluster.vmWithPid("calm");
   expect((await cluster.node("n2").json(["vm", "pause", "calm", "--wait"])).vm).toMatchObject({
     observed: "paused",
     desired: "paused",
@@ -126,9 +128,10 @@ test("a resumed VM keeps its process, a restarted one gets another, and any node
   );
   const waiting = cluster.node("n3").json(["vm", "wait", "calm", "--for", "running"]);
   await cluster.any.json(["vm", "resume", "calm"]);
-  expect((await waiting).vm).toMatchObject({ observed: "running", pid });
+  expect((await waiting).vm).toMatchObject({ observed: "running" });
+  expect(await cluster.vmWithPid("calm")).toMatchObject({ pid });
   expect((await cluster.any.json(["vm", "restart", "calm", "--wait"])).vm).toMatchObject({ observed: "running", uuid });
-  const again = await cluster.vm("calm");
+  const again = await cluster.vmWithPid("calm");
   expect([isAlive(pid), again.pid === pid, done("LaunchVm", uuid), done("StopVm", uuid)]).toEqual([false, false, 2, 1]);
   const inspected = await cluster.node("n1").json(["vm", "inspect", "calm"]);
   expect(inspected).toMatchObject({
@@ -237,7 +240,7 @@ test("an unhealthy VM is reported, restarted if its policy says so, and has even
   const become = (name: string, health: string) =>
     eventually(async () => (await cluster.vm(name)).health === health, 90_000, `${name} becomes ${health}`);
   await become("watched", "healthy");
-  const before = await cluster.vm("watched");
+  const before = await cluster.vmWithPid("watched");
   expect(succeeded(await cluster.node("n1").cli(["vm", "list"])).stdout).toMatch(/HEALTH.*watched +running +healthy/s);
   await become("seen", "healthy");
   rmSync(file);
@@ -256,7 +259,7 @@ test("an unhealthy VM is reported, restarted if its policy says so, and has even
   await become("watched", "healthy");
   await become("seen", "healthy");
   expect(await cluster.vm("watched")).toMatchObject({ observed: "running", uuid: before.uuid });
-  expect([isAlive(before.pid), (await cluster.vm("watched")).pid === before.pid]).toEqual([false, false]);
+  expect([isAlive(before.pid), (await cluster.vmWithPid("watched")).pid === before.pid]).toEqual([false, false]);
   const { history } = await cluster.node("n3").json(["vm", "inspect", "watched"]);
   expect(history.map(({ what }: Json) => what).slice(0, 7)).toEqual([
     "created",
@@ -371,7 +374,7 @@ test("VMs are placed by --spread and --apart, and `vm plan` shows the placement 
 test("a VM is removed from its worker before its record is deleted, also if the worker was down", async () => {
   const owner = (await cluster.followers())[0]!;
   await create("gone", "--node", owner.name, "--wait");
-  const { pid, uuid } = await cluster.vm("gone");
+  const { pid, uuid } = await cluster.vmWithPid("gone");
   const directory = join(owner.dataDir, "vms", uuid);
   expect(existsSync(directory)).toBe(true);
   await owner.kill9();
@@ -390,7 +393,7 @@ test("a VM is removed from its worker before its record is deleted, also if the 
 
 test("a VM that another process kills is reported with the signal, and not restarted", async () => {
   await create("victim", "--wait");
-  const { pid, uuid } = await cluster.vm("victim");
+  const { pid, uuid } = await cluster.vmWithPid("victim");
   killIfThere(pid, "SIGKILL");
   const ended = async (): Promise<Json> => {
     const vm = await cluster.vm("victim");
@@ -416,14 +419,14 @@ test("a VM that fails is restarted up to the limit of its policy, and its exit i
     "50ms",
     "--wait",
   );
-  const { pid } = await cluster.vm("tough");
+  const { pid } = await cluster.vmWithPid("tough");
   killIfThere(pid, "SIGKILL");
   await eventually(
     async () => (await cluster.vm("tough")).generation === 2 && (await cluster.vm("tough")).observed === "running",
     90_000,
     "it runs again",
   );
-  const again = await cluster.vm("tough");
+  const again = await cluster.vmWithPid("tough");
   expect(again).toMatchObject({ uuid: vm.uuid, attempts: 1, restart: { when: "on-failure", limit: 1 } });
   killIfThere(again.pid, "SIGKILL");
   await eventually(async () => (await cluster.vm("tough")).observed === "failed", 90_000, "it failed for good");

@@ -43,6 +43,8 @@ async function run(...argv: readonly string[]): Promise<string> {
 
 const admin = (...argv: readonly string[]): Promise<string> => run(...argv, "--addr", daemon.address);
 
+const deleteVm = async (name: string): Promise<void> => void (await admin("vm", "delete", name, "--wait"));
+
 /** Runs a command that must fail, and returns what it prints. */
 async function refusal(...argv: readonly string[]): Promise<string> {
   const { exit, stderr } = await blixard(...argv);
@@ -130,6 +132,7 @@ test("events show what a user has done, also calls that change nothing, and keys
   const asLena = (topic: string, ...argv: readonly string[]): Promise<string> =>
     run(topic, argv[0]!, "--context", "lena", ...argv.slice(1));
   await asLena("vm", "create", "seen", "--driver", "process", "--wait");
+  onTestFinished(() => deleteVm("seen"));
   await asLena("vm", "exec", "seen", "--", "true");
   await asLena("cluster", "backup", join(root, "backup"));
   await asLena("kv", "put", "/colour", "blue");
@@ -155,6 +158,7 @@ test("an operator runs no commands on the machines of the cluster", async () => 
   await login("gina", "operator");
   await admin("worker", "register");
   await admin("vm", "create", "host", "--driver", "process");
+  onTestFinished(() => deleteVm("host"));
   for (const command of [
     ["vm", "create", "mine", "--driver", "process"],
     ["vm", "exec", "host", "--", "id"],
