@@ -1,6 +1,7 @@
 /** A watchdog may start late on a busy machine, when its VM has ended already. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -9,7 +10,8 @@ import { eventually } from "../../system/eventually.ts";
 import { isAlive } from "../../system/own-processes.ts";
 
 test("a watchdog that never finds its VM ends when the run directory is deleted", async () => {
-  const dir = { path: mkdtempSync(join(tmpdir(), "blixard-watchdog-")) };
+  const dir = { path: join(tmpdir(), randomUUID()) };
+  mkdirSync(dir.path);
   const watchdog = new Watchdog(dir);
   onTestFinished(() => watchdog.end());
   await watchdog.renew(1);
