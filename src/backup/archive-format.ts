@@ -36,8 +36,8 @@ export interface ArchiveHead {
   /** The image of the VM, if the archive contains it. */
   readonly image?: { readonly name: string; readonly digest: string; readonly manifest: ImageManifest };
   readonly base?: { readonly file: string; readonly id: string };
-  /** The schedule that has written it, and the time of its run. */
-  readonly schedule?: { readonly id: string; readonly runMs: number };
+  /** The schedule that has written it, as `ID/EPOCH`, the time of its run, and its cluster. */
+  readonly schedule?: { readonly id: string; readonly runMs: number; readonly clusterId?: string };
 }
 
 /** `disk` is that of the VM; the other files are those of its image. */

@@ -1,8 +1,7 @@
 /** Finds the files of schedules: through the cluster, or in a target alone. */
 
-import { TimeZone } from "../schedule/time-zone.ts";
+import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
-import type { S3Access } from "../machine/model/schedule-record.ts";
 import type { CallOptions, Connection } from "../transport/client.ts";
 import type {
   BackupView,
@@ -11,9 +10,9 @@ import type {
   ScheduleView,
 } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { accessOf, type BackupTime, keyInEnvironment, ownZone, type TargetFlags } from "../cli/flags/backup-flags.ts";
+import { accessOf, keyInEnvironment, ownZone, type TargetFlags } from "../cli/flags/backup-flags.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { type FileStore, isMissing } from "./file-store.ts";
 import { type FileName, parseFileName, storeFor } from "./schedule-folder.ts";
@@ -55,32 +54,68 @@ export interface SearchFlags extends TargetFlags {
   readonly schedule?: string | undefined;
 }
 
-/** Asks the cluster for its schedules only without `--from`. */
+export interface Search {
+  readonly files: readonly FoundBackup[];
+  /** Errors of targets that may have further files. */
+  readonly failures: readonly unknown[];
+}
+
+/** How long a search waits for the target of a schedule that does not cover the VM. */
+const unrelatedMs = 5_000;
+
+/** Asks the cluster for its schedules only without `--from`. Throws if a target cannot be read. */
 export async function findBackups(daemon: () => DaemonSession, flags: SearchFlags): Promise<readonly FoundBackup[]> {
-  const { from } = flags;
-  const s3 = accessOf(from ?? "", flags);
-  return from === undefined ? filesOfSchedules(daemon(), flags.schedule) : filesInTarget(from, s3);
+  const { files, failures } = await searchBackups(daemon, flags);
+  if (failures.length > 0) throw failures[0];
+  return files;
 }
 
-export async function filesInTarget(from: string, s3: S3Access | undefined): Promise<readonly FoundBackup[]> {
-  return filesIn(await storeFor(from, s3), from, ownZone(), 1);
+/** Continues with the other targets if one cannot be read. `vm` is the VM whose files are wanted. */
+export async function searchBackups(daemon: () => DaemonSession, flags: SearchFlags, vm?: string): Promise<Search> {
+  if (flags.from !== undefined) return { files: await filesInTarget(flags.from, flags), failures: [] };
+  // Refuses the flags of S3.
+  accessOf("", flags);
+  return searchSchedules(daemon(), flags.schedule, vm);
 }
 
-async function filesOfSchedules(daemon: DaemonSession, only: string | undefined): Promise<readonly FoundBackup[]> {
-  const { schedules } = await listBackups(daemon, { read: { consistent: true } });
+export async function filesInTarget(from: string, flags: TargetFlags): Promise<readonly FoundBackup[]> {
+  return filesIn(await storeFor(from, accessOf(from, flags)), from, ownZone(), 1);
+}
+
+async function searchSchedules(daemon: DaemonSession, only: string | undefined, vm?: string): Promise<Search> {
+  const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } });
   const chosen = schedules.filter(({ name }) => name === (only ?? name));
   if (chosen.length === 0) throw noSchedule(only);
-  const found: FoundBackup[] = [];
-  for (const schedule of chosen) {
-    const folder = `${schedule.to}/${schedule.name}`;
-    const files = await filesIn(await storeOf(daemon, schedule), folder, schedule.zone, 0).catch((error: unknown) => {
-      if (!isMissing(error)) throw error;
-      notify(`${folder} is not there: the schedule has written nothing yet, or this machine lacks its share`);
+  const covers = ({ name, all, vms }: ScheduleView): boolean =>
+    vm === undefined || all || vms.includes(vm) || backups.some((row) => row.schedule === name && row.vm === vm);
+  const failures: unknown[] = [];
+  const search = async (schedule: ScheduleView): Promise<readonly FoundBackup[]> => {
+    const isRelated = only !== undefined || covers(schedule);
+    const listing = filesOfSchedule(daemon, schedule);
+    try {
+      const files = await (isRelated ? listing : Promise.race([listing, delay(unrelatedMs, null, { ref: false })]));
+      if (files === null) notify(`the target of schedule ${schedule.name} was not searched: it does not answer`);
+      return files ?? [];
+    } catch (error) {
+      notify(`the target of schedule ${schedule.name} was not searched: ${reasonOf(error)}`);
+      if (isRelated) failures.push(error);
       return [];
-    });
-    found.push(...files);
-  }
-  return found;
+    }
+  };
+  return { files: (await Promise.all(chosen.map(search))).flat(), failures };
+}
+
+async function filesOfSchedule(daemon: DaemonSession, schedule: ScheduleView): Promise<readonly FoundBackup[]> {
+  const folder = `${schedule.to}/${schedule.name}`;
+  return filesIn(await storeOf(daemon, schedule), folder, schedule.zone, 0).catch((error: unknown) => {
+    if (!isMissing(error)) throw error;
+    notify(`${folder} is not there: the schedule has written nothing yet, or this machine lacks its share`);
+    return [];
+  });
+}
+
+function reasonOf(error: unknown): string {
+  return (systemErrorOf(error) ?? (error as Error)).message;
 }
 
 export function noSchedule(name: string | undefined): UserError {
@@ -109,19 +144,11 @@ async function filesIn(store: FileStore, folder: string, zone: string, depth: nu
     const [file, parsed] = [`${folder}/${name}`, parseFileName(name)];
     if (!isFolder && parsed !== null) found.push({ ...parsed, file, bytes, store, zone });
     // Schedules have such names; `lost+found` has not.
-    else if (isFolder && depth > 0 && /^[a-z0-9-]+$/.test(name)) found.push(...(await filesIn(store, file, zone, 0)));
+    else if (isFolder && depth > 0 && /^[a-z0-9-]+$/.test(name))
+      await filesIn(store, file, zone, 0).then(
+        (files) => found.push(...files),
+        (error: unknown) => notify(`${file} was not searched: ${reasonOf(error)}`),
+      );
   }
   return found;
-}
-
-/** Returns the newest backup of `vm` that is not later than `at`. "" stands for the state of the cluster. */
-export function backupAt(files: readonly FoundBackup[], vm: string, at: BackupTime, nowMs = Date.now()): FoundBackup {
-  const own = files.filter((file) => file.vm === vm).sort((one, other) => other.takenMs - one.takenMs);
-  const found = own.find(({ takenMs, zone }) => takenMs <= at.lastMs(new TimeZone(zone), nowMs));
-  if (found !== undefined) return found;
-  const what = vm === "" ? "the state of the cluster" : `VM ${vm}`;
-  const when = own.length === 0 ? "" : ` from ${at.text} or before`;
-  throw new UserError("NOT_FOUND", `there is no backup of ${what}${when}`, {
-    next: "See `blixard backup list` with --files or --from.",
-  });
 }

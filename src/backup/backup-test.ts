@@ -1,6 +1,6 @@
 /** `backup test`: restores a VM beside its original, waits until it is up, and deletes it. */
 
-import { randomInt, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
@@ -9,7 +9,6 @@ import type { FoundBackup } from "./backup-search.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
 import { startWaitMs, waitForVm } from "../cli/work/vm-wait.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
 
 export interface TestedBackup {
   readonly vm: string;
@@ -35,15 +34,6 @@ export function isolatedSpec(spec: VmSpec): VmSpec {
     labels: ["backup-test=yes"],
     ...(spec.driver === "qemu" && { offline: true }),
   } as never;
-}
-
-/** Prefers the VMs that exist, because the backups of deleted ones stay in the target. */
-export async function randomVm(daemon: DaemonSession, files: readonly FoundBackup[]): Promise<string> {
-  const saved = new Set(files.map(({ vm }) => vm).filter((vm) => vm !== ""));
-  const present = (await listWorkloads(daemon, "vm", true)).vms.map(({ name }) => name).filter((vm) => saved.has(vm));
-  const names = present.length > 0 ? present : [...saved];
-  if (names.length > 0) return names[randomInt(names.length)] as string;
-  throw new UserError("NOT_FOUND", "there is no backup of a VM", { next: "See `blixard backup list`." });
 }
 
 export interface TestSessions {

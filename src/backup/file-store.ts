@@ -1,6 +1,6 @@
 /** Where archives and backups are kept: directories of this machine, or a bucket (`s3-store.ts`). */
 
-import { open, readdir, rm, stat } from "node:fs/promises";
+import { lstat, open, readdir, rm, stat } from "node:fs/promises";
 import { NewFile } from "./new-file.ts";
 
 export interface StoredFile {
@@ -73,10 +73,11 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
     async list(folder) {
       const entries: FolderEntry[] = [];
       for (const name of await readdir(folder)) {
-        // Another worker may have deleted it meanwhile.
-        const found = await stat(`${folder}/${name}`).catch((error) =>
-          isMissing(error) ? null : Promise.reject(error),
-        );
+        const path = `${folder}/${name}`;
+        // A link may lead nowhere, and another worker may have deleted the file meanwhile.
+        const found = await stat(path)
+          .catch(() => lstat(path))
+          .catch((error: unknown) => (isMissing(error) ? null : Promise.reject(error)));
         if (found !== null) entries.push({ name, bytes: found.size, isFolder: found.isDirectory() });
       }
       return entries;

@@ -2,14 +2,15 @@
  * The folder of a schedule in its target. The names of its files say all that a search needs:
  *
  *     db.2026-03-02T01-00-00Z.6f1c09ab.e2d4a7c0.vmbackup      VM, time, start of the uuid of the VM, random
- *     cluster.2026-03-02T01-00-00Z.00000000.51b3f8d2.backup   the state of the cluster
+ *     cluster.2026-03-02T01-00-00Z.9a40c7e1.51b3f8d2.backup   the state, with the start of the id of its cluster
  *
  * The random part keeps a worker that has lost its turn from replacing the file of its successor.
  */
 
 import { randomUUID } from "node:crypto";
 import type { S3Access } from "../machine/model/schedule-record.ts";
-import { directoryStore, type FileStore } from "./file-store.ts";
+import type { ArchiveHead } from "./archive-format.ts";
+import { directoryStore, type FileStore, firstLine, isMissing } from "./file-store.ts";
 
 export interface FileName {
   /** "" for the state of the cluster. */
@@ -22,7 +23,7 @@ export interface FileName {
 
 const nameForm = /^([a-z0-9-]+)\.(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z\.([\da-f]{8})\.[\da-f]{8}\.(vm)?backup$/;
 
-/** `uuid` is "" for the state of the cluster. */
+/** `uuid` is that of a VM or of a cluster. Early builds name the state of every cluster by the tag of "". */
 export function tagOf(uuid: string): string {
   return uuid.slice(0, 8).padEnd(8, "0");
 }
@@ -41,6 +42,20 @@ export function parseFileName(name: string): FileName | null {
   const [, vm = "", hour, minute, second, tag = "", ofVm] = nameForm.exec(name) ?? [];
   const takenMs = Date.parse(`${hour}:${minute}:${second}Z`);
   return tag === "" || Number.isNaN(takenMs) ? null : { vm: ofVm === undefined ? "" : vm, takenMs, tag };
+}
+
+/** The head of the backup of a VM or of a cluster. */
+export type FileHead = Partial<ArchiveHead> & { readonly clusterId?: string; readonly epoch?: number };
+
+/** Returns null for a file that is gone or has no head. */
+export async function headOf(store: FileStore, path: string): Promise<FileHead | null> {
+  try {
+    const file = await store.open(path);
+    return JSON.parse((await firstLine(file).finally(() => file.close())).toString()) as FileHead | null;
+  } catch (error) {
+    if (error instanceof SyntaxError || isMissing(error)) return null;
+    throw error;
+  }
 }
 
 /** Without `s3` the path is a directory. Only commands that use S3 load its client. */

@@ -17,10 +17,9 @@ import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { systemErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
-import type { ArchiveHead } from "./archive-format.ts";
 import { readBackup, writeBackupFile } from "./backup-file.ts";
-import { type FileStore, firstLine, isMissing } from "./file-store.ts";
-import { newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
+import type { FileStore } from "./file-store.ts";
+import { headOf, newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
 import { prepareFolder } from "./share-check.ts";
 import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
 import { writeArchive } from "./vm-backup.ts";
@@ -56,7 +55,8 @@ export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Pr
   const confirm = (): Promise<void> => confirmTurn(daemon, job);
   await confirm();
   if (s3 === undefined) await prepareFolder(job);
-  const turn = new Turn({ daemon, job, progress, confirm, store: await storeFor(to, s3, confirm) });
+  const { clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
+  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store: await storeFor(to, s3, confirm) });
   const outcome = await turn.backUp();
   try {
     await turn.deleteExpired(basename(outcome.good.file));
@@ -79,6 +79,7 @@ async function confirmTurn(daemon: DaemonSession, { key, turn }: BackupJob): Pro
 interface TurnParts {
   readonly daemon: DaemonSession;
   readonly job: BackupJob;
+  readonly clusterId: string;
   readonly progress: Progress;
   readonly store: FileStore;
   readonly confirm: () => Promise<void>;
@@ -95,13 +96,13 @@ class Turn {
     const { settings, schedule, vm } = parts.job;
     this.#parts = parts;
     this.#folder = `${settings.to}/${schedule}`;
-    this.#tag = tagOf(vm?.uuid ?? "");
+    this.#tag = tagOf(vm?.uuid ?? parts.clusterId);
   }
 
   async backUp(): Promise<Written> {
     const { job, store, confirm } = this.#parts;
     const own = (await this.#files()).filter(({ isOwn }) => isOwn).sort((one, other) => other.takenMs - one.takenMs);
-    const remnants = (await store.remnants(this.#folder)).filter(({ name }) => this.#isOfSubject(name));
+    const remnants = (await store.remnants(this.#folder)).filter(({ name }) => parseFileName(name)?.tag === this.#tag);
     await confirm();
     for (const remnant of remnants) await remnant.remove();
     // An earlier turn may have ended between its file and its report.
@@ -128,11 +129,11 @@ class Turn {
   }
 
   async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {
-    const { daemon, job, store, progress } = this.#parts;
+    const { daemon, job, clusterId, store, progress } = this.#parts;
     const backup = await writeArchive(daemon, vm, progress, async (held, takenMs) => {
       if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
       return {
-        ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs } },
+        ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs, clusterId } },
         path: this.#pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
         base: latest === undefined ? null : await this.#openBase(latest),
       };
@@ -173,27 +174,17 @@ class Turn {
       const isOfSubject = this.#isOfSubject(name);
       if (isFolder || !(isOfSubject || (name.endsWith(archiveEnding) && parseFileName(name) === null))) continue;
       progress.show("reading", name);
-      const { takenMs = 0, base, schedule, uuid } = await this.#headOf(name);
+      const { takenMs = 0, base, schedule, uuid } = (await headOf(store, this.#pathOf(name))) ?? {};
       const isOwn = isOfSubject && schedule?.id === job.scheduleId && uuid === job.vm?.uuid;
       files.push({ name, bytes, takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0 });
     }
     return files;
   }
 
-  /** Returns nothing of a file that is gone or has no head. */
-  async #headOf(name: string): Promise<Partial<ArchiveHead>> {
-    try {
-      const file = await this.#parts.store.open(this.#pathOf(name));
-      return JSON.parse((await firstLine(file).finally(() => file.close())).toString()) ?? {};
-    } catch (error) {
-      if (error instanceof SyntaxError || isMissing(error)) return {};
-      throw error;
-    }
-  }
-
   #isOfSubject(name: string): boolean {
     const parsed = parseFileName(name);
-    return parsed?.tag === this.#tag && (parsed.vm === "") === (this.#parts.job.vm === null);
+    if (this.#parts.job.vm !== null) return parsed?.tag === this.#tag && parsed.vm !== "";
+    return parsed?.vm === "" && [this.#tag, tagOf("")].includes(parsed.tag);
   }
 
   #pathOf(name: string): string {

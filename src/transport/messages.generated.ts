@@ -562,6 +562,7 @@ export interface ScheduleView {
   readonly region: string;
   readonly keep: KeepCounts | null;
   readonly nextRunMs: number;
+  readonly id: string;
 }
 
 export function writeScheduleView(writer: Writer, message: Init<ScheduleView>): void {
@@ -577,6 +578,7 @@ export function writeScheduleView(writer: Writer, message: Init<ScheduleView>): 
   if (message.region) writer.string(82, message.region);
   if (message.keep !== undefined && message.keep !== null) writer.nested(90, writeKeepCounts, message.keep);
   if (message.nextRunMs) writer.uint(96, message.nextRunMs);
+  if (message.id) writer.string(106, message.id);
 }
 
 export function readScheduleView(reader: Reader, end: number): ScheduleView {
@@ -592,6 +594,7 @@ export function readScheduleView(reader: Reader, end: number): ScheduleView {
   let region: string = "";
   let keep: KeepCounts | null = null;
   let nextRunMs: number = 0;
+  let id: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -631,12 +634,15 @@ export function readScheduleView(reader: Reader, end: number): ScheduleView {
       case 96:
         nextRunMs = reader.uint();
         break;
+      case 106:
+        id = reader.string("id");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, all, vms: vms ?? none, cluster, minutes: minutes ?? none, zone, to, local, endpoint, region, keep, nextRunMs };
+  return { name, all, vms: vms ?? none, cluster, minutes: minutes ?? none, zone, to, local, endpoint, region, keep, nextRunMs, id };
 }
 
 export interface KeepCounts {

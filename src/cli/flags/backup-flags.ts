@@ -114,6 +114,16 @@ export const atFlag = Flags.custom<BackupTime>({ parse: async (text) => parseBac
   helpValue: "TIME",
 });
 
+export const sourceFlag = Flags.custom<string>({
+  async parse(text) {
+    if (/^[\da-f]{8}(?:-[\da-f-]+)?$/.test(text)) return text;
+    throw refuse(text, "the source of a backup", "Give the uuid of a VM, or a value that an error has named.");
+  },
+})({
+  description: "Chooses among the backups of several VMs or clusters. The error that asks for it lists the values.",
+  helpValue: "ID",
+});
+
 const parseSchedule = async (text: string): Promise<string> => parseName(text, "schedule");
 
 export const scheduleArgument = completes(

@@ -1,13 +1,11 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { accessOf, atFlag, fromFlags, parseBackupTime } from "../../cli/flags/backup-flags.ts";
+import { accessOf, atFlag, fromFlags, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { readBackup } from "../../backup/backup-file.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { founded } from "../../cli/views/recovery-view.ts";
-import { chosenLine } from "../../backup/schedule-view.ts";
-import { notify } from "../../cli/terminal/output.ts";
-import { backupAt, filesInTarget } from "../../backup/backup-search.ts";
+import { lookUpState } from "../../backup/backup-lookup.ts";
 import { UserError } from "../../base/errors.ts";
 
 export default class ClusterRestore extends LocalCommand {
@@ -33,19 +31,19 @@ export default class ClusterRestore extends LocalCommand {
     }),
     ...fromFlags,
     at: atFlag,
+    source: sourceFlag,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterRestore);
-    const { from, at } = flags;
-    if (args.file === undefined ? from === undefined : (from ?? at) !== undefined)
+    const { from, at, source } = flags;
+    if (args.file === undefined ? from === undefined : (from ?? at ?? source) !== undefined)
       throw new UserError("INVALID_ARGUMENT", "name either a file or a target", {
         next: "Give `cluster restore FILE`, or `cluster restore --from TARGET` with or without --at.",
       });
-    const s3 = accessOf(from ?? "", flags);
-    const found =
-      from === undefined ? undefined : backupAt(await filesInTarget(from, s3), "", at ?? parseBackupTime("latest"));
-    if (found !== undefined) notify(chosenLine(found));
+    // Refuses the flags of S3 beside a file.
+    if (from === undefined) accessOf("", flags);
+    const found = from === undefined ? undefined : await lookUpState({ ...flags, from });
     const { head, rows, shards } = await readBackup(found?.file ?? args.file ?? "", found?.store);
     const { restoreIn } = await import("../../node/host/offline.ts");
     const target = { dataDir: resolve(flags["data-dir"]), name: flags.id, address: flags.address };

@@ -1,11 +1,10 @@
 import { Args } from "@oclif/core";
-import { atFlag, fromFlags, parseBackupTime, scheduleFlag } from "../../cli/flags/backup-flags.ts";
+import { atFlag, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { chosenLine } from "../../backup/schedule-view.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { backupAt, findBackups, type FoundBackup } from "../../backup/backup-search.ts";
+import { lookUpVm } from "../../backup/backup-lookup.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs } from "../../cli/work/vm-wait.ts";
 
@@ -22,19 +21,16 @@ export default class VmRestore extends DaemonCommand {
   static override args = {
     file: Args.string({ required: true, description: "File of `vm backup`; with --at or --from, the name of a VM." }),
   };
-  static override flags = { ...restoreFlags, at: atFlag, schedule: scheduleFlag, ...fromFlags };
+  static override flags = { ...restoreFlags, at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestore);
     const waiting = () => this.waitingDaemon(flags, startWaitMs());
     const daemon = this.daemon(flags);
-    let found: FoundBackup | undefined;
-    if ((flags.at ?? flags.from ?? flags.schedule ?? flags.endpoint) !== undefined) {
-      const vm = parseName(args.file, "VM");
-      found = backupAt(await findBackups(() => daemon, flags), vm, flags.at ?? parseBackupTime("latest"));
-      this.notify(chosenLine(found));
-    }
-    const { name, created } = await createFromArchive(daemon, waiting, found?.file ?? args.file, flags, found?.store);
+    const isSearch = (flags.at ?? flags.from ?? flags.schedule ?? flags.source ?? flags.endpoint) !== undefined;
+    const found = isSearch ? await lookUpVm(daemon, parseName(args.file, "VM"), flags) : undefined;
+    const wanted = { ...flags, name: flags.name ?? found?.vm };
+    const { name, created } = await createFromArchive(daemon, waiting, found?.file ?? args.file, wanted, found?.store);
     await this.print(flags, vmChanged(name, "restored", created));
   }
 }

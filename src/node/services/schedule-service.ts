@@ -57,9 +57,10 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const schedules = after === "" && !onlyProblems ? machine.schedules.keys() : [];
       return {
         freshness,
-        schedules: schedules.map((name) =>
-          scheduleView(name, (machine.schedules.get(name) as ScheduleRecord).settings),
-        ),
+        schedules: schedules.map((name) => {
+          const { id, settings } = machine.schedules.get(name) as ScheduleRecord;
+          return { ...scheduleView(name, settings), id };
+        }),
         backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
         truncated: keys.length > pageRows,
       };
@@ -95,7 +96,7 @@ function settingsOf({ schedule, key }: SetScheduleRequest): ScheduleSettings {
 }
 
 /** It has no field for the key. */
-function scheduleView(name: string, settings: ScheduleSettings): ScheduleView {
+function scheduleView(name: string, settings: ScheduleSettings): Omit<ScheduleView, "id"> {
   const { all, vms = [], cluster, minutes, zone, to, local, s3, keep } = settings;
   return {
     ...{ name, all, vms, cluster, minutes, zone, to, local, endpoint: s3?.endpoint ?? "", region: s3?.region ?? "" },

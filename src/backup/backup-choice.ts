@@ -1,0 +1,142 @@
+/**
+ * Decides which file a name and a time stand for. Names of VMs are reused, and several clusters may share a target, so
+ * the identities of VM and cluster decide. All functions are pure.
+ */
+
+import { UserError } from "../base/errors.ts";
+import { type FileName, stampOf } from "./schedule-folder.ts";
+
+/** What the head of a file says about its writer. */
+export interface Origin {
+  /** Absent in the files of VMs that early builds have written. */
+  readonly clusterId?: string | undefined;
+  readonly scheduleId?: string | undefined;
+  readonly epoch: number;
+}
+
+export interface Candidate extends FileName {
+  /** Null: the head cannot be read. */
+  readonly origin: Origin | null;
+}
+
+/** The cluster in which the command runs. */
+export interface Home {
+  readonly clusterId: string;
+  readonly epoch: number;
+  readonly scheduleIds: ReadonlySet<string>;
+  /** The names of its VMs by their tags. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
+export interface Choice<File> {
+  readonly file: File;
+  /** Why the file may be another one than the user expects. */
+  readonly note?: string;
+}
+
+export function tagNamed({ names }: Home, vm: string): string | undefined {
+  return [...names].find(([, name]) => name === vm)?.[0];
+}
+
+export function newestFirst<File extends FileName>(files: readonly File[]): readonly File[] {
+  return files.toSorted((one, other) => other.takenMs - one.takenMs);
+}
+
+/**
+ * `files` have the name `vm`, or are of the VM that has this name today; there is at least one. `isTargetNamed`: the
+ * user has named the target, and so asks for the files of other clusters, too. Throws if the choice is ambiguous.
+ */
+export function chooseVmBackup<File extends Candidate>(
+  files: readonly File[],
+  vm: string,
+  home: Home,
+  isTargetNamed: boolean,
+): Choice<File> {
+  const tag = tagNamed(home, vm);
+  const sorted = newestFirst(files);
+  const present = sorted.find((file) => file.tag === tag);
+  const readable = sorted.filter((file) => file.tag !== tag && file.origin !== null);
+  const own = readable.find((file) => writerOf(file, home) === "home");
+  if (present !== undefined) {
+    if (own !== undefined && (present.vm !== vm || own.takenMs > present.takenMs)) throw ambiguous(vm, [present, own]);
+    return { file: present, ...(present.vm !== vm && { note: `VM ${vm} had the name ${present.vm} then` }) };
+  }
+  const unknown = readable.filter((file) => writerOf(file, home) === "unknown");
+  if (own !== undefined) {
+    const rivals = sorted.filter(
+      (file) => file.takenMs > own.takenMs && file.tag !== own.tag && writerOf(file, home) === "unknown",
+    );
+    if (rivals.length > 0) throw ambiguous(vm, [...rivals, own]);
+    if (tag === undefined) return { file: own };
+    if (home.names.has(own.tag)) throw notOwn(vm, `is called ${home.names.get(own.tag)} today`, [own]);
+    return { file: own, note: `it is of a deleted VM that had the name ${vm}, not of the present one` };
+  }
+  const others = isTargetNamed ? readable : tag === undefined ? unknown : [];
+  const [newest = readable.length === 0 ? sorted[0] : undefined] = others;
+  if (newest === undefined) throw notOwn(vm, "is of another cluster or of a removed schedule", readable);
+  if (!haveOneWriter(others)) throw ambiguous(vm, others);
+  return { file: newest, note: "no schedule of this cluster is known to have written it" };
+}
+
+/** A cluster that was restored from this one has a higher epoch, and is another cluster. */
+function writerOf({ tag, origin }: Candidate, home: Home): "home" | "other" | "unknown" {
+  if (origin === null) return "unknown";
+  const { clusterId, scheduleId = "", epoch } = origin;
+  if (clusterId !== undefined && clusterId !== home.clusterId) return "other";
+  if (clusterId === undefined && !home.scheduleIds.has(scheduleId) && !home.names.has(tag)) return "unknown";
+  return epoch > home.epoch ? "other" : "home";
+}
+
+/** Files have the same writer if they share a VM, a schedule or a cluster, also through other files. */
+function haveOneWriter(files: readonly Candidate[]): boolean {
+  const marksOf = ({ tag, origin }: Candidate) => [tag, origin?.scheduleId ?? tag, origin?.clusterId ?? tag];
+  const related = new Set(files.slice(0, 1));
+  for (const known of related)
+    for (const file of files) if (marksOf(file).some((mark) => marksOf(known).includes(mark))) related.add(file);
+  return related.size === files.length;
+}
+
+/** `files` are backups of the state of clusters; there is at least one. Throws if the choice is ambiguous. */
+export function chooseStateBackup<File extends Candidate>(files: readonly File[]): Choice<File> {
+  const sorted = newestFirst(files);
+  const readable = sorted.filter(({ origin }) => origin !== null);
+  const [newest] = sorted as [File];
+  const [latest] = readable;
+  const firstMs = readable.findLast(({ origin }) => origin?.epoch === latest?.origin?.epoch)?.takenMs ?? 0;
+  // The original of a restored cluster may have run on beside it.
+  const isRival = ({ origin, takenMs }: File): boolean =>
+    origin?.clusterId !== latest?.origin?.clusterId ||
+    ((origin?.epoch ?? 0) < (latest?.origin?.epoch ?? 0) && takenMs > firstMs);
+  if (readable.some(isRival)) throw ambiguous("", readable);
+  return { file: newest };
+}
+
+/** The value of `--source` that selects the files of this VM, or of this epoch of a cluster. */
+export function sourceOf({ vm, tag, origin }: Candidate): string {
+  return vm !== "" || origin === null ? tag : `${origin.clusterId?.slice(0, 8)}-${origin.epoch}`;
+}
+
+export function subjectText(vm: string): string {
+  return vm === "" ? "the state of the cluster" : `VM ${vm}`;
+}
+
+function ambiguous(vm: string, files: readonly Candidate[]): UserError {
+  const what = vm === "" ? "the target has the state of several clusters" : `several VMs have backups as ${vm}`;
+  return new UserError("CONFLICT", `${what}: ${sourcesIn(files)}`, { next: "Choose one with --source." });
+}
+
+function notOwn(vm: string, why: string, files: readonly Candidate[]): UserError {
+  const message = `VM ${vm} has no such backup; the VM whose files have this name ${why}: ${sourcesIn(files)}`;
+  return new UserError("NOT_FOUND", message, { next: "To take such a file, give --source." });
+}
+
+function sourcesIn(files: readonly Candidate[]): string {
+  const lines = new Map<string, string>();
+  for (const file of newestFirst(files)) {
+    const { vm, takenMs, origin } = file;
+    const cluster = vm === "" || origin?.clusterId === undefined ? "" : `, cluster ${origin.clusterId.slice(0, 8)}`;
+    const source = sourceOf(file);
+    if (!lines.has(source)) lines.set(source, `--source ${source} (${vm || "state"} of ${stampOf(takenMs)}${cluster})`);
+  }
+  return [...lines.values()].join(", ");
+}

@@ -1,0 +1,144 @@
+/** Finds the one file that `vm restore`, `backup test` and `cluster restore` take. */
+
+import { randomInt } from "node:crypto";
+import { dirname } from "node:path";
+import { UserError } from "../base/errors.ts";
+import type { BackupTime } from "../cli/flags/backup-flags.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { userErrorOf } from "../cli/session/failure.ts";
+import { notify } from "../cli/terminal/output.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import { TimeZone } from "../schedule/time-zone.ts";
+import {
+  type Candidate,
+  type Choice,
+  chooseStateBackup,
+  chooseVmBackup,
+  type Home,
+  newestFirst,
+  type Origin,
+  sourceOf,
+  subjectText,
+  tagNamed,
+} from "./backup-choice.ts";
+import { filesInTarget, type FoundBackup, listBackups, searchBackups, type SearchFlags } from "./backup-search.ts";
+import { headOf, tagOf } from "./schedule-folder.ts";
+import { chosenLine } from "./schedule-view.ts";
+
+export interface LookupFlags extends SearchFlags {
+  readonly at?: BackupTime | undefined;
+  readonly source?: string | undefined;
+}
+
+/** `vm` is the name that was asked for, which may differ from that in the file. */
+type Chosen = Choice<FoundBackup> & { readonly vm: string };
+
+/** Number of heads that are read at a time. */
+const parallelReads = 16;
+
+/** Takes a random VM if `vm` is undefined. Says on stderr which file it has chosen. */
+export async function lookUpVm(
+  daemon: DaemonSession,
+  vm: string | undefined,
+  flags: LookupFlags,
+): Promise<FoundBackup> {
+  const { files, failures } = await searchBackups(() => daemon, flags, vm);
+  const home = await homeOf(daemon);
+  let refusal: unknown;
+  for (const name of vm === undefined ? namesByChance(files, home) : [vm])
+    try {
+      return announced({ vm: name, ...(await chooseOfVm(files, name, home, flags)) });
+    } catch (error) {
+      refusal ??= error;
+    }
+  const none = new UserError("NOT_FOUND", "there is no backup of a VM", { next: "See `blixard backup list`." });
+  throw failures[0] ?? refusal ?? none;
+}
+
+/** Needs no cluster. Says on stderr which file it has chosen. */
+export async function lookUpState(flags: LookupFlags & { readonly from: string }): Promise<FoundBackup> {
+  const all = (await filesInTarget(flags.from, flags)).filter(({ vm }) => vm === "");
+  const read = await withOrigins(upTo(all, flags));
+  const files = read.filter((file) => sourceOf(file) === (flags.source ?? sourceOf(file)));
+  if (files.length === 0) throw noBackup("", all.length > 0, flags);
+  return announced({ vm: "", ...chooseStateBackup(files) });
+}
+
+async function chooseOfVm(
+  files: readonly FoundBackup[],
+  vm: string,
+  home: Home,
+  flags: LookupFlags,
+): Promise<Choice<FoundBackup>> {
+  const present = tagNamed(home, vm);
+  const named = files.filter((file) => file.vm === vm || (file.vm !== "" && file.tag === present));
+  const early = newestFirst(upTo(named, flags));
+  const wanted = flags.source === undefined ? undefined : tagOf(flags.source);
+  const file = early.find(({ tag }) => tag === (wanted ?? tag));
+  if (file === undefined) throw noBackup(vm, named.length > 0, flags);
+  if (wanted !== undefined) return { file };
+  // One file of each VM in each folder shows who has written them.
+  const newest = new Map(early.toReversed().map((one) => [`${dirname(one.file)} ${one.tag}`, one]));
+  return chooseVmBackup(await withOrigins([...newest.values()]), vm, home, flags.from !== undefined);
+}
+
+/** The VMs that exist come first, because the backups of deleted ones stay in the target. */
+function namesByChance(files: readonly FoundBackup[], { names }: Home): readonly string[] {
+  const saved = files.filter(({ vm }) => vm !== "");
+  const groups = [saved.flatMap(({ tag }) => names.get(tag) ?? []), saved.map(({ vm }) => vm)];
+  return groups.flatMap((group) => {
+    const all = [...new Set(group)];
+    const first = randomInt(all.length || 1);
+    return [...all.slice(first), ...all.slice(0, first)];
+  });
+}
+
+function upTo(files: readonly FoundBackup[], { at }: LookupFlags): readonly FoundBackup[] {
+  if (at === undefined) return files;
+  const zones = [...new Set(files.map(({ zone }) => zone))];
+  const lastMs = new Map(zones.map((zone) => [zone, at.lastMs(new TimeZone(zone), Date.now())]));
+  return files.filter(({ takenMs, zone }) => takenMs <= (lastMs.get(zone) ?? 0));
+}
+
+async function withOrigins(files: readonly FoundBackup[]): Promise<readonly (FoundBackup & Candidate)[]> {
+  const read: (FoundBackup & Candidate)[] = [];
+  for (let first = 0; first < files.length; first += parallelReads) {
+    const some = files.slice(first, first + parallelReads);
+    read.push(...(await Promise.all(some.map(async (file) => ({ ...file, origin: await originOf(file) })))));
+  }
+  return read;
+}
+
+/** The error of a file is reported if it is the chosen one, when that is read. */
+async function originOf({ store, file }: FoundBackup): Promise<Origin | null> {
+  const head = await headOf(store, file).catch(() => null);
+  if (head?.blixard === undefined) return null;
+  const [scheduleId, epoch = head.epoch ?? 1] = head.schedule?.id.split("/") ?? [];
+  return { clusterId: head.clusterId ?? head.schedule?.clusterId, scheduleId, epoch: Number(epoch) };
+}
+
+async function homeOf(daemon: DaemonSession): Promise<Home> {
+  const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { vms } = await listWorkloads(daemon, "vm", true);
+  // With --from, the daemon may be of a release without schedules.
+  const { schedules } = await listBackups(daemon, { read: { consistent: true } }).catch((error: unknown) => {
+    if (userErrorOf(error)?.code !== "NOT_IMPLEMENTED") throw error;
+    return { schedules: [] };
+  });
+  const names = new Map(vms.map(({ uuid, name }) => [tagOf(uuid), name]));
+  return { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) };
+}
+
+function announced({ vm, file, note }: Chosen): FoundBackup {
+  notify(chosenLine(file));
+  if (note !== undefined) notify(note);
+  return { ...file, vm };
+}
+
+function noBackup(vm: string, hasOthers: boolean, { at, source }: LookupFlags): UserError {
+  const when = hasOthers && at !== undefined ? ` from ${at.text} or before` : "";
+  const whose = source === undefined ? "" : ` with the source ${source}`;
+  return new UserError("NOT_FOUND", `there is no backup of ${subjectText(vm)}${whose}${when}`, {
+    next: "See `blixard backup list` with --files or --from.",
+  });
+}

@@ -1,0 +1,90 @@
+/** Clusters that share a target (row D10). The daemons and the commands run in this process. */
+
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
+import { blixard } from "../unit/cli/captured.ts";
+import { type Json } from "./program.ts";
+
+const root = fs.mkdtempSync(join(tmpdir(), "blixard-targets-"));
+/** A time of the day in UTC that does not come during the test. */
+const farOff = `--at ${new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16)} --zone UTC`;
+const backupCommand = [process.execPath, join(import.meta.dirname, "../../dist/backup/backup-program.js")];
+let [north, south] = [] as unknown as [Daemon, Daemon];
+
+const cli = (daemon: Daemon, line: string) => blixard(...line.split(" "), "--addr", daemon.address, "--json");
+
+async function json(daemon: Daemon, line: string): Promise<Json> {
+  const { exit, stdout, stderr } = await cli(daemon, line);
+  expect(exit, `${line}: ${stderr}`).toBe(0);
+  return JSON.parse(stdout);
+}
+
+async function found(name: string): Promise<Daemon> {
+  const lease = { workerLeaseMs: 600_000, failoverAfterMs: 720_000 };
+  const dataDir = join(root, name);
+  const daemon = await startDaemon({
+    name,
+    listen: "127.0.0.1:0",
+    dataDir,
+    logLevel: "error",
+    backupCommand,
+    ...lease,
+  });
+  await json(daemon, "cluster init");
+  await json(daemon, "worker register");
+  return daemon;
+}
+
+/** Creates a VM and a schedule for it, and runs that once. */
+async function backUp(daemon: Daemon, vm: string, schedule: string, flags = ""): Promise<Json> {
+  const created = await json(daemon, `vm create ${vm} --driver process --description ${daemon.address} --no-start`);
+  await json(daemon, `backup schedule ${schedule} --vms ${vm} ${farOff} --to ${root} --local${flags}`);
+  await json(daemon, `backup run ${schedule} --wait`);
+  return created.vm;
+}
+
+beforeAll(async () => {
+  north = await found("north");
+  south = await found("south");
+});
+afterAll(async () => {
+  await Promise.all([north.stop(), south.stop()]);
+  fs.rmSync(root, { recursive: true });
+});
+
+test("a restore takes the VM of its own cluster, also after a new name and after its deletion", async () => {
+  await backUp(north, "db", "nightly", " --cluster");
+  const other = await backUp(south, "db", "nightly", " --cluster");
+  const expectFrom = async ({ address }: Daemon, line: string) =>
+    expect(JSON.stringify(await json(north, line))).toContain(address);
+  await expectFrom(north, "vm restore db --at latest --name first");
+  await expectFrom(south, `vm restore db --source ${other.uuid} --name second`);
+  await json(north, "vm rename db renamed");
+  await expectFrom(north, "vm restore renamed --at latest --name third");
+  await json(north, "vm delete renamed --wait");
+  await expectFrom(north, "vm restore db --at latest");
+
+  const place = ["--data-dir", join(root, "r1"), "--id", "r1", "--address", "127.0.0.1:1", "--json"];
+  const restore = (...flags: string[]) =>
+    blixard("cluster", "restore", "--from", `${root}/nightly`, ...place, ...flags);
+  const { clusterId } = await json(north, "node status");
+  const source = `${clusterId.slice(0, 8)}-1`;
+  expect(await restore()).toMatchObject({ exit: 6, stdout: expect.stringContaining(`--source ${source} (state of`) });
+  expect(JSON.parse((await restore("--source", source)).stdout)).toMatchObject({ restored: { clusterId } });
+});
+
+test("neither the broken target of another schedule nor a stray file hinders a restore", async () => {
+  await backUp(south, "web", "good");
+  fs.symlinkSync("loop", join(root, "good", "loop"));
+  fs.writeFileSync(join(root, "good", "web.2099-01-01T00-00-00Z.00000001.00000001.vmbackup"), "no backup");
+  fs.writeFileSync(join(root, "broken"), "no folder");
+  await json(south, `backup schedule broken --cluster ${farOff} --to ${root} --local`);
+  expect(await cli(south, "vm restore web --at latest --name web2")).toMatchObject({
+    exit: 0,
+    stderr: expect.stringContaining("the target of schedule broken was not searched"),
+  });
+  expect((await cli(south, "backup list --files")).exit).toBe(1);
+});
