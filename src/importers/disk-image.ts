@@ -10,6 +10,7 @@ import { pipeline } from "node:stream/promises";
 import { UserError } from "../base/errors.ts";
 import type { DiskBoot } from "../machine/model/image-record.ts";
 import { bootCatalogOf, firmwareInCatalog, firmwareOf, headBytes, isIsoImage, unsafeReason } from "./disk-header.ts";
+import type { DiskFile } from "./disk-match.ts";
 import { type FileKind, kindOfFile } from "./image-files.ts";
 
 export interface RawDisk {
@@ -69,6 +70,12 @@ export async function withRawData<T>(
   });
 }
 
+/** Returns the size and the first bytes of a file, and what these make it look like. */
+export async function examineFile(path: string): Promise<DiskFile> {
+  const { head, bytes } = await headOf(path);
+  return { head, bytes, kind: kindOfFile(head.subarray(0, kindBytes)) };
+}
+
 /** Calls `use` with a new directory for large files, which is deleted afterwards. */
 async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const scratch = await mkdtemp(join(tmpdir(), "blixard-import-"));
@@ -123,8 +130,7 @@ async function withRawContent<T>(
   return withScratch(async (scratch) => {
     let current = path;
     for (let step = 0; ; step += 1) {
-      const { head, bytes } = await headOf(current);
-      const kind = kindOfFile(head.subarray(0, kindBytes));
+      const { head, bytes, kind } = await examineFile(current);
       const program = step < deepest ? converterOf(kind) : undefined;
       if (program === undefined) return await use({ path: current, head, kind });
       const reason = unsafeReason(head, bytes);

@@ -1,6 +1,6 @@
 /** `vm import` of a VM that another program describes: libvirt (`virsh dumpxml`), Proxmox VE, or an OVA or OVF file. */
 
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 
@@ -11,7 +11,8 @@ import type { VmResponse } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
-import { machine, withRawData } from "./disk-image.ts";
+import { examineFile, machine, withRawData } from "./disk-image.ts";
+import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
 import { createVmWithVolume, renamed } from "../cli/work/volume-sending.ts";
 import { type Mapped, specFrom } from "./foreign-spec.ts";
 import type { ForeignDisk, ForeignVm } from "./foreign-vm.ts";
@@ -61,13 +62,7 @@ export async function readForeignVm(path: string): Promise<ForeignVm | null> {
   return isProxmoxConf(text) ? proxmoxVm(text, path) : null;
 }
 
-/** A disk of the description with the file that has its content. */
-interface FoundDisk {
-  readonly disk: ForeignDisk;
-  readonly path: string;
-}
-
-/** Finds the files of all disks. Throws `NOT_FOUND` with all that are missing. */
+/** Finds the files of all disks but the empty ones. Throws `NOT_FOUND` with all that are missing. */
 export function findDisks(
   vm: ForeignVm,
   description: string,
@@ -85,17 +80,46 @@ export function findDisks(
       `${description} describes a VM without a disk, so there is nothing to boot`,
     );
   const missing: ForeignDisk[] = [];
-  const found = vm.disks.flatMap((disk) => {
-    const given = files.get(disk.device) ?? files.get(disk.source);
-    const path = given ?? placesOf(disk, description, directory).find((place) => existsSync(place));
+  const givenFor = ({ device, source }: ForeignDisk): string | undefined => files.get(device) ?? files.get(source);
+  const found = vm.disks.flatMap((disk): readonly FoundDisk[] => {
+    const given = givenFor(disk);
+    if (given !== undefined) return [{ disk, path: given, how: "given" }];
+    if (disk.isEmpty === true) return [];
+    const path = placesOf(disk, description, directory).find((place) => existsSync(place));
     if (path === undefined) missing.push(disk);
-    return path === undefined ? [] : [{ disk, path }];
+    if (path === undefined) return [];
+    const isOwn = resolve(path) === resolve(dirname(description), disk.source);
+    return [{ disk, path, how: isOwn || basename(path) === disk.source ? "described" : "guessed" }];
   });
+  refuseConfusion(found);
   if (missing.length === 0) return found;
   const names = missing.map(({ device, source }) => `${device} (${source || "no source"})`).join(", ");
   throw new UserError("NOT_FOUND", `the content of these disks was not found: ${names}`, {
     next: `Copy it to this machine, and give ${missing.map(({ device }) => `--disk ${device}=FILE`).join(" ")}, or its directory with --disks.`,
   });
+}
+
+/** Throws if two disks have one file, or if the name by which a file was found is that of another disk, too. */
+function refuseConfusion(found: readonly FoundDisk[]): void {
+  const identities = found.map(({ path }) => {
+    const file = statSync(path, { bigint: true, throwIfNoEntry: false });
+    return file === undefined ? path : `${file.dev} ${file.ino}`;
+  });
+  for (const [at, { disk, path, how }] of found.entries()) {
+    const isNamesake = (other: FoundDisk): boolean =>
+      how === "guessed" && other.how !== "given" && nameOf(other.disk) === nameOf(disk);
+    const twin = found.find((other, to) => to !== at && (identities[to] === identities[at] || isNamesake(other)));
+    if (twin === undefined) continue;
+    const [one, other] = [disk, twin.disk].map(({ device, source }) => `${device} (${source || "no source"})`);
+    throw new UserError("INVALID_ARGUMENT", `${path} can be the content of only one of the disks ${one} and ${other}`, {
+      next: `Give each its own file: --disk ${disk.device}=FILE --disk ${twin.disk.device}=FILE.`,
+    });
+  }
+}
+
+/** Returns the name of a disk without its storage and its directory. */
+function nameOf({ source }: Pick<ForeignDisk, "source">): string {
+  return basename(source.slice(source.indexOf(":") + 1));
 }
 
 /** Throws `NOT_FOUND` if a bridge is given for a network that the description does not have. */
@@ -115,7 +139,7 @@ const endings = ["", ".qcow2", ".raw", ".img", ".vmdk"] as const;
 function placesOf({ source }: ForeignDisk, description: string, directory: string | undefined): readonly string[] {
   if (source === "") return [];
   const here = dirname(description);
-  const name = basename(source.slice(source.indexOf(":") + 1));
+  const name = nameOf({ source });
   const beside = [...(directory === undefined ? [] : [directory]), here].flatMap((folder) =>
     endings.map((ending) => join(folder, name + ending)),
   );
@@ -125,8 +149,11 @@ function placesOf({ source }: ForeignDisk, description: string, directory: strin
 
 /** A raw disk that is ready to be sent. */
 interface ReadyDisk {
-  readonly path: string;
+  /** Null for an empty disk. The file may end before the disk does. */
+  readonly path: string | null;
   readonly bytes: number;
+  /** Which file it comes from, and what is odd about that. */
+  readonly notes: readonly string[];
 }
 
 /** Calls `act` with what the VM becomes here and with its disks, which exist only for this call. */
@@ -138,12 +165,17 @@ export async function withForeign(
 ): Promise<void> {
   requireNetworks(vm, description, options);
   const found = findDisks(vm, description, options);
-  return withDisks(found, options.signal, async (disks, firmware) => {
+  const all = vm.disks.map((disk) => found.find((one) => one.disk === disk) ?? disk);
+  return withDisks(all, options.signal, async (disks, firmware) => {
     const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));
     if (firmware === null)
-      throw new UserError("INVALID_ARGUMENT", `${found[0]?.path} has no boot loader, so the VM cannot boot from it`, {
-        next: "Import the kernel, the initrd and the disk with `blixard image import`.",
-      });
+      throw new UserError(
+        "INVALID_ARGUMENT",
+        `${found[0]?.path ?? "an empty disk"} has no boot loader, so the VM cannot boot from it`,
+        {
+          next: "Import the kernel, the initrd and the disk with `blixard image import`.",
+        },
+      );
     // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
     const { spec, omitted } = specFrom(vm, { sizesMib, boot }, options);
@@ -153,9 +185,9 @@ export async function withForeign(
 
 type Firmware = ForeignVm["firmware"] | null;
 
-/** Converts the disks one after the other. `firmware` can start the first one. */
+/** Converts the disks one after the other. A disk without a file is empty. `firmware` can start the first one. */
 async function withDisks<T>(
-  found: readonly FoundDisk[],
+  found: readonly (FoundDisk | ForeignDisk)[],
   signal: AbortSignal | undefined,
   use: (disks: readonly ReadyDisk[], firmware: Firmware) => Promise<T>,
   ready: readonly ReadyDisk[] = [],
@@ -163,17 +195,24 @@ async function withDisks<T>(
 ): Promise<T> {
   const [next, ...others] = found;
   if (next === undefined) return use(ready, boot);
+  if (!("path" in next)) {
+    const empty = { path: null, bytes: next.bytes ?? 0, notes: [`disk ${next.device} is empty`] };
+    return withDisks(others, signal, use, [...ready, empty], boot);
+  }
   const { disk, path } = next;
   if (!(await stat(path)).isFile())
     throw new UserError("INVALID_ARGUMENT", `${path}, the disk ${disk.device}, is no file`, {
       next: `Copy it with \`qemu-img convert -O qcow2 ${path} FILE\`, and give --disk ${disk.device}=FILE.`,
     });
-  const isRaw = disk.isRaw && !/\.(?:qcow2|vmdk|vhdx?|vdi|gz|xz|zst|bz2)$/i.test(path);
+  const file = await examineFile(path);
+  const isConverted = needsConversion(next, file);
   const useRaw = async ({ path: raw, firmware }: { path: string; firmware: Firmware }): Promise<T> => {
-    const { size: bytes } = await stat(raw);
-    return withDisks(others, signal, use, [...ready, { path: raw, bytes }], ready.length === 0 ? firmware : boot);
+    const { bytes, warnings } = matchSize(next, file, (await stat(raw)).size, isConverted);
+    const notes = [`disk ${disk.device} is read from ${path}`, ...warnings.map((text) => `warning: ${text}`)];
+    const all = [...ready, { path: raw, bytes, notes }];
+    return withDisks(others, signal, use, all, ready.length === 0 ? firmware : boot);
   };
-  return withRawData(path, isRaw, useRaw, signal);
+  return withRawData(path, !isConverted, useRaw, signal);
 }
 
 /** Creates the VM, and sends its disks, one behind the other. */
@@ -184,13 +223,19 @@ export async function sendForeign(
   { node, start }: { readonly node: string; readonly start: boolean },
   progress = new Progress(),
 ): Promise<VmResponse> {
-  const allocated = await Promise.all(disks.map(async ({ path }) => (await stat(path)).blocks * 512));
+  const allocated = await Promise.all(
+    disks.map(async ({ path }) => (path === null ? 0 : (await stat(path)).blocks * 512)),
+  );
   const dataBytes = allocated.reduce((sum, bytes) => sum + bytes, 0);
   const wanted = { spec, bytes: spec.diskMib * pieceBytes, dataBytes, node, start };
   const limit = daemon.timeLimit();
   return createVmWithVolume(daemon, wanted, async (send) => {
-    let first = 0;
-    for (const { path, bytes } of disks) {
+    let end = 0;
+    for (const { path, bytes: diskBytes } of disks) {
+      const first = end;
+      end += Math.ceil(diskBytes / pieceBytes);
+      if (path === null) continue;
+      const { size: bytes } = await stat(path);
       const file = await open(path, "r");
       const holes = holesOfFile(() => file);
       try {
@@ -206,7 +251,6 @@ export async function sendForeign(
       } finally {
         await file.close();
       }
-      first += Math.ceil(bytes / pieceBytes);
     }
     progress.end();
   });

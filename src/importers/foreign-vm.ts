@@ -26,6 +26,14 @@ export interface ForeignDisk {
   readonly source: string;
   /** Whether the content is a raw disk, whatever its first bytes are: a guest may have written them. */
   readonly isRaw: boolean;
+  /** The format of a file that is not raw, such as `qcow2`. */
+  readonly format?: string;
+  /** The size that the guest sees. */
+  readonly bytes?: number;
+  /** The size of the file that `source` names. */
+  readonly fileBytes?: number;
+  /** The disk has no content and no file. It has `bytes`. */
+  readonly isEmpty?: true;
   /** The serial number that the guest sees. */
   readonly serial?: string;
 }

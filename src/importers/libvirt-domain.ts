@@ -200,10 +200,13 @@ class Domain {
     const bus = target?.attribute("bus") || "virtio";
     if (target !== undefined && bus !== "virtio") this.#omit(target, reasons.driver);
     const serial = disk.child("serial")?.text;
+    const format = disk.child("driver")?.attribute("type") ?? "";
     return {
       device: target?.attribute("dev") ?? "",
       source: sourceOf(disk),
-      isRaw: disk.child("driver")?.attribute("type") === "raw",
+      isRaw: format === "raw",
+      // A VHD of a fixed size is a raw disk with a footer.
+      ...(!["", "raw", "vpc"].includes(format) && { format }),
       ...(serial === undefined ? {} : { serial }),
     };
   }

@@ -12,6 +12,8 @@ const kinds = { cpu: "3", memory: "4", network: "10", disk: "17" } as const;
 /** Controllers, drives without a medium, screens and ports, which every VM has here in another form. */
 const replaced = new Set(["1", "5", "6", "14", "15", "16", "20", "21", "22", "24"]);
 
+const namespaceOfDraft = "http://www.vmware.com/schema/ovf/1/envelope";
+
 /** Returns the VM. `path` names the file in errors. */
 export function ovfVm(root: XmlElement, path: string): ForeignVm {
   const systems = [
@@ -19,6 +21,14 @@ export function ovfVm(root: XmlElement, path: string): ForeignVm {
     ...(root.child("VirtualSystemCollection")?.all("VirtualSystem") ?? []),
   ];
   const [system] = systems;
+  if (system === undefined && (root.namespace === namespaceOfDraft || root.attribute("version") === "0.9"))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${path} has version 0.9 of OVF, and \`vm import\` reads versions 1 and 2`,
+      {
+        next: "Export the VM as OVF 1.0 or 2.0, or import its disk with `blixard image import`.",
+      },
+    );
   if (system === undefined || systems.length > 1)
     throw new UserError("INVALID_ARGUMENT", `${path} describes ${systems.length} VMs, and \`vm import\` takes one`);
   return new Envelope(root, system, path).vm();
@@ -29,6 +39,9 @@ class Envelope {
   readonly #system: XmlElement;
   readonly #hardware: XmlElement | undefined;
   readonly #path: string;
+  /** The profiles of an appliance that has several sizes, and the one that counts. */
+  readonly #profiles: readonly XmlElement[];
+  readonly #profile: XmlElement | undefined;
   readonly #omissions = new Omissions();
 
   constructor(root: XmlElement, system: XmlElement, path: string) {
@@ -36,11 +49,17 @@ class Envelope {
     this.#system = system;
     this.#hardware = system.child("VirtualHardwareSection");
     this.#path = path;
+    this.#profiles = root.child("DeploymentOptionSection")?.all("Configuration") ?? [];
+    this.#profile = this.#profiles.find((one) => ["true", "1"].includes(one.attribute("default"))) ?? this.#profiles[0];
   }
 
   vm(): ForeignVm {
-    const items = (this.#hardware?.children ?? []).filter(({ name }) => name.endsWith("Item"));
-    const of = (kind: string): readonly XmlElement[] => items.filter((item) => textOf(item, "ResourceType") === kind);
+    const items = this.#items();
+    const of = (kind: string): readonly Item[] => items.filter((item) => textOf(item, "ResourceType") === kind);
+    for (const other of this.#profiles.filter((one) => one !== this.#profile)) {
+      const why = `the VM has the default profile, ${this.#profile?.attribute("id")}`;
+      this.#omissions.add(other.line, `profile ${other.attribute("id")}`, why);
+    }
     const known = new Set<string>([...Object.values(kinds), ...replaced]);
     for (const item of items) {
       const kind = textOf(item, "ResourceType");
@@ -49,21 +68,20 @@ class Envelope {
         this.#omit(item, reasons.medium);
     }
     const [memory] = of(kinds.memory);
-    const memoryMib = Math.ceil(
-      Number(memory && textOf(memory, "VirtualQuantity")) * unitMib(memory && textOf(memory, "AllocationUnits")),
-    );
+    const unit = memory && (textOf(memory, "VirtualQuantityUnits") || textOf(memory, "AllocationUnits"));
+    const memoryMib = Math.ceil((Number(memory && textOf(memory, "VirtualQuantity")) * (unitBytes(unit) ?? mib)) / mib);
     if (!(memoryMib > 0))
       throw new UserError("INVALID_ARGUMENT", `${this.#path} does not say how much memory the VM has`);
     const [cpus] = of(kinds.cpu);
     return {
-      name: textOf(this.#system, "Name") || this.#system.attribute("id"),
+      name: this.#system.child("Name")?.text || this.#system.attribute("id"),
       description: this.#system.child("AnnotationSection")?.child("Annotation")?.text ?? "",
       cpus: Math.max(1, Number((cpus && textOf(cpus, "VirtualQuantity")) || 1)),
       memoryMib,
       firmware: this.#firmware(),
       disks: bootFirst(
         of(kinds.disk).map((item) => this.#disk(item)),
-        () => true,
+        ({ isEmpty }) => isEmpty !== true,
       ),
       nics: of(kinds.network).map(nicOf),
       labels: [],
@@ -72,8 +90,28 @@ class Envelope {
     };
   }
 
-  #omit(item: XmlElement, reason: string): void {
-    this.#omissions.add(item.line, textOf(item, "ElementName") || textOf(item, "Description") || item.tag, reason);
+  /** Leaves out the items of other profiles, and those that only give the ends of a range. */
+  #items(): readonly Item[] {
+    const items: [XmlElement, ...XmlElement[]][] = [];
+    for (const element of this.#hardware?.children ?? []) {
+      if (!element.name.endsWith("Item") || !this.#isInProfile(element)) continue;
+      if (["min", "max"].includes(element.attribute("bound"))) continue;
+      const same = items.find((item) => refines(element, item));
+      if (same === undefined) items.push([element]);
+      else same.push(element);
+    }
+    return items;
+  }
+
+  #isInProfile(element: XmlElement): boolean {
+    const names = element.attribute("configuration");
+    if (names === "" || this.#profile === undefined) return true;
+    return names.split(/\s+/).includes(this.#profile.attribute("id"));
+  }
+
+  #omit(item: Item, reason: string): void {
+    const [{ line, tag }] = item;
+    this.#omissions.add(line, textOf(item, "ElementName") || textOf(item, "Description") || tag, reason);
   }
 
   /** VMware writes it as a setting of its own, VirtualBox in the description of its machine. */
@@ -85,34 +123,77 @@ class Envelope {
     return isSet === true || machine.startsWith("EFI") ? "uefi" : "bios";
   }
 
-  /** An item names a disk, which names a file. */
-  #disk(item: XmlElement): ForeignDisk {
-    const id = textOf(item, "HostResource").split("/").at(-1) ?? "";
-    const disk = this.#root
-      .child("DiskSection")
-      ?.all("Disk")
-      .find((one) => one.attribute("diskId") === id);
-    const file = this.#root
-      .child("References")
-      ?.all("File")
-      .find((one) => one.attribute("id") === disk?.attribute("fileRef"));
-    return { device: id, source: file?.attribute("href") ?? "", isRaw: false };
+  /** An item names a disk, which names a file; or it names the file itself. */
+  #disk(item: Item): ForeignDisk {
+    const [device = "", section] = textOf(item, "HostResource").split("/").reverse();
+    const disks = section === "file" ? [] : (this.#root.child("DiskSection")?.all("Disk") ?? []);
+    const disk = disks.find((one) => one.attribute("diskId") === device);
+    const fileId = disk?.attribute("fileRef") ?? device;
+    const bytes = disk === undefined ? 0 : this.#capacityOf(disk);
+    if (disk?.attribute("parentRef"))
+      throw new UserError(
+        "INVALID_ARGUMENT",
+        `${this.#path}, line ${disk.line}: disk ${device} builds on another disk`,
+        {
+          next: "Export the VM without snapshots and linked clones.",
+        },
+      );
+    if (fileId === "" && bytes > 0) return { device, source: "", isRaw: false, bytes, isEmpty: true };
+    const files = this.#root.child("References")?.all("File") ?? [];
+    const file = files.find((one) => one.attribute("id") === fileId);
+    const fileBytes = Number(file?.attribute("size"));
+    const [format] = /vmdk|qcow/.exec(disk?.attribute("format") ?? "") ?? [];
+    return {
+      ...{ device, source: file?.attribute("href") ?? "", isRaw: false },
+      ...(format !== undefined && { format }),
+      ...(bytes > 0 && { bytes }),
+      ...(fileBytes > 0 && { fileBytes }),
+    };
+  }
+
+  /** The capacity is a number, or `${KEY}` of a property. Returns 0 if it is not known. */
+  #capacityOf(disk: XmlElement): number {
+    const capacity = disk.attribute("capacity");
+    const property = this.#system
+      .all("ProductSection")
+      .flatMap((section) => section.all("Property"))
+      .find((one) => capacity === `\${${one.attribute("key")}}`);
+    const value = property?.all("Value").findLast((one) => this.#isInProfile(one)) ?? property;
+    const unit = unitBytes(disk.attribute("capacityAllocationUnits") || "byte") ?? 0;
+    const bytes = Number(value?.attribute("value") ?? capacity) * unit;
+    return Number.isSafeInteger(bytes) ? bytes : 0;
   }
 }
 
-function textOf(element: XmlElement, child: string): string {
-  return element.child(child)?.text ?? "";
+/** The elements that describe one device. The values of later ones replace those of earlier ones. */
+type Item = readonly [XmlElement, ...XmlElement[]];
+
+/** Whether `element` is the part of a device that differs between profiles. */
+function refines(element: XmlElement, item: Item): boolean {
+  const isSame = ["InstanceID", "ResourceType"].every((child) => textOf([element], child) === textOf(item, child));
+  const hasProfile = [element, ...item].some((one) => one.attribute("configuration") !== "");
+  return isSame && hasProfile && textOf(item, "InstanceID") !== "";
 }
 
-function nicOf(item: XmlElement): ForeignNic {
+function textOf(item: Item, child: string): string {
+  return item.findLast((element) => element.child(child) !== undefined)?.child(child)?.text ?? "";
+}
+
+function nicOf(item: Item): ForeignNic {
   const mac = textOf(item, "Address").toLowerCase();
   const isMac = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(mac);
   return { network: textOf(item, "Connection") || "user", isBridge: false, ...(isMac ? { mac } : {}) };
 }
 
-/** Reads a unit such as `byte * 2^20` or `MegaBytes`. */
-function unitMib(unit = ""): number {
-  const [, power] = /2\s*\^\s*(\d+)/.exec(unit) ?? [];
-  if (power !== undefined) return 2 ** (Number(power) - 20);
-  return /^giga/i.test(unit) ? 1_024 : /^kilo/i.test(unit) ? 1 / 1_024 : 1;
+const mib = 2 ** 20;
+
+/** Reads a unit such as `byte * 2^20` or `MegaBytes`. Returns undefined for any other text. */
+function unitBytes(unit = ""): number | undefined {
+  const [name = "", ...factors] = unit.toLowerCase().replaceAll(/\s/g, "").split("*");
+  const prefix = [/^bytes?$/, /^k(?:ilo|i?b$)/, /^m(?:ega|i?b$)/, /^g(?:iga|i?b$)/].findIndex((it) => it.test(name));
+  const bytes = factors.reduce((product, factor) => {
+    const [base, power = 1] = factor.split("^").map(Number);
+    return product * (base ?? Number.NaN) ** power;
+  }, 1024 ** prefix);
+  return prefix >= 0 && bytes >= 1 ? bytes : undefined;
 }

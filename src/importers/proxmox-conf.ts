@@ -180,8 +180,14 @@ class Configuration {
       if (!plainDiskOptions.has(name) && text !== "0") this.#omit({ ...setting, value: `${name}=${text}` }, reason);
     }
     const serial = options.get("serial");
-    const isRaw = (options.get("format") ?? /\.(qcow2|vmdk)$/.exec(source)?.[1] ?? "raw") === "raw";
-    return { device: key, source, isRaw, ...(serial === undefined ? {} : { serial: decoded(serial) }) };
+    const format = options.get("format") ?? /\.(qcow2|vmdk)$/.exec(source)?.[1] ?? "raw";
+    const bytes = bytesOf(options.get("size") ?? "");
+    return {
+      ...{ device: key, source, isRaw: format === "raw" },
+      ...(format !== "raw" && { format }),
+      ...(bytes > 0 && { bytes }),
+      ...(serial !== undefined && { serial: decoded(serial) }),
+    };
   }
 
   #nic(setting: Setting): ForeignNic {
@@ -217,6 +223,12 @@ class Configuration {
       this.#omit({ ...setting, value: wrong }, "labels have a-z, 0-9, '.', '_' and '-'");
     return tags.filter(isKey).map((tag) => `${tag.toLowerCase()}=yes`);
   }
+}
+
+/** Reads `32G`, `4.5G` or a number of bytes. Returns 0 for anything else. */
+function bytesOf(size: string): number {
+  const [, number = "0", unit = ""] = /^(\d+(?:\.\d+)?)([KMGT]?)$/.exec(size) ?? [];
+  return Math.floor(Number(number) * 1024 ** ["", "K", "M", "G", "T"].indexOf(unit));
 }
 
 /** Splits `local:vm-1,size=4G`. The first part may be without a name, which is then `first`. */

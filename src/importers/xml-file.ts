@@ -16,6 +16,10 @@ export class XmlElement {
     return this.#element.localName ?? this.#element.tagName;
   }
 
+  get namespace(): string {
+    return this.#element.namespaceURI ?? "";
+  }
+
   get prefix(): string {
     return this.#element.prefix ?? "";
   }

@@ -73,6 +73,7 @@ export default class VmImport extends DaemonCommand {
       networks: byName(flags.bridge, "bridge"),
     };
     await withForeign(vm, file, options, async (mapped, disks) => {
+      for (const note of disks.flatMap(({ notes }) => notes)) this.notify(note);
       if (flags["dry-run"]) return this.print(flags, foreignPlan(mapped));
       for (const note of foreignNotes(mapped)) this.notify(note);
       const created = await sendForeign(this.daemon(flags), mapped, disks, { node, start });

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fc, test as property } from "@fast-check/vitest";
@@ -73,9 +73,9 @@ test("a VM in an OVA comes with its disk, for which no file of the machine is re
   skipWithout(context, "qemu-img");
   const disk = join(scratch, "root.raw");
   writeFileSync(disk, bootDisk("ready", 3 * 1024 * 1024));
-  write("wiki.ovf", sample("wiki.ovf"));
   const vmdk = ["-O", "vmdk", "-o", "subformat=streamOptimized", disk, join(scratch, "wiki-disk1.vmdk")];
   execFileSync("qemu-img", ["convert", "-f", "raw", ...vmdk]);
+  write("wiki.ovf", sample("wiki.ovf").replace("3211264", `${statSync(join(scratch, "wiki-disk1.vmdk")).size}`));
   const pack = (): unknown => execFileSync("tar", ["-cf", "wiki.ova", "wiki.ovf", "wiki-disk1.vmdk"], { cwd: scratch });
   pack();
   const options: ForeignOptions = { files: new Map(), networks: new Map(), address: true };
@@ -84,7 +84,7 @@ test("a VM in an OVA comes with its disk, for which no file of the machine is re
     withUnpackedVm(join(scratch, "wiki.ova"), async (description) => {
       const vm = await readForeignVm(description!);
       await withForeign(vm!, description!, options, async ({ spec, omitted }, disks) => {
-        found.push(spec, omitted, readFileSync(disks[0]!.path).equals(readFileSync(disk)));
+        found.push(spec, omitted, readFileSync(disks[0]!.path!).equals(readFileSync(disk)));
       });
     });
   await importOva();
