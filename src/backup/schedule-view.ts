@@ -46,8 +46,18 @@ export function scheduled(name: string, { index, changed, schedule }: ScheduleRe
   return {
     json: { name, ...(schedule && scheduleJson(schedule)), index, changed },
     text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}`,
-    notes: changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : [],
+    notes: [
+      ...(schedule === null ? [] : [understood(schedule)]),
+      ...(changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : []),
+    ],
   };
+}
+
+function understood({ name, minutes, zone, to, keep, nextRunMs }: ScheduleView): string {
+  const known = new TimeZone(zone);
+  const alias = zone.includes("/") || known.name === zone ? "" : `${known.name}, `;
+  const when = `${formatDayTimes(minutes)} in ${zone} (${alias}${known.offsetText(nextRunMs)} at the next run)`;
+  return `it runs at ${when}, writes to ${to}/${name}, and keeps ${formatKeep(keep ?? {})}`;
 }
 
 export function backupList({ schedules, backups, freshness }: ListBackupsResponse): Answer {

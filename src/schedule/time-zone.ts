@@ -3,6 +3,17 @@
 export const minuteMs = 60_000;
 export const dayMs = 86_400_000;
 
+/** Node.js knows further abbreviations, but gives each one of its meanings: BST is Dhaka, and EST has no summer time. */
+const clearAbbreviations = "UTC UCT GMT CET EET MET WET AET CAT EAT HST JST PST PRC ROC ROK".split(" ");
+
+/** Returns why a new schedule cannot have this zone, or null. */
+export function zoneProblem(name: string): string | null {
+  const zone = TimeZone.find(name);
+  if (zone === null) return `there is no time zone ${JSON.stringify(name.slice(0, 80))}`;
+  if (!/^[a-z]{3}$/i.test(name) || clearAbbreviations.includes(name.toUpperCase())) return null;
+  return `the time zone ${name} is ambiguous: it would be read as ${zone.name}`;
+}
+
 export class TimeZone {
   readonly #format: Intl.DateTimeFormat;
 
@@ -19,6 +30,16 @@ export class TimeZone {
     } catch {
       return null;
     }
+  }
+
+  /** The name of the zone for which an alias stands. */
+  get name(): string {
+    return this.#format.resolvedOptions().timeZone;
+  }
+
+  /** `UTC+02:00` */
+  offsetText(timeMs: number): string {
+    return this.#part(timeMs, "timeZoneName").replace("GMT", "UTC");
   }
 
   /** Returns what the clocks show at this moment, as milliseconds since they showed 1970. */

@@ -1,4 +1,4 @@
-/** Clusters that share a target (row D10). The daemons and the commands run in this process. */
+/** Targets that clusters share, and values that users type (row D10). The daemons and the commands run in this process. */
 
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
+import { bootIso } from "./boot-disk.ts";
 import { type Json } from "./program.ts";
 
 const root = fs.mkdtempSync(join(tmpdir(), "blixard-targets-"));
@@ -87,4 +88,21 @@ test("neither the broken target of another schedule nor a stray file hinders a r
     stderr: expect.stringContaining("the target of schedule broken was not searched"),
   });
   expect((await cli(south, "backup list --files")).exit).toBe(1);
+});
+
+test("a schedule says what it has understood, and refuses an ambiguous zone", async () => {
+  const schedule = (zone: string) => cli(south, `backup schedule typed --cluster --at 2pm --zone ${zone} --to ${root}`);
+  expect(await schedule("BST")).toMatchObject({ exit: 2, stdout: expect.stringContaining("Asia/Dhaka") });
+  expect((await schedule("JST")).stderr).toContain(
+    `it runs at 14:00 in JST (Asia/Tokyo, UTC+09:00 at the next run), writes to ${root}/typed, and keeps all`,
+  );
+  await json(south, "backup remove typed");
+});
+
+test("an installer with a disk of a few MiB gets a warning", async () => {
+  fs.writeFileSync(join(root, "setup.iso"), bootIso("setup"));
+  await json(south, `image import ${join(root, "setup.iso")} --name setup`);
+  const notes = async (size: string) => (await cli(south, `vm plan box --image setup --disk ${size}`)).stderr;
+  expect(await notes("20")).toContain("warning: the disk of VM box has 20 MiB");
+  expect(await notes("20GB")).toBe("20GB is read as 20480 MiB\n");
 });

@@ -1,5 +1,6 @@
 /** Flags of scheduled backups: times, rules for keeping, and targets. */
 
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
 import { dayMs, minuteMs, type TimeZone } from "../../schedule/time-zone.ts";
@@ -12,12 +13,16 @@ function refuse(text: string, what: string, next: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 80))} is not ${what}`, { next });
 }
 
-/** Parses `02:00` or `02:00,14:30` into minutes since midnight. */
+/** Parses `02:00`, `2am` or `02:00, 2:30 pm` into minutes since midnight. */
 export function parseDayTimes(text: string): readonly number[] {
-  return text.split(",").map((time) => {
-    const [, hour, minute] = /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(time) ?? [];
-    if (hour === undefined) throw refuse(time, "a time of the day", "Give 00:00 to 23:59, several with commas.");
-    return Number(hour) * 60 + Number(minute);
+  return text.split(",").map((typed) => {
+    const time = typed.trim().toLowerCase();
+    const [, hour, minute = 0, half] =
+      /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(time) ?? /^(0?[1-9]|1[0-2])(?::([0-5]\d))? ?([ap])m$/.exec(time) ?? [];
+    if (hour === undefined)
+      throw refuse(typed, "a time of the day", "Give 00:00 to 23:59, or a time such as 2am; several with commas.");
+    const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === "p" ? 12 : 0);
+    return hours * 60 + Number(minute);
   });
 }
 
@@ -30,8 +35,9 @@ const periods = { "": "latest", d: "days", w: "weeks", m: "months", y: "years" }
 /** Parses `3,7d,4w,12m,2y`, or `all`. */
 export function parseKeep(text: string): KeepRule {
   const rule: Record<string, number> = {};
-  for (const part of text === "all" ? [] : text.split(",")) {
-    const [, count, unit = ""] = /^([1-9]\d{0,2})([dwmy]?)$/.exec(part) ?? [];
+  const plain = text.trim().toLowerCase();
+  for (const part of plain === "all" ? [] : plain.split(/\s*,\s*/)) {
+    const [, count, unit = ""] = /^([1-9]\d{0,2}) ?([dwmy]?)$/.exec(part) ?? [];
     const period = periods[unit as keyof typeof periods];
     if (count === undefined || period in rule)
       throw refuse(text, "a rule for keeping backups", "Give `all`, or counts from 1 to 999 such as 3,7d,4w,12m,2y.");
@@ -75,9 +81,18 @@ export function ownZone(): string {
 
 /** The text is not repeated in errors, because a URL may contain a key. */
 export function parseTarget(text: string): string {
-  const plain = text.replace(/(?<=.)\/+$/, "");
+  const plain = text.replace(/(?<=.)\/+$/, "").replace(/^S3:/, "s3:");
   if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(?:\/[\w.-]+)*$/.test(plain)) return plain;
-  if (text !== "" && !/^\w+:/.test(text)) return resolve(plain);
+  if (/^[~$]/.test(text))
+    throw new UserError("INVALID_ARGUMENT", `the target begins with ${text[0]}, which the shell has not expanded`, {
+      next: "Give the absolute path.",
+    });
+  const isUrl = /^\w+:\/\//.test(text);
+  if (!isUrl && (/^(?:[^/]*:|\\\\)/.test(text) || (text.startsWith("//") && !existsSync(text))))
+    throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3, but names a server", {
+      next: "Mount the share on every worker, and give the path of its mount point.",
+    });
+  if (text !== "" && !isUrl) return resolve(plain);
   throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3", {
     next: "Give a path, or s3://BUCKET/PREFIX of letters, digits, '.', '_' and '-'.",
   });

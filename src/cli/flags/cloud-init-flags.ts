@@ -109,11 +109,19 @@ function passwordHashOf(file: string): string {
 /** cloud-init ignores user data without one of these beginnings. */
 const beginnings = ["#cloud-config", "#!", "#include", "#cloud-boothook", "#part-handler", "## template:"] as const;
 
+/**
+ * cloud-init ignores blanks before the beginning, and its case. Both are removed, because the kernel runs a script only
+ * if it begins with `#!`.
+ */
 function userDataIn(file: string): string {
-  const text = readTextFileSync(file);
-  if (/^#cloud-config(?!-)/.test(text)) checkCloudConfig(text, file);
-  if (beginnings.some((beginning) => text.startsWith(beginning)) || /^(Content-Type|MIME-Version):/i.test(text))
-    return text;
+  const typed = readTextFileSync(file);
+  const trimmed = typed.trimStart();
+  const beginning = beginnings.find((one) => trimmed.slice(0, one.length).toLowerCase() === one);
+  const text = beginning === undefined ? trimmed : beginning + trimmed.slice(beginning.length);
+  // Errors name the lines of the file.
+  const blankLines = typed.slice(0, typed.length - trimmed.length).replaceAll(/[^\n]/g, "");
+  if (/^#cloud-config(?!-)/.test(text)) checkCloudConfig(blankLines + text, file);
+  if (beginning !== undefined || /^(Content-Type|MIME-Version):/i.test(text)) return text;
   throw new UserError("INVALID_ARGUMENT", `cloud-init would ignore ${file}, because of its first line`, {
     next: "Begin it with #cloud-config, or with #!/bin/sh for a script.",
   });

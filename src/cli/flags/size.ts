@@ -1,8 +1,9 @@
-/** Sizes in MiB as users write them: `128`, `128MiB`, `2GiB`, `1T`. */
+/** Sizes in MiB as users write them: `128`, `128MiB`, `1.5GiB`, `10 GB`, `1T`. All units are powers of 1024. */
 
 import { UserError } from "../../base/errors.ts";
 
-const form = /^(\d{1,9})\s?(m|mi|mib|g|gi|gib|t|ti|tib)?$/i;
+/** Three digits behind a point could be a group of thousands. */
+const form = /^(\d{1,9}(?:\.\d{1,2})?)\s?(?:([mgt])i?b?)?$/i;
 const mebibytes: Readonly<Record<string, number>> = { m: 1, g: 1024, t: 1024 * 1024 };
 
 /** Bounds of a size, inclusive. */
@@ -17,12 +18,22 @@ export const diskBounds: SizeBounds = { least: 0, most: 64 * 1024 * 1024 };
 /** Returns the MiB of `text`. Throws `UserError INVALID_ARGUMENT`. */
 export function parseMebibytes(text: string, { least, most }: SizeBounds): number {
   const match = form.exec(text);
-  if (match === null) throw refuse(text, "it is not a whole number of MiB, GiB or TiB");
+  if (match === null)
+    throw refuse(text, "it is not a number of MiB, GiB or TiB with at most two digits behind a point");
   const [, number = "", unit = "m"] = match;
-  const value = Number(number) * (mebibytes[unit.charAt(0).toLowerCase()] ?? 1);
+  if (unit.toLowerCase() === "m" && number.includes(".")) throw refuse(text, "it is not a whole number of MiB");
+  const value = Math.ceil(Number(number) * (mebibytes[unit.toLowerCase()] ?? 1));
   if (value < least || value > most)
     throw refuse(text, `it must be from ${formatMebibytes(least)} to ${formatMebibytes(most)}`);
   return value;
+}
+
+/** Says how the value of a flag is read, if it is a size with a decimal unit or a fraction. */
+export function sizeNote(flag: string, value: string): string | null {
+  const size = value.slice(value.indexOf("=") + 1);
+  const isSize = /(?:memory|disk|volume|size)$/.test(flag) && form.test(size);
+  if (!isSize || !/\.\d+ ?[gt]|[mgt]b$/i.test(size)) return null;
+  return `${size} is read as ${parseMebibytes(size, { least: 0, most: Infinity })} MiB`;
 }
 
 /** `512 MiB`, `2 GiB`, `1.5 GiB`. */
@@ -42,6 +53,6 @@ export function formatBytes(bytes: number): string {
 
 function refuse(text: string, why: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 40))} is not a size: ${why}`, {
-    next: "Give a whole number of MiB, or one with a unit, for example 128, 512MiB, 2GiB.",
+    next: "Give a whole number of MiB, or one with a unit, for example 128, 512MiB, 1.5GiB.",
   });
 }

@@ -8,6 +8,7 @@ import { type Context, readContext } from "./context.ts";
 import { completes } from "../flags/completes.ts";
 import { durationFlag } from "../flags/arguments.ts";
 import { parseName } from "../flags/name.ts";
+import { sizeNote } from "../flags/size.ts";
 import { notify, print } from "../terminal/output.ts";
 import { UserError } from "../../base/errors.ts";
 import { formatAddress, parseAddress } from "../../transport/address.ts";
@@ -79,6 +80,8 @@ export abstract class DaemonCommand extends Command {
     const { context } = parsed.flags as unknown as CommonFlags;
     const isGiven = (flag: string): boolean => parsed.raw.some((token) => token.type === "flag" && token.flag === flag);
     this.#isAddressGiven = isGiven("addr");
+    const notes = parsed.raw.map((token) => (token.type === "flag" ? sizeNote(token.flag, token.input) : null));
+    for (const note of new Set(notes)) if (note !== null) this.notify(note);
     if (context !== undefined && (isGiven("context") || !this.#isAddressGiven) && this.mayConnect(parsed))
       this.#context = await readContext(context);
     return parsed;

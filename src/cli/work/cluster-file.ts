@@ -6,6 +6,7 @@
 import type { Interfaces } from "@oclif/core";
 import { isSeq, type Node } from "yaml";
 
+import { UserError } from "../../base/errors.ts";
 import { SettingsFile } from "./settings-file.ts";
 import { settingNames } from "../../machine/model/vm-settings.ts";
 import { comesFromFile } from "../flags/setting-forms.ts";
@@ -36,7 +37,12 @@ export async function readClusterFile(path: string, flags: ItemFlags): Promise<r
   const next = "Nothing was changed. Correct the file, then try again.";
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
   const items: WantedItem[] = [];
-  for (const [section, content, node] of file.entries(file.read(), "the file")) {
+  const entries = file.entries(file.read(), "the file");
+  if (entries.length === 0)
+    throw new UserError("INVALID_ARGUMENT", `${path} is empty: it has neither vms nor services`, {
+      next: "Nothing was changed. `blixard export` shows the form of the file.",
+    });
+  for (const [section, content, node] of entries) {
     const kind = sections[section as keyof typeof sections];
     if (kind === undefined) throw file.unknown(node, "section", section, Object.keys(sections));
     for (const [name, settings, itemNode] of file.entries(content, section))

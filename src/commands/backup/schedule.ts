@@ -25,7 +25,7 @@ export default class BackupSchedule extends DaemonCommand {
     vms: Flags.string({ description: "`all`, or names of VMs with commas between them.", helpValue: "VMS" }),
     cluster: Flags.boolean({ description: "Back up the state of the cluster, as `cluster backup` does." }),
     at: Flags.custom<readonly number[]>({ parse: async (text) => parseDayTimes(text) })({
-      description: "Time of the day, or several with commas between them.",
+      description: "Time of the day, such as 02:00 or 2am, or several with commas between them.",
       helpValue: "HH:MM",
       required: true,
     }),
@@ -51,7 +51,7 @@ export default class BackupSchedule extends DaemonCommand {
     const { cluster = false, local = false, at: minutes, zone = ownZone(), to, keep = {} } = flags;
     const { name } = args;
     const all = flags.vms === "all";
-    const vms = all ? [] : (flags.vms?.split(",").map((vm) => parseName(vm, "VM")) ?? []);
+    const vms = all ? [] : (flags.vms?.split(",").map((vm) => parseName(vm.trim(), "VM")) ?? []);
     const { endpoint = "", region = "", accessKey = "", secretKey = "" } = accessOf(to, flags) ?? {};
     const schedule = { all, vms, cluster, minutes, zone, to, local, endpoint, region, keep };
     const answer = await this.daemon(flags).write((daemon, request, options) =>

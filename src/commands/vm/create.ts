@@ -2,6 +2,7 @@ import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { networkNotes, vmChanged } from "../../cli/views/vm-view.ts";
+import { installerWarnings } from "../../cli/work/installer-disks.ts";
 import { startWaitMs, waitForNewVm } from "../../cli/work/vm-wait.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -36,6 +37,7 @@ export default class VmCreate extends DaemonCommand {
     // A daemon without networks would ignore the field, and put the VM on the user network. It refuses this call.
     if (flags.network.some(({ network }) => network !== undefined))
       await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
+    for (const warning of await installerWarnings(daemon, [spec])) this.notify(warning);
     const created = await daemon.write((asked, request, options) =>
       asked.vm.create({ ...spec, request, bindsDisk: true }, options),
     );

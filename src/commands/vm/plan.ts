@@ -2,6 +2,7 @@ import { exitStatus } from "../../base/errors.ts";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmPlanned } from "../../cli/views/vm-plan.ts";
+import { installerWarnings } from "../../cli/work/installer-disks.ts";
 import VmCreate, { specOf } from "./create.ts";
 
 const { start: _start, wait: _wait, ...specFlags } = VmCreate.flags;
@@ -24,6 +25,7 @@ export default class VmPlan extends DaemonCommand {
       args.name,
       await this.daemon(flags).read((daemon, options) => daemon.vm.plan(spec, options)),
     );
+    for (const warning of await installerWarnings(this.daemon(flags), [spec])) this.notify(warning);
     await this.print(flags, answer);
     if (!fits) this.exit(exitStatus.failed);
   }

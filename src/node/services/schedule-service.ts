@@ -1,7 +1,7 @@
 /** Handlers for schedules of backups. */
 
 import { nextRunMs } from "../../schedule/due-runs.ts";
-import { TimeZone } from "../../schedule/time-zone.ts";
+import { TimeZone, zoneProblem } from "../../schedule/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
 import { workerFor } from "../../machine/decisions/backup-turns.ts";
 import { backupLevel, levelOf } from "../../machine/model/level.ts";
@@ -82,10 +82,9 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
 function settingsOf({ schedule, key }: SetScheduleRequest): ScheduleSettings {
   if (schedule === null) throw new UserError("INVALID_ARGUMENT", "the request has no schedule");
   const { all, vms, cluster, minutes, zone, to, local, endpoint, region, keep } = schedule;
-  if (TimeZone.find(zone) === null)
-    throw new UserError("INVALID_ARGUMENT", `there is no time zone ${JSON.stringify(zone.slice(0, 80))}`, {
-      next: "Give a name such as Europe/Berlin or UTC.",
-    });
+  const problem = zoneProblem(zone);
+  if (problem !== null)
+    throw new UserError("INVALID_ARGUMENT", problem, { next: "Give a name such as Europe/Berlin or UTC." });
   const { accessKey = "", secretKey = "" } = key ?? {};
   return {
     ...{ all, ...(vms.length > 0 && { vms }), cluster, zone, to, local },

@@ -55,7 +55,7 @@ describe("a size", () => {
     ["4 g", 4096],
   ])("%s is %i MiB", (text, value) => expect(parseMebibytes(text, memoryBounds)).toBe(value));
 
-  test.each(["", "0", "-1", "1.5G", "128KB", "1e3", "99999999T", "128,foo=bar"])("%j is refused", (text) => {
+  test.each(["", "0", "-1", "1.5", "128KB", "1e3", "99999999T", "128,foo=bar"])("%j is refused", (text) => {
     expect(() => parseMebibytes(text, memoryBounds)).toThrow(refused);
   });
 

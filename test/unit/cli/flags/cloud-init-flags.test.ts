@@ -48,6 +48,13 @@ test.for([
   expect(() => cloudInitOf({ "ssh-key": [write(name, content)] })).toThrow(message);
 });
 
+test("blank lines before user data and the case of its beginning do not matter", () => {
+  const read = (text: string) => cloudInitOf({ "ssh-key": [], "user-data": write("typed", text) })?.userData;
+  expect(read("\n\t#Cloud-Config\nruncmd: [ID]\n")).toBe("#cloud-config\nruncmd: [ID]\n");
+  expect(read("\r\n#!/bin/Sh\n")).toBe("#!/bin/Sh\n");
+  expect(() => read("\n\n#CLOUD-CONFIG\nhostname:\tshop\n")).toThrow(/line 4: .* there is a tab/);
+});
+
 test("user data that cloud-init would ignore is refused", () => {
   const file = write("packages.yaml", "packages: [vim]\n");
   expect(() => cloudInitOf({ "ssh-key": [], "user-data": file })).toThrow(/cloud-init would ignore .*first line/);

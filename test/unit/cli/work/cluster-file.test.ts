@@ -51,6 +51,11 @@ test("a file is read as Windows saves it", async () => {
   expect(await read(Buffer.from(`\ufeff${file.replaceAll("\n", "\r\n")}`, "utf16le"))).toEqual(expected);
 });
 
+test("an empty file is a mistake, but the export of an empty cluster is not", async () => {
+  for (const text of ["", "\n", "# later\n", "---\n"]) await expect(read(text)).rejects.toThrow("is empty");
+  expect(await read("vms: {}\nservices: {}\n")).toEqual([]);
+});
+
 describe("a mistake is refused with its line", () => {
   test.for([
     ["a setting with a typing error", "vms:\n  web:\n    cpuss: 2\n", /line 3: cpuss is no setting of vm web/, "cpus"],
