@@ -11,6 +11,7 @@ import {
   type Entry,
   entryBytes,
   firstEntries,
+  pieceBytes,
   readEntry,
   sha256Of,
   writeEntry,
@@ -41,7 +42,9 @@ export class ArchiveWriter {
 
   /** Creates a file that only the user can read. An existing file is replaced only if `replace` is set. */
   static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
-    return new ArchiveWriter(store, await store.create(path, replace), head);
+    // The further piece makes room for the head and the end.
+    const mostBytes = ((firstEntries(head.files).at(-1) ?? 0) + 1) * (pieceBytes + entryBytes);
+    return new ArchiveWriter(store, await store.create(path, replace, mostBytes), head);
   }
 
   /** Number of bytes written. */

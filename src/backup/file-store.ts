@@ -1,6 +1,8 @@
 /** Where archives and backups are kept: directories of this machine, or a bucket (`s3-store.ts`). */
 
 import { lstat, open, readdir, rm, stat } from "node:fs/promises";
+import { UserError } from "../base/errors.ts";
+import type { Clock } from "../cli/session/clock.ts";
 import { NewFile } from "./new-file.ts";
 
 export interface StoredFile {
@@ -32,13 +34,30 @@ export interface Remnant {
   remove(): Promise<void>;
 }
 
+/** `versioned`: the store keeps the content as a former version. `locked`: the file may not be deleted yet. */
+export type Removal = "deleted" | "versioned" | "locked";
+
+/** The file is in cold storage, from which its owner must fetch it first. */
+export class ArchivedFileError extends UserError {}
+
+export interface StoreOptions {
+  /** May throw, to keep a file from being published or taken back. */
+  readonly beforeChange?: () => Promise<void>;
+  /** No user waits, so a server that is busy from the first request on gets time, too. */
+  readonly isUnattended?: boolean;
+  /** Gets the reason of each long pause before another attempt. */
+  readonly onWait?: (line: string) => void;
+  readonly clock?: Clock;
+}
+
 export interface FileStore {
   /** Throws an error with the code `ENOENT` or `NOT_FOUND` for a missing file. */
   open(path: string): Promise<StoredFile>;
-  create(path: string, replace: boolean): Promise<Draft>;
+  /** `mostBytes` is needed for files that may have many GiB. */
+  create(path: string, replace: boolean, mostBytes?: number): Promise<Draft>;
   list(folder: string): Promise<readonly FolderEntry[]>;
   remnants(folder: string): Promise<readonly Remnant[]>;
-  remove(path: string): Promise<void>;
+  remove(path: string): Promise<Removal>;
 }
 
 /** Returns the path of the file `name` in the folder of `path`. Unlike `join`, it keeps the `//` of a URL. */
@@ -87,7 +106,7 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
         const name = NewFile.nameOfPartial(partial);
         return name === null ? [] : [{ name, remove: () => remove(`${folder}/${partial}`) }];
       }),
-    remove,
+    remove: (path) => remove(path).then(() => "deleted"),
   };
 }
 

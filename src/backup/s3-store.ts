@@ -1,35 +1,58 @@
 /** Files in a bucket of S3. Paths have the form `s3://BUCKET/KEY`. Only the given endpoint is ever asked. */
 
-import { setTimeout as delay } from "node:timers/promises";
-import { S3mini, S3ServiceError, type UploadPart } from "s3mini";
+import { createHash } from "node:crypto";
+import { S3mini, type UploadPart } from "s3mini";
 import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
+import { realClock } from "../cli/session/clock.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
-import type { Draft, FileStore, FolderEntry, Remnant, StoredFile } from "./file-store.ts";
+import { notify } from "../cli/terminal/output.ts";
+import {
+  ArchivedFileError,
+  type Draft,
+  type FileStore,
+  type FolderEntry,
+  isMissing,
+  type Remnant,
+  type Removal,
+  type StoredFile,
+  type StoreOptions,
+} from "./file-store.ts";
+import { s3FailureOf } from "./s3-failure.ts";
+import { fetchFor } from "./s3-requests.ts";
 
-/** Size of the first parts of an upload, and of a read that follows another one. */
-const blockBytes = 8 * 2 ** 20;
-/** An upload has at most 10,000 parts. They grow after so many, which makes room for 3.8 TiB. */
-const partsOfOneSize = 100;
-const retryPausesMs = [200, 2_000];
+const mib = 2 ** 20;
+/** Size of the smallest parts of an upload, and of a read that follows another one. */
+const blockBytes = 8 * mib;
+/** These limits make room for 4.8 TiB. */
+const [mostParts, largestPartBytes] = [10_000, 512 * mib];
+const [firstPauseMs, longestPauseMs] = [200, 30_000];
+/** How long a request is repeated. A wrong endpoint must be noticed at once, so the first contact gets less time. */
+const [patienceMs, firstPatienceMs] = [600_000, 3_000];
 const requestMs = 600_000;
+
+/** Some servers demand one size for all parts but the last, so it must suffice for the largest possible file. */
+export function partBytesFor(mostBytes: number): number {
+  return Math.min(largestPartBytes, Math.max(blockBytes, Math.ceil(mostBytes / mostParts / mib) * mib));
+}
 
 export class S3Store implements FileStore {
   readonly #access: S3Access;
   readonly #client: S3mini;
   readonly #root: string;
-  readonly #beforeChange: () => Promise<void>;
+  readonly #options: Required<StoreOptions>;
+  #hasContact = false;
 
-  /** `url` is any path in the bucket. `beforeChange` may throw, to keep a file from being published or taken back. */
-  constructor(url: string, access: S3Access, beforeChange = async (): Promise<void> => {}) {
+  /** `url` is any path in the bucket. */
+  constructor(url: string, access: S3Access, options: StoreOptions = {}) {
     const bucket = url.split("/")[2] ?? "";
     const { endpoint, region, accessKey: accessKeyId, secretKey: secretAccessKey } = access;
     this.#access = access;
     this.#root = `s3://${bucket}/`;
-    this.#beforeChange = beforeChange;
+    this.#options = { beforeChange: async () => {}, isUnattended: false, clock: realClock, onWait: notify, ...options };
     this.#client = new S3mini({
       ...{ accessKeyId, secretAccessKey, region, endpoint: `${endpoint}/${bucket}`, requestAbortTimeout: requestMs },
-      fetch: send,
+      fetch: fetchFor(endpoint),
     });
   }
 
@@ -55,26 +78,34 @@ export class S3Store implements FileStore {
   }
 
   /** The caller chooses a name that nobody else has, because not all servers can refuse to replace an object. */
-  async create(path: string): Promise<Draft> {
+  async create(path: string, _replace: boolean, mostBytes = 0): Promise<Draft> {
     const client = this.#client;
     const id = await this.#ask("write", path, (key) => client.getMultipartUploadId(key));
+    const partBytes = partBytesFor(mostBytes);
     const parts: UploadPart[] = [];
-    let [pending, pendingBytes, isComplete] = [[] as Buffer[], 0, false];
+    // Only the pages that are written take memory.
+    const pending = Buffer.allocUnsafe(partBytes);
+    let [pendingBytes, bytes, isComplete] = [0, 0, false];
     const sendPart = async (): Promise<void> => {
-      const data = Buffer.concat(pending);
-      [pending, pendingBytes] = [[], 0];
-      parts.push(await this.#ask("write", path, (key) => client.uploadPart(key, id, data, parts.length + 1)));
+      const data = pending.subarray(0, pendingBytes);
+      // Buckets with Object Lock refuse parts without a checksum.
+      const headers = { "content-md5": createHash("md5").update(data).digest("base64") } as Record<string, string>;
+      const send = (key: string) => client.uploadPart(key, id, data, parts.length + 1, {}, undefined, headers);
+      parts.push(await this.#ask("write", path, send));
+      [bytes, pendingBytes] = [bytes + pendingBytes, 0];
     };
     return {
       async append(data) {
-        pending.push(Buffer.from(data));
-        pendingBytes += data.length;
-        if (pendingBytes >= blockBytes * (1 + Math.floor(parts.length / partsOfOneSize))) await sendPart();
+        for (let done = 0; done < data.length;) {
+          const copied = data.copy(pending, pendingBytes, done);
+          [done, pendingBytes] = [done + copied, pendingBytes + copied];
+          if (pendingBytes === partBytes) await sendPart();
+        }
       },
       publish: async (verify) => {
         if (pendingBytes > 0) await sendPart();
-        await this.#beforeChange();
-        await this.#ask("write", path, (key) => client.completeMultipartUpload(key, id, parts));
+        await this.#options.beforeChange();
+        await this.#complete(path, id, parts, bytes);
         isComplete = true;
         await verify(path).catch((error: unknown) => this.#takeBack(path, error));
       },
@@ -85,10 +116,20 @@ export class S3Store implements FileStore {
     };
   }
 
-  /** An object can be read only when it has its name. If it is not known to be damaged, the next attempt reads it. */
+  /** If the answer to the first attempt is lost, the second one finds the object in place of the upload. */
+  async #complete(path: string, id: string, parts: UploadPart[], bytes: number): Promise<void> {
+    try {
+      await this.#ask("write", path, (key) => this.#client.completeMultipartUpload(key, id, parts));
+    } catch (error) {
+      const stored = isMissing(error) ? await this.open(path).catch(() => null) : null;
+      if (stored?.bytes !== bytes) throw error;
+    }
+  }
+
+  /** An object can be read only when it has its name. If it is not known to be unusable, the next attempt reads it. */
   async #takeBack(path: string, error: unknown): Promise<never> {
-    if (userErrorOf(error)?.code !== "BACKUP_DAMAGED") throw error;
-    await this.#beforeChange();
+    if (userErrorOf(error)?.code !== "BACKUP_DAMAGED" && !(error instanceof ArchivedFileError)) throw error;
+    await this.#options.beforeChange();
     await this.remove(path);
     throw error;
   }
@@ -126,55 +167,41 @@ export class S3Store implements FileStore {
       }));
   }
 
-  async remove(path: string): Promise<void> {
-    await this.#ask("delete", path, (key) => this.#client.deleteObject(key));
+  remove(path: string): Promise<Removal> {
+    return this.#ask("delete", path, (key) =>
+      this.#client.deleteObject(key, { versionInfo: true }).then(
+        ({ deleteMarker }) => (deleteMarker === true ? "versioned" : "deleted"),
+        (error: unknown) => (s3FailureOf(error, "").isLocked ? "locked" : Promise.reject(error)),
+      ),
+    );
   }
 
   #keyOf(path: string): string {
     return path.slice(this.#root.length);
   }
 
-  /** Repeats a request after a failure of the network or of the server. */
+  /** Repeats a request after a failure of the network or of the server, with growing pauses. */
   async #ask<T>(verb: string, path: string, request: (key: string) => Promise<T>): Promise<T> {
-    for (let attempt = 0; ; attempt += 1) {
+    const { clock, isUnattended, onWait } = this.#options;
+    const startMs = clock.now();
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, 2 * pauseMs)) {
       try {
-        return await request(this.#keyOf(path));
+        const answer = await request(this.#keyOf(path));
+        this.#hasContact = true;
+        return answer;
       } catch (thrown) {
-        const error = errorOf(thrown, `cannot ${verb} ${path} at ${this.#access.endpoint}`);
-        const pauseMs = retryPausesMs[attempt];
-        if (error.code !== "UNREACHABLE" || pauseMs === undefined) throw error;
-        await delay(pauseMs);
+        const { error, isAnswer } = s3FailureOf(thrown, `cannot ${verb} ${path} at ${this.#access.endpoint}`);
+        this.#hasContact ||= isAnswer && isUnattended;
+        const endMs = startMs + (this.#hasContact ? patienceMs : firstPatienceMs);
+        if (error.code !== "UNREACHABLE" || clock.now() + pauseMs > endMs) throw error;
+        if (clock.now() - startMs > firstPatienceMs) onWait(`waiting: ${error.message}`);
+        await clock.sleep(pauseMs);
       }
     }
   }
 }
 
-/** Follows no redirection. rclone gives its answer to a new upload another name than the client expects. */
-async function send(url: Parameters<typeof fetch>[0], init?: RequestInit): Promise<Response> {
-  const answer = await fetch(url, { ...init, redirect: "manual" });
-  if (!answer.ok || init?.method !== "POST") return answer;
-  return new Response((await answer.text()).replaceAll(/(?<=<\/?InitiateMultipartUpload)\b/g, "Result"));
-}
-
 interface Upload {
   readonly Key: string;
   readonly UploadId: string;
-}
-
-/** Takes only status and code from an answer. Its text may repeat the key, and this message becomes an event. */
-function errorOf(thrown: unknown, what: string): UserError {
-  const causes = new Set([thrown as Error | undefined]);
-  for (const error of causes) if (error?.cause !== undefined) causes.add(error.cause as Error);
-  const answer = [...causes].find((error) => error instanceof S3ServiceError);
-  if (answer === undefined) {
-    const { code = "the answer is late or wrong" } = ([...causes].at(-1) ?? {}) as NodeJS.ErrnoException;
-    return new UserError("UNREACHABLE", `${what}: ${code}`, { next: "Check the endpoint and the network." });
-  }
-  const { status, body = "" } = answer;
-  const [, name] = /<Code>((?:[A-Z][a-z]+){1,8})</.exec(body) ?? [];
-  const code = name === undefined ? "" : ` (${name})`;
-  const message = `${what}: the server answers with status ${status}${code}`;
-  if (status === 404) return new UserError("NOT_FOUND", message, { next: "Check the bucket and the prefix." });
-  if (status >= 500 || status === 429) return new UserError("UNREACHABLE", message, { next: "Check the server." });
-  return new UserError("FAILED", message, { next: "Check the endpoint, the region, the key and its rights." });
 }

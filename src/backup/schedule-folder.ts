@@ -10,7 +10,7 @@
 import { randomUUID } from "node:crypto";
 import type { S3Access } from "../machine/model/schedule-record.ts";
 import type { ArchiveHead } from "./archive-format.ts";
-import { directoryStore, type FileStore, firstLine, isMissing } from "./file-store.ts";
+import { directoryStore, type FileStore, firstLine, isMissing, type StoreOptions } from "./file-store.ts";
 
 export interface FileName {
   /** "" for the state of the cluster. */
@@ -59,7 +59,7 @@ export async function headOf(store: FileStore, path: string): Promise<FileHead |
 }
 
 /** Without `s3` the path is a directory. Only commands that use S3 load its client. */
-export async function storeFor(path: string, s3?: S3Access, beforeChange?: () => Promise<void>): Promise<FileStore> {
-  if (s3 === undefined) return directoryStore(beforeChange);
-  return new (await import("./s3-store.ts")).S3Store(path, s3, beforeChange);
+export async function storeFor(path: string, s3?: S3Access, options: StoreOptions = {}): Promise<FileStore> {
+  if (s3 === undefined) return directoryStore(options.beforeChange);
+  return new (await import("./s3-store.ts")).S3Store(path, s3, options);
 }

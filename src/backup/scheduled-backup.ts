@@ -10,29 +10,25 @@ import { once } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import type { BackupJob, BackupOutcome } from "../schedule/job.ts";
-import { expiredFiles, type KnownFile } from "../schedule/retention.ts";
+import { expiredFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { systemErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
-import { readBackup, writeBackupFile } from "./backup-file.ts";
+import { writeBackupFile } from "./backup-file.ts";
 import type { FileStore } from "./file-store.ts";
-import { headOf, newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
+import { newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
 import { prepareFolder } from "./share-check.ts";
-import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
+import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
+import { VmArchive } from "./vm-archive.ts";
 import { writeArchive } from "./vm-backup.ts";
 
 /** A longer chain would keep `--keep` from deleting its files. */
 const longestChain = 7;
 /** An election must not waste a backup that has taken hours. */
 const confirmMs = 60_000;
-
-interface FoundFile extends KnownFile {
-  readonly bytes: number;
-  readonly runMs: number;
-}
 
 /** The daemon holds the other end of stdin, which is closed however it ends. It takes progress as a sign of life. */
 export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutcome> {
@@ -56,11 +52,14 @@ export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Pr
   await confirm();
   if (s3 === undefined) await prepareFolder(job);
   const { clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
-  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store: await storeFor(to, s3, confirm) });
+  const onWait = (line: string): void => progress.done("target", line);
+  const store = await storeFor(to, s3, { beforeChange: confirm, isUnattended: true, onWait });
+  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store });
   const outcome = await turn.backUp();
   try {
-    await turn.deleteExpired(basename(outcome.good.file));
-    return outcome;
+    const notes = await turn.deleteExpired(basename(outcome.good.file));
+    const note = [outcome.note, ...notes].filter(Boolean).join("; ");
+    return { ...outcome, ...(note !== "" && { note }) };
   } catch (error) {
     const why = withAdvice(systemErrorOf(error) ?? error);
     return { ...outcome, failure: `the backup was written, but older ones were not deleted: ${why}` };
@@ -91,41 +90,46 @@ class Turn {
   readonly #parts: TurnParts;
   readonly #folder: string;
   readonly #tag: string;
+  readonly #files: SubjectFiles;
 
   constructor(parts: TurnParts) {
-    const { settings, schedule, vm } = parts.job;
+    const { job, store, progress } = parts;
+    const { settings, schedule, scheduleId, vm } = job;
     this.#parts = parts;
     this.#folder = `${settings.to}/${schedule}`;
     this.#tag = tagOf(vm?.uuid ?? parts.clusterId);
+    const subject = { tag: this.#tag, isVm: vm !== null, uuid: vm?.uuid };
+    this.#files = new SubjectFiles({ store, path: this.#folder, scheduleId, progress }, subject);
   }
 
   async backUp(): Promise<Written> {
     const { job, store, confirm } = this.#parts;
-    const own = (await this.#files()).filter(({ isOwn }) => isOwn).sort((one, other) => other.takenMs - one.takenMs);
+    const own = (await this.#files.read()).filter(({ isOwn }) => isOwn);
     const remnants = (await store.remnants(this.#folder)).filter(({ name }) => parseFileName(name)?.tag === this.#tag);
     await confirm();
     for (const remnant of remnants) await remnant.remove();
     // An earlier turn may have ended between its file and its report.
-    for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs)) {
-      const file = this.#pathOf(name);
-      if ((await this.#verify(file).catch(ignoreDamage)) !== null) return { good: { file, takenMs, bytes } };
-    }
+    for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs))
+      if ((await this.#files.defectOf(name)) === null)
+        return { good: { file: this.#files.pathOf(name), takenMs, bytes } };
     if (job.vm === null) return this.#writeState();
     const [latest] = own;
-    const written = await this.#writeVm(job.vm, latest?.name).catch(latest === undefined ? undefined : ignoreDamage);
-    if (written !== null) return written;
-    const note = `it is a full backup, because ${latest?.name} or a file on which that builds is damaged`;
-    return { ...(await this.#writeVm(job.vm)), note };
+    try {
+      return await this.#writeVm(job.vm, latest?.name);
+    } catch (error) {
+      if (latest === undefined) throw error;
+      const note = `it is a full backup, because ${latest.name} or a file on which that builds is ${defectIn(error)}`;
+      return { ...(await this.#writeVm(job.vm)), note };
+    }
   }
 
-  async deleteExpired(good: string): Promise<void> {
-    const { job, store, confirm, progress } = this.#parts;
+  /** Returns notes about the files that stay. */
+  async deleteExpired(good: string): Promise<readonly string[]> {
+    const { job, confirm } = this.#parts;
     const { keep, zone } = job.settings;
-    for (const name of expiredFiles(await this.#files(), good, keep, new TimeZone(zone))) {
-      progress.show("deleting", name);
-      await confirm();
-      await store.remove(this.#pathOf(name));
-    }
+    const files = await this.#files.read();
+    const removals = await this.#files.remove(expiredFiles(files, good, keep, new TimeZone(zone)), files, confirm);
+    return retentionNotes(files, [...removals.values()]);
   }
 
   async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {
@@ -134,7 +138,7 @@ class Turn {
       if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
       return {
         ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs, clusterId } },
-        path: this.#pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
+        path: this.#files.pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
         base: latest === undefined ? null : await this.#openBase(latest),
       };
     });
@@ -143,7 +147,7 @@ class Turn {
   }
 
   async #openBase(name: string): Promise<VmArchive | null> {
-    const base = await VmArchive.open(this.#pathOf(name), this.#parts.store);
+    const base = await VmArchive.open(this.#files.pathOf(name), this.#parts.store);
     if (base.length < longestChain) return base;
     await base.close();
     return null;
@@ -152,42 +156,12 @@ class Turn {
   async #writeState(): Promise<Written> {
     const { daemon, job, store } = this.#parts;
     const takenMs = Date.now();
-    const file = this.#pathOf(newFileName({ vm: "", takenMs, tag: this.#tag }));
+    const file = this.#files.pathOf(newFileName({ vm: "", takenMs, tag: this.#tag }));
     const chunks = daemon.stream((asked, options) => asked.cluster.backup({ read: { consistent: true } }, options));
     const more = { takenMs, schedule: { id: job.scheduleId, runMs: job.runMs } };
-    const { bytes } = await writeBackupFile(await store.create(file, false), chunks, more, (at) => this.#verify(at));
+    const { bytes } = await writeBackupFile(await store.create(file, false), chunks, more, (at) =>
+      this.#files.verify(at),
+    );
     return { good: { file, takenMs, bytes } };
-  }
-
-  async #verify(path: string): Promise<void> {
-    const { job, store, progress } = this.#parts;
-    if (job.vm === null) return void (await readBackup(path, store));
-    const archive = await VmArchive.open(path, store);
-    await archive.verify(true, progress).finally(() => archive.close());
-  }
-
-  /** Returns the files of this VM, and those of `vm backup`, which may build on them. */
-  async #files(): Promise<readonly FoundFile[]> {
-    const { job, store, progress } = this.#parts;
-    const files: FoundFile[] = [];
-    for (const { name, bytes, isFolder } of await store.list(this.#folder)) {
-      const isOfSubject = this.#isOfSubject(name);
-      if (isFolder || !(isOfSubject || (name.endsWith(archiveEnding) && parseFileName(name) === null))) continue;
-      progress.show("reading", name);
-      const { takenMs = 0, base, schedule, uuid } = (await headOf(store, this.#pathOf(name))) ?? {};
-      const isOwn = isOfSubject && schedule?.id === job.scheduleId && uuid === job.vm?.uuid;
-      files.push({ name, bytes, takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0 });
-    }
-    return files;
-  }
-
-  #isOfSubject(name: string): boolean {
-    const parsed = parseFileName(name);
-    if (this.#parts.job.vm !== null) return parsed?.tag === this.#tag && parsed.vm !== "";
-    return parsed?.vm === "" && [this.#tag, tagOf("")].includes(parsed.tag);
-  }
-
-  #pathOf(name: string): string {
-    return `${this.#folder}/${name}`;
   }
 }

@@ -10,6 +10,8 @@ export interface KnownFile {
   readonly base: string | null;
   /** Whether this schedule has written it for this VM. Other files always stay. */
   readonly isOwn: boolean;
+  /** It is of this VM, but cannot be read. So its base is not known, and its time only in whole seconds. */
+  readonly isArchived?: boolean;
 }
 
 /**
@@ -27,19 +29,36 @@ export function expiredFiles(
 ): readonly string[] {
   const byName = new Map(files.map((file) => [file.name, file]));
   if (!byName.has(good) || Object.keys(rule).length === 0) return [];
-  const chains = new Map(files.map((file) => [file.name, chainOf(file, byName)]));
-  const chain = ({ name }: KnownFile): readonly KnownFile[] => chains.get(name) ?? [];
   // A file whose base is missing takes no place of a usable one. It stays, because somebody may bring the base back.
   const usable = files
-    .filter((file) => file.isOwn && chain(file).at(-1)?.base === null)
+    .filter((file) => file.isOwn && chainOf(file, byName).at(-1)?.base === null)
     .sort((one, other) => other.takenMs - one.takenMs || Number(other.name === good) - Number(one.name === good));
   const wanted = new Set(wantedBy(rule, usable, zone));
-  const candidates = new Set(usable.filter((file) => file.name !== good && !wanted.has(file)));
-  const needed = new Set(files.filter((file) => !candidates.has(file)).flatMap(chain));
-  return [...candidates]
+  return unneededFiles(
+    files,
+    usable.filter((file) => file.name !== good && !wanted.has(file)),
+  );
+}
+
+/** Returns the names of the candidates on which no other file builds. A file comes before its base. */
+export function unneededFiles(files: readonly KnownFile[], candidates: readonly KnownFile[]): readonly string[] {
+  const byName = new Map(files.map((file) => [file.name, file]));
+  const unwanted = new Set(candidates);
+  const staying = files.filter((file) => !unwanted.has(file));
+  const bases = staying.flatMap((file) => (file.isArchived === true ? possibleBases(file, files) : []));
+  const needed = new Set([...staying, ...bases].flatMap((file) => chainOf(file, byName)));
+  return candidates
     .filter((file) => !needed.has(file))
-    .sort((one, other) => chain(other).length - chain(one).length)
+    .map((file) => ({ name: file.name, length: chainOf(file, byName).length }))
+    .sort((one, other) => other.length - one.length)
     .map(({ name }) => name);
+}
+
+/** A backup builds on the one before it, or on none. */
+function possibleBases({ takenMs }: KnownFile, files: readonly KnownFile[]): readonly KnownFile[] {
+  const own = files.filter((file) => file.isOwn && file.takenMs < takenMs + 1_000);
+  const beforeMs = own.reduce((ms, file) => (file.takenMs < takenMs ? Math.max(ms, file.takenMs) : ms), -Infinity);
+  return own.filter((file) => file.takenMs >= beforeMs);
 }
 
 /** Returns the file, its base, and so on, as far as they exist. */

@@ -18,6 +18,7 @@ import { BackupProcess } from "../../../src/node/worker/backup-process.ts";
 import { eventually } from "../../system/eventually.ts";
 import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-server.ts";
 import { spec } from "../machine/machine-log.ts";
+import { StrictS3 } from "./strict-s3.ts";
 import { blixard } from "../cli/captured.ts";
 
 const mib = 2 ** 20;
@@ -206,6 +207,46 @@ test("a file of `vm backup` keeps the scheduled one on which it builds", async (
   for (let night = 0; night < 7; night += 1) await target.backUp();
   expect(target.files()).toHaveLength(3);
   expect(target.files()).toContain(base);
+});
+
+describe("in a bucket with rules", () => {
+  async function start() {
+    const bucket = new StrictS3();
+    const { job, run } = targetIn("a directory", "ruled");
+    const settings = { ...job.settings, to: "s3://bucket", s3: await bucket.start() };
+    const backUp = async () => {
+      const { good, ...rest } = await run({ settings });
+      return { key: good!.file.slice("s3://bucket/".length), ...rest };
+    };
+    fs.truncateSync(diskPath(), 0);
+    fs.truncateSync(diskPath(), 12 * mib);
+    return { bucket, backUp };
+  }
+
+  test("an archived file stays with its base, and leads to a full backup only if it is needed", async () => {
+    const { bucket, backUp } = await start();
+    const [base, archived, latest] = [await backUp(), await backUp(), await backUp()];
+    bucket.archived.add(archived.key);
+    const full = await backUp();
+    expect(full).toEqual({
+      key: full.key,
+      note: expect.stringMatching(/a full backup, because .* is archived; 1 older/),
+    });
+    expect([...bucket.objects.keys()].filter((key) => key !== latest.key)).toEqual([base.key, archived.key, full.key]);
+    expect(await backUp()).toEqual({ key: expect.any(String), note: "1 older file stays: archived, so not readable" });
+  });
+
+  test("a locked file stays with its bases until it may be deleted, and versions are mentioned", async () => {
+    const { bucket, backUp } = await start();
+    for (let night = 0; night < 7; night += 1) await backUp();
+    bucket.locked.add([...bucket.objects.keys()][1]!);
+    expect(await backUp()).toEqual({ key: expect.any(String), note: "2 older files stay: locked against deletion" });
+    expect(bucket.objects.size).toBe(3);
+    bucket.locked.clear();
+    bucket.isVersioned = true;
+    expect((await backUp()).note).toContain("keeps deleted files as former versions");
+    expect(bucket.objects.size).toBe(2);
+  });
 });
 
 test("a wrong key is refused, and no error contains a key", async ({ skip }) => {

@@ -37,6 +37,13 @@ test("a file whose base is missing does not displace a usable one", () => {
   expect(expiredFiles(files, "2026-01-03", { latest: 2 }, zone)).toEqual([]);
 });
 
+test("an archived file keeps the one before it, on which it may build", () => {
+  const archived = { ...file("2026-01-04"), isOwn: false, isArchived: true };
+  const files = [file("2026-01-01"), file("2026-01-02"), file("2026-01-03", "2026-01-02"), archived];
+  const later = [file("2026-01-05"), file("2026-01-06")];
+  expect(expiredFiles([...files, ...later], "2026-01-06", { latest: 1 }, zone)).toEqual(["2026-01-05", "2026-01-01"]);
+});
+
 const count = fc.integer({ min: 1, max: 4 });
 const rules = fc.record(
   { latest: count, days: count, weeks: count, months: count, years: count },

@@ -1,0 +1,126 @@
+/** The files that one schedule has written of one subject: a VM, or the state of the cluster. */
+
+import type { Progress } from "../cli/terminal/progress.ts";
+import type { KnownFile } from "../schedule/retention.ts";
+import { readBackup } from "./backup-file.ts";
+import { ArchivedFileError, type FileStore, type FolderEntry, type Removal } from "./file-store.ts";
+import { headOf, parseFileName, tagOf } from "./schedule-folder.ts";
+import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
+
+export interface FoundFile extends KnownFile {
+  readonly bytes: number;
+  readonly runMs: number;
+}
+
+export interface Subject {
+  /** See `tagOf`. */
+  readonly tag: string;
+  readonly isVm: boolean;
+  /** The whole uuid of the VM, if it is known. */
+  readonly uuid?: string | undefined;
+}
+
+export interface ScheduleFolder {
+  readonly store: FileStore;
+  readonly path: string;
+  /** As the heads of its files have it. */
+  readonly scheduleId: string;
+  readonly progress: Progress;
+}
+
+export class SubjectFiles {
+  readonly #folder: ScheduleFolder;
+  readonly #subject: Subject;
+
+  constructor(folder: ScheduleFolder, subject: Subject) {
+    this.#folder = folder;
+    this.#subject = subject;
+  }
+
+  pathOf(name: string): string {
+    return `${this.#folder.path}/${name}`;
+  }
+
+  /** Returns the files of this subject, newest first, and those of `vm backup`, which may build on them. */
+  async read(entries?: readonly FolderEntry[]): Promise<readonly FoundFile[]> {
+    const { store, path, progress } = this.#folder;
+    const files: FoundFile[] = [];
+    for (const { name, bytes, isFolder } of entries ?? (await store.list(path))) {
+      const isManual = name.endsWith(archiveEnding) && parseFileName(name) === null;
+      if (isFolder || !(this.#isOfSubject(name) || isManual)) continue;
+      progress.show("reading", name);
+      files.push({ name, bytes, ...(await this.#describe(name)) });
+    }
+    return files.sort((one, other) => other.takenMs - one.takenMs);
+  }
+
+  /** Reads all that a restore of this file needs. */
+  async verify(path: string): Promise<void> {
+    const { store, progress } = this.#folder;
+    if (!this.#subject.isVm) return void (await readBackup(path, store));
+    const archive = await VmArchive.open(path, store);
+    await archive.verify(true, progress).finally(() => archive.close());
+  }
+
+  /** Returns why the file cannot be restored now, or null. */
+  defectOf(name: string): Promise<Defect | null> {
+    return this.verify(this.pathOf(name)).then(() => null, defectIn);
+  }
+
+  /** Deletes these of `files` in this order. The base of a locked file stays, and counts as locked. */
+  async remove(
+    names: readonly string[],
+    files: readonly KnownFile[],
+    beforeEach = async (): Promise<void> => {},
+  ): Promise<ReadonlyMap<string, Removal>> {
+    const { store, progress } = this.#folder;
+    const removals = new Map<string, Removal>();
+    for (const name of names) {
+      progress.show("deleting", name);
+      await beforeEach();
+      const isNeeded = files.some((file) => file.base === name && removals.get(file.name) === "locked");
+      removals.set(name, isNeeded ? "locked" : await store.remove(this.pathOf(name)));
+    }
+    return removals;
+  }
+
+  async #describe(name: string): Promise<Omit<FoundFile, "name" | "bytes">> {
+    const { store, scheduleId } = this.#folder;
+    const isOfSubject = this.#isOfSubject(name);
+    try {
+      const { takenMs = 0, base, schedule, uuid } = (await headOf(store, this.pathOf(name))) ?? {};
+      const isOwn = isOfSubject && schedule?.id === scheduleId && uuid === (this.#subject.uuid ?? uuid);
+      return { takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0 };
+    } catch (error) {
+      if (!(error instanceof ArchivedFileError)) throw error;
+      const takenMs = parseFileName(name)?.takenMs ?? 0;
+      return { takenMs, isOwn: false, base: null, runMs: 0, isArchived: isOfSubject };
+    }
+  }
+
+  #isOfSubject(name: string): boolean {
+    const { tag, isVm } = this.#subject;
+    const parsed = parseFileName(name);
+    if (isVm) return parsed?.tag === tag && parsed.vm !== "";
+    return parsed?.vm === "" && [tag, tagOf("")].includes(parsed.tag);
+  }
+}
+
+type Defect = "damaged" | "archived";
+
+/** Throws the error again unless it is about a file that cannot be used. */
+export function defectIn(error: unknown): Defect {
+  return error instanceof ArchivedFileError ? "archived" : (ignoreDamage(error) ?? "damaged");
+}
+
+/** Says why the target has more in it than the rule of the schedule keeps. */
+export function retentionNotes(files: readonly KnownFile[], removals: readonly Removal[]): readonly string[] {
+  const counted = (count: number, what: string): readonly string[] =>
+    count === 0 ? [] : [`${count === 1 ? "1 older file stays" : `${count} older files stay`}: ${what}`];
+  const versioned = "the bucket keeps deleted files as former versions, so only its lifecycle rules free room";
+  return [
+    ...counted(files.filter(({ isArchived }) => isArchived).length, "archived, so not readable"),
+    ...counted(removals.filter((removal) => removal === "locked").length, "locked against deletion"),
+    ...(removals.includes("versioned") ? [versioned] : []),
+  ];
+}
