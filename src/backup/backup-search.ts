@@ -124,7 +124,7 @@ export function noSchedule(name: string | undefined): UserError {
   });
 }
 
-async function storeOf(daemon: DaemonSession, { name, to, endpoint, region }: ScheduleView): Promise<FileStore> {
+export async function storeOf(daemon: DaemonSession, { name, to, endpoint, region }: ScheduleView): Promise<FileStore> {
   if (endpoint === "") return storeFor(to);
   const stored = () =>
     daemon

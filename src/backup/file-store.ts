@@ -69,6 +69,10 @@ export function isMissing(error: unknown): boolean {
   return ["ENOENT", "NOT_FOUND"].includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
+export function isFull(error: unknown): boolean {
+  return ["ENOSPC", "EDQUOT", "DISK_FULL"].includes((error as NodeJS.ErrnoException).code ?? "");
+}
+
 /** `beforePublish` may throw, to keep a complete file from getting its name. */
 export function directoryStore(beforePublish = async (): Promise<void> => {}): FileStore {
   const remove = (path: string): Promise<void> => rm(path, { force: true });
@@ -76,12 +80,19 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
     open: openFile,
     async create(path, replace) {
       const file = await NewFile.create(path, replace);
+      // The errors of an open file do not name it.
+      const named = (error: NodeJS.ErrnoException): never => {
+        if (!isFull(error)) throw error;
+        throw new UserError("DISK_FULL", `there is no room for ${path}`, {
+          next: "Make room there, or write elsewhere.",
+        });
+      };
       return {
-        append: (data) => file.handle.writeFile(data),
+        append: (data) => file.handle.writeFile(data).catch(named),
         async publish(verify) {
-          await file.handle.sync();
+          await file.handle.sync().catch(named);
           // Some shares send a file, or report its errors, only when it is closed.
-          await file.handle.close();
+          await file.handle.close().catch(named);
           await verify(file.partialPath);
           await beforePublish();
           await file.publish();

@@ -12,6 +12,7 @@ import { formatDuration } from "../cli/flags/duration.ts";
 import { formatBytes } from "../cli/flags/size.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
 import type { Paint } from "../cli/terminal/paint.ts";
+import type { PrunedFile, Pruning } from "./backup-prune.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import type { TestedBackup } from "./backup-test.ts";
 import { freshnessJson, freshnessNotes } from "../cli/views/freshness.ts";
@@ -151,6 +152,24 @@ export function fileList(found: readonly FoundBackup[]): Answer {
         files,
         paint,
       ),
+  };
+}
+
+export function pruned({ files, notes }: Pruning, isDone: boolean): Answer {
+  const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+  const count = files.length === 1 ? "1 file" : `${files.length} files`;
+  const columns = [
+    { heading: "VM", cell: ({ vm }: PrunedFile) => vm || "(cluster)" },
+    { heading: "SIZE", cell: (file: PrunedFile) => formatBytes(file.bytes), right: true },
+    { heading: "FILE", cell: ({ file }: PrunedFile) => file },
+  ];
+  return {
+    json: { files: files.map((file) => ({ ...file, vm: file.vm || null })), bytes, dryRun: !isDone },
+    notes,
+    text: (paint) =>
+      files.length === 0
+        ? "there is nothing to delete"
+        : `${renderTable(columns, files, paint)}\n${count} with ${formatBytes(bytes)} ${isDone ? "deleted" : "would be deleted"}`,
   };
 }
 

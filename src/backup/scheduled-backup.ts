@@ -10,15 +10,15 @@ import { once } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import type { BackupJob, BackupOutcome } from "../schedule/job.ts";
-import { expiredFiles } from "../schedule/retention.ts";
+import { expiredBeforeNewest, expiredFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { systemErrorOf } from "../cli/session/failure.ts";
+import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
 import { writeBackupFile } from "./backup-file.ts";
-import type { FileStore } from "./file-store.ts";
+import { type FileStore, isFull } from "./file-store.ts";
 import { newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
 import { prepareFolder } from "./share-check.ts";
 import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
@@ -50,12 +50,12 @@ export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Pr
   const { to, s3 } = job.settings;
   const confirm = (): Promise<void> => confirmTurn(daemon, job);
   await confirm();
-  if (s3 === undefined) await prepareFolder(job);
+  if (s3 === undefined) await prepareFolder(job).catch((error: unknown) => throwNamed(error, job));
   const { clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
   const onWait = (line: string): void => progress.done("target", line);
   const store = await storeFor(to, s3, { beforeChange: confirm, isUnattended: true, onWait });
   const turn = new Turn({ daemon, job, clusterId, progress, confirm, store });
-  const outcome = await turn.backUp();
+  const outcome = await turn.backUpWithRoom();
   try {
     const notes = await turn.deleteExpired(basename(outcome.good.file));
     const note = [outcome.note, ...notes].filter(Boolean).join("; ");
@@ -64,6 +64,19 @@ export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Pr
     const why = withAdvice(systemErrorOf(error) ?? error);
     return { ...outcome, failure: `the backup was written, but older ones were not deleted: ${why}` };
   }
+}
+
+/** Throws the error again; for a full target, one that names it. */
+function throwNamed(error: unknown, { schedule, settings: { to, s3 } }: BackupJob): never {
+  if (!isFullTarget(error)) throw error;
+  throw new UserError("DISK_FULL", `the target ${to}${s3 === undefined ? "" : ` at ${s3.endpoint}`} is full`, {
+    next: `Give it more room. \`blixard backup prune ${schedule} --dry-run\` shows what the schedule does not need.`,
+  });
+}
+
+/** The error about the disk of a daemon names its node. */
+function isFullTarget(error: unknown): boolean {
+  return isFull(error) && userErrorOf(error)?.place.node === undefined;
 }
 
 async function confirmTurn(daemon: DaemonSession, { key, turn }: BackupJob): Promise<void> {
@@ -102,7 +115,26 @@ class Turn {
     this.#files = new SubjectFiles({ store, path: this.#folder, scheduleId, progress }, subject);
   }
 
-  async backUp(): Promise<Written> {
+  /** If the target is full, it deletes what has expired already, such as after a smaller `--keep`, and tries again. */
+  async backUpWithRoom(): Promise<Written> {
+    const { job } = this.#parts;
+    try {
+      return await this.#backUp();
+    } catch (error) {
+      if (!isFullTarget(error) || !(await this.#makeRoom())) throwNamed(error, job);
+      return this.#backUp().catch((again: unknown) => throwNamed(again, job));
+    }
+  }
+
+  async #makeRoom(): Promise<boolean> {
+    const { job, confirm } = this.#parts;
+    const files = await this.#files.read();
+    const { names, newest } = expiredBeforeNewest(files, job.settings.keep, new TimeZone(job.settings.zone));
+    if (names.length === 0 || (await this.#files.defectOf(newest)) !== null) return false;
+    return [...(await this.#files.remove(names, files, confirm)).values()].includes("deleted");
+  }
+
+  async #backUp(): Promise<Written> {
     const { job, store, confirm } = this.#parts;
     const own = (await this.#files.read()).filter(({ isOwn }) => isOwn);
     const remnants = (await store.remnants(this.#folder)).filter(({ name }) => parseFileName(name)?.tag === this.#tag);

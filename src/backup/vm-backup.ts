@@ -144,9 +144,13 @@ class VmReader {
   async #copyDisk(writer: ArchiveWriter, file: ArchivedFile): Promise<void> {
     const pieces = piecesOf(file);
     for (let first = 0; first < pieces; first += sectionPieces) {
-      this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(first * pieceBytes, file.bytes));
+      this.#showDisk(first);
       await this.#copySection(writer, first, Math.min(sectionPieces, pieces - first));
     }
+  }
+
+  #showDisk(place: number): void {
+    this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#held.bytes));
   }
 
   async #copySection(writer: ArchiveWriter, first: number, count: number): Promise<void> {
@@ -158,6 +162,8 @@ class VmReader {
     let isWhole = false;
     for await (const piece of this.#daemon.stream((asked, options) => asked.vm.readHeldDisk(section, options))) {
       const { kind, place, sha256, data } = piece;
+      // A daemon takes progress as a sign of life, and a slow target may need long for a section.
+      if (kind === "chunk") this.#showDisk(place);
       if (kind === "chunk" && (place < first || place >= first + count)) throw brokenOff(this.#nameOf());
       if (kind === "chunk" && data.length === 0) writer.keep("disk", place, sha256);
       else if (kind === "chunk") await writer.add("disk", place, sha256, data);

@@ -7,6 +7,7 @@ export type LoadCommand = () => Promise<{ readonly default: Command.Class }>;
 export const registry: Readonly<Record<string, LoadCommand>> = {
   apply: () => import("../commands/apply.ts"),
   "backup:list": () => import("../commands/backup/list.ts"),
+  "backup:prune": () => import("../commands/backup/prune.ts"),
   "backup:remove": () => import("../commands/backup/remove.ts"),
   "backup:run": () => import("../commands/backup/run.ts"),
   "backup:schedule": () => import("../commands/backup/schedule.ts"),

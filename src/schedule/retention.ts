@@ -40,6 +40,18 @@ export function expiredFiles(
   );
 }
 
+/** Returns the files that have expired without a new backup. They may be deleted once `newest` has been verified. */
+export function expiredBeforeNewest(
+  files: readonly KnownFile[],
+  rule: KeepRule,
+  zone: TimeZone,
+): { readonly names: readonly string[]; readonly newest: string } {
+  const [{ name: newest } = { name: "" }] = files
+    .filter(({ isOwn }) => isOwn)
+    .sort((one, other) => other.takenMs - one.takenMs);
+  return { names: expiredFiles(files, newest, rule, zone), newest };
+}
+
 /** Returns the names of the candidates on which no other file builds. A file comes before its base. */
 export function unneededFiles(files: readonly KnownFile[], candidates: readonly KnownFile[]): readonly string[] {
   const byName = new Map(files.map((file) => [file.name, file]));

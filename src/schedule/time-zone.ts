@@ -3,7 +3,7 @@
 export const minuteMs = 60_000;
 export const dayMs = 86_400_000;
 
-/** Node.js knows further abbreviations, but gives each one of its meanings: BST is Dhaka, and EST has no summer time. */
+/** Node.js knows more abbreviations, with one meaning each: BST is Dhaka, and EST has no summer time. */
 const clearAbbreviations = "UTC UCT GMT CET EET MET WET AET CAT EAT HST JST PST PRC ROC ROK".split(" ");
 
 /** Returns why a new schedule cannot have this zone, or null. */

@@ -7,6 +7,8 @@ export interface StreamParts<Message> {
   readonly messages: AsyncIterable<Message>;
   /** Maximum time for which the reader may take nothing while the buffer of the stream is full. */
   readonly patienceMs: number;
+  /** What a reader can do that was disconnected for that. */
+  readonly advice: string;
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
   readonly register: (end: (error: unknown) => void) => () => void;
   /** Ends the call with an error. */
@@ -31,7 +33,7 @@ export async function serveStream<Message>(
   try {
     for await (const message of parts.messages) {
       if (over || call.cancelled) return;
-      if (!call.write(message) && !(await hasRoom(call, parts.patienceMs))) throw tooSlow(parts.patienceMs);
+      if (!call.write(message) && !(await hasRoom(call, parts.patienceMs))) throw tooSlow(parts);
     }
     if (!over) call.end();
   } catch (error) {
@@ -56,8 +58,8 @@ function hasRoom(call: ServerWritableStream<Buffer, unknown>, patienceMs: number
   });
 }
 
-function tooSlow(patienceMs: number): UserError {
+function tooSlow({ patienceMs, advice }: Pick<StreamParts<unknown>, "patienceMs" | "advice">): UserError {
   return new UserError("SLOW_READER", `the client read nothing for ${patienceMs / 1000} s and was disconnected`, {
-    next: "Continue with --since and the index of the last message.",
+    next: advice,
   });
 }

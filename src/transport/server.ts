@@ -251,6 +251,11 @@ function unaryImplementations(
 type HandleStream = (request: unknown, context: CallContext) => AsyncIterable<Init<unknown>>;
 type StreamMethod = Method<unknown, unknown, false, true>;
 
+/** The readers of these streams write backups. They fail by themselves if their target hangs for 15 minutes. */
+const backupStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.backup, imageMethods.fetch]);
+const backupPatienceMs = 16 * 60_000;
+const resumableStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.events, kvMethods.watch]);
+
 /** Creates the implementations of all methods of a service that return a stream. */
 function streamImplementations(
   methods: Readonly<Record<string, AnyMethod>>,
@@ -263,12 +268,18 @@ function streamImplementations(
     const handle = (handlers as Readonly<Record<string, HandleStream>>)[name];
     if (handle === undefined) continue;
     const { requestDeserialize, path } = method as unknown as StreamMethod;
+    const slowReader = {
+      patienceMs: backupStreams.has(method) ? backupPatienceMs : patienceMs,
+      advice: resumableStreams.has(method)
+        ? "Continue with --since and the index of the last message."
+        : "Check the disk or the pipe to which the command writes, then try again.",
+    };
     implementations[name] = (call: ServerWritableStream<Buffer, Init<unknown>>): void => {
       const open = async function* (): AsyncGenerator<Init<unknown>> {
         yield* handle.call(handlers, requestDeserialize(call.request), new ServedCall(call, streamRequestMs));
       };
       const fail = (error: unknown): void => void call.emit("error", statusOf(error, path, report));
-      void serveStream(call, { messages: open(), patienceMs, register: (end) => streams.add(end, path), fail });
+      void serveStream(call, { messages: open(), ...slowReader, register: (end) => streams.add(end, path), fail });
     };
   }
   return implementations;

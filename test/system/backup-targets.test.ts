@@ -2,7 +2,7 @@
 
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
@@ -105,4 +105,30 @@ test("an installer with a disk of a few MiB gets a warning", async () => {
   const notes = async (size: string) => (await cli(south, `vm plan box --image setup --disk ${size}`)).stderr;
   expect(await notes("20")).toContain("warning: the disk of VM box has 20 MiB");
   expect(await notes("20GB")).toBe("20GB is read as 20480 MiB\n");
+});
+
+test("prune keeps what is newest, needed or foreign, and deletes the backups of deleted VMs on request", async () => {
+  const folder = join(root, "pruned");
+  const prune = async (flags: string) =>
+    (await json(north, `backup prune pruned ${flags}`)).files.map(({ vm }: Json) => vm);
+  await backUp(south, "shop", "pruned", " --cluster");
+  const foreign = fs.readdirSync(folder);
+  await backUp(north, "shop", "pruned", " --cluster");
+  const { backups } = await json(north, "backup run pruned --wait");
+  expect(await prune("--dry-run")).toEqual([]);
+  expect(await prune("--keep 1 --deleted --dry-run")).toEqual([null]);
+
+  const newest = backups.find(({ vm }: Json) => vm === null).lastGood.file;
+  const content = fs.readFileSync(newest);
+  fs.truncateSync(newest, content.length - 10);
+  expect(await prune("--keep 1")).toEqual([]);
+  expect(fs.readdirSync(folder)).toHaveLength(6);
+  fs.writeFileSync(newest, content);
+  await json(north, "vm delete shop --wait");
+  expect(await prune("--keep 1")).toEqual([null]);
+
+  expect((await cli(north, "backup prune pruned --deleted")).stdout).toContain("must be confirmed");
+  expect(await prune("--deleted --vm other --yes")).toEqual([]);
+  expect(await prune("--deleted --yes")).toEqual(["shop", "shop"]);
+  expect(fs.readdirSync(folder).sort()).toEqual([...foreign, basename(newest)].sort());
 });

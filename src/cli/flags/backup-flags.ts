@@ -106,6 +106,8 @@ function parseEndpoint(text: string): string {
   });
 }
 
+export const keepFlag = Flags.custom<KeepRule>({ helpValue: "RULE", parse: async (text) => parseKeep(text) });
+
 export const targetFlag = Flags.custom<string>({ helpValue: "TARGET", parse: async (text) => parseTarget(text) });
 
 export const s3Flags = {

@@ -1,9 +1,9 @@
 import { Flags } from "@oclif/core";
 import {
   accessOf,
+  keepFlag,
   ownZone,
   parseDayTimes,
-  parseKeep,
   s3Flags,
   scheduleArgument,
   targetFlag,
@@ -39,10 +39,9 @@ export default class BackupSchedule extends DaemonCommand {
     }),
     local: Flags.boolean({ description: "Accept a directory on the own disk of a worker.", exclusive: ["endpoint"] }),
     ...s3Flags,
-    keep: Flags.custom<ReturnType<typeof parseKeep>>({ parse: async (text) => parseKeep(text) })({
+    keep: keepFlag({
       description:
         "What to keep of each VM: 3 for the latest three; 7d, 4w, 12m, 2y for the newest of so many days, weeks, months, years. [default: all]",
-      helpValue: "RULE",
     }),
   };
 

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { BackupJob } from "../../../src/schedule/job.ts";
+import type { KeepRule } from "../../../src/machine/model/schedule-record.ts";
 import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
 import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { isolatedSpec } from "../../../src/backup/backup-test.ts";
@@ -18,7 +19,7 @@ import { BackupProcess } from "../../../src/node/worker/backup-process.ts";
 import { eventually } from "../../system/eventually.ts";
 import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-server.ts";
 import { spec } from "../machine/machine-log.ts";
-import { StrictS3 } from "./strict-s3.ts";
+import { refusal, StrictS3 } from "./strict-s3.ts";
 import { blixard } from "../cli/captured.ts";
 
 const mib = 2 ** 20;
@@ -214,8 +215,8 @@ describe("in a bucket with rules", () => {
     const bucket = new StrictS3();
     const { job, run } = targetIn("a directory", "ruled");
     const settings = { ...job.settings, to: "s3://bucket", s3: await bucket.start() };
-    const backUp = async () => {
-      const { good, ...rest } = await run({ settings });
+    const backUp = async (keep = settings.keep as KeepRule) => {
+      const { good, ...rest } = await run({ settings: { ...settings, keep } });
       return { key: good!.file.slice("s3://bucket/".length), ...rest };
     };
     fs.truncateSync(diskPath(), 0);
@@ -234,6 +235,20 @@ describe("in a bucket with rules", () => {
     });
     expect([...bucket.objects.keys()].filter((key) => key !== latest.key)).toEqual([base.key, archived.key, full.key]);
     expect(await backUp()).toEqual({ key: expect.any(String), note: "1 older file stays: archived, so not readable" });
+  });
+
+  test("a full target is named, and a smaller rule makes room in it", async () => {
+    const { bucket, backUp } = await start();
+    for (let night = 0; night < 8; night += 1) await backUp({});
+    bucket.intercept = (step, proceed) =>
+      step === "part" && bucket.objects.size >= 8 ? refusal(507, "XMinioStorageFull") : proceed();
+    await expect(backUp({})).rejects.toMatchObject({
+      code: "DISK_FULL",
+      message: expect.stringMatching(/^the target s3:\/\/bucket at .* is full$/),
+    });
+    expect(bucket.objects.size).toBe(8);
+    await backUp({ latest: 1 });
+    expect(bucket.objects.size).toBe(2);
   });
 
   test("a locked file stays with its bases until it may be deleted, and versions are mentioned", async () => {

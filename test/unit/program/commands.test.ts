@@ -8,7 +8,7 @@ import { blixard, root } from "../cli/captured.ts";
 
 /** The commands that row O1 requires. */
 const promised = {
-  backup: ["list", "remove", "run", "schedule", "test"],
+  backup: ["list", "prune", "remove", "run", "schedule", "test"],
   cluster: [
     "backup",
     "health",

@@ -76,6 +76,26 @@ test("a reader that does not read is disconnected with SLOW_READER, and few mess
   expect(reports).toEqual([]);
 });
 
+test("the reader of a backup or of an image may pause for longer than that of a watch", async () => {
+  const data = Buffer.alloc(200_000);
+  const pieces = async function* () {
+    for (let count = 0; count < 60; count += 1) yield { data, rows: data };
+  };
+  const watch = { count: 0, ended: false };
+  const handlers = handlersOf({ kv: { watch: endless(watch) }, cluster: { backup: pieces }, image: { fetch: pieces } });
+  const client = connectClient((await startServer(handlers, "127.0.0.1:0", 300)).address, { timeoutMs: 25_000 });
+  onTestFinished(() => client.close());
+  const readers = [client.cluster.backup({}), client.image.fetch({})].map((stream) => stream[Symbol.asyncIterator]());
+  for (const reader of readers) await reader.next();
+  await client.kv.watch({})[Symbol.asyncIterator]().next();
+  await expect.poll(() => watch.ended, { timeout: 20_000 }).toBe(true);
+  for (const reader of readers) {
+    let count = 1;
+    while (!(await reader.next()).done) count += 1;
+    expect(count).toBe(60);
+  }
+});
+
 test("the source of a stream ends when its reader disconnects", async () => {
   let ended = false;
   const { client } = await watching(async function* (_request, { signal }) {

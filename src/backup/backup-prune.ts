@@ -1,0 +1,146 @@
+/**
+ * `backup prune`: deletes files of a schedule without a new backup. A run may go on meanwhile: it builds on the newest
+ * file of a VM, which stays with its bases as long as the VM exists.
+ */
+
+import { UserError } from "../base/errors.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { Progress } from "../cli/terminal/progress.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import type { KeepRule } from "../machine/model/schedule-record.ts";
+import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
+import { TimeZone } from "../schedule/time-zone.ts";
+import { listBackups, noSchedule, storeOf } from "./backup-search.ts";
+import { isMissing, type Removal } from "./file-store.ts";
+import { parseFileName, tagOf } from "./schedule-folder.ts";
+import { type FoundFile, retentionNotes, type ScheduleFolder, SubjectFiles } from "./subject-files.ts";
+
+export interface PruneOptions {
+  readonly schedule: string;
+  /** In place of the rule of the schedule. */
+  readonly keep?: KeepRule | undefined;
+  /** Delete all backups of VMs that do not exist. */
+  readonly deleted: boolean;
+  /** Only the VMs that have or had this name. */
+  readonly vm?: string | undefined;
+}
+
+export interface PrunedFile {
+  /** "" for the state of the cluster. */
+  readonly vm: string;
+  readonly file: string;
+  readonly bytes: number;
+}
+
+export interface Pruning {
+  readonly files: readonly PrunedFile[];
+  readonly notes: readonly string[];
+}
+
+/** `files` are those that `run` would delete. */
+export interface PrunePlan extends Pruning {
+  run(): Promise<Pruning>;
+}
+
+interface SubjectPlan {
+  readonly subject: SubjectFiles;
+  readonly files: readonly FoundFile[];
+  readonly names: readonly string[];
+  /** The file that must be usable; null if all backups of the subject go. */
+  readonly newest: string | null;
+  readonly isGone: boolean;
+}
+
+export async function planPrune(daemon: DaemonSession, options: PruneOptions, progress: Progress): Promise<PrunePlan> {
+  const { folder, clusterId, keep, zone } = await openFolder(daemon, options.schedule, progress);
+  const entries = await folder.store.list(folder.path).catch((error: unknown) => {
+    if (!isMissing(error)) throw error;
+    throw new UserError("NOT_FOUND", `this machine does not find ${folder.path}`, {
+      next: "Run the command on a worker, or mount the share. Before the first backup, there is nothing to prune.",
+    });
+  });
+  // The files are listed first, so that none is of a VM that was created after this list.
+  const present = new Map((await listWorkloads(daemon, "vm", true)).vms.map(({ uuid, name }) => [tagOf(uuid), name]));
+  const tags = entries.flatMap(({ name }) => {
+    const { vm = "", tag = "" } = parseFileName(name) ?? {};
+    return vm !== "" && [undefined, present.get(tag) ?? vm].includes(options.vm) ? [tag] : [];
+  });
+  const subjects = [...new Set(tags)].map((tag) => ({ tag, isVm: true }));
+  if (options.vm === undefined) subjects.push({ tag: tagOf(clusterId), isVm: false });
+  const plans: SubjectPlan[] = [];
+  for (const { tag, isVm } of subjects) {
+    const subject = new SubjectFiles(folder, { tag, isVm });
+    const files = await subject.read(entries);
+    const own = files.filter(({ isOwn }) => isOwn);
+    const isGone = isVm && !present.has(tag) && own.length > 0;
+    const chosen =
+      isGone && options.deleted
+        ? { names: unneededFiles(files, own), newest: null }
+        : expiredBeforeNewest(files, options.keep ?? keep, zone);
+    plans.push({ subject, files, isGone, ...chosen });
+  }
+  progress.end();
+  const notes = planNotes(plans, options);
+  return {
+    files: plans.flatMap((plan) => listed(plan, plan.names)),
+    notes,
+    run: () => carryOut(plans, notes, progress),
+  };
+}
+
+async function openFolder(daemon: DaemonSession, name: string, progress: Progress) {
+  const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
+  const schedule = schedules.find((one) => one.name === name);
+  if (schedule === undefined) throw noSchedule(name);
+  if (schedule.id === "")
+    throw new UserError("NOT_IMPLEMENTED", `the daemon at ${daemon.address} has a version without \`backup prune\``, {
+      next: "Update it, or name another one with --addr.",
+    });
+  const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const [store, path] = [await storeOf(daemon, schedule), `${schedule.to}/${name}`];
+  const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };
+  const keep: KeepRule = Object.fromEntries(Object.entries(schedule.keep ?? {}).filter(([, count]) => count !== 0));
+  return { folder, clusterId, keep, zone: new TimeZone(schedule.zone) };
+}
+
+function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): readonly string[] {
+  const files = plans.flatMap((plan) => plan.files);
+  const foreign = files.filter(({ isOwn, isArchived }) => !isOwn && isArchived !== true).map(({ name }) => name);
+  const gone = plans.flatMap((plan) => (plan.isGone ? [vmOf(plan.files.find(({ isOwn }) => isOwn)?.name)] : []));
+  return [
+    ...(foreign.length === 0 ? [] : [`files that this schedule has not written stay: ${new Set(foreign).size}`]),
+    ...(deleted || gone.length === 0 ? [] : [`without --deleted, deleted VMs keep backups: ${gone.join(", ")}`]),
+    ...retentionNotes(files, []),
+  ];
+}
+
+async function carryOut(
+  plans: readonly SubjectPlan[],
+  planned: readonly string[],
+  progress: Progress,
+): Promise<Pruning> {
+  const [pruned, notes, removals] = [[] as PrunedFile[], [...planned], [] as Removal[]];
+  for (const plan of plans.filter(({ names }) => names.length > 0)) {
+    const { subject, files, names, newest } = plan;
+    const defect = newest === null ? null : await subject.defectOf(newest);
+    if (defect !== null) {
+      notes.push(`the files before ${newest} stay, because it or a file on which it builds is ${defect}`);
+      continue;
+    }
+    const removed = await subject.remove(names, files);
+    const gone = names.filter((name) => removed.get(name) !== "locked");
+    pruned.push(...listed(plan, gone));
+    removals.push(...removed.values());
+  }
+  progress.end();
+  return { files: pruned, notes: [...notes, ...retentionNotes([], removals)] };
+}
+
+function listed({ subject, files }: SubjectPlan, names: readonly string[]): readonly PrunedFile[] {
+  const chosen = files.filter(({ name }) => names.includes(name));
+  return chosen.map(({ name, bytes }) => ({ vm: vmOf(name), file: subject.pathOf(name), bytes }));
+}
+
+function vmOf(name = ""): string {
+  return parseFileName(name)?.vm ?? "";
+}

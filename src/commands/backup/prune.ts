@@ -1,0 +1,45 @@
+import { Flags } from "@oclif/core";
+import { planPrune } from "../../backup/backup-prune.ts";
+import { pruned } from "../../backup/schedule-view.ts";
+import { keepFlag, scheduleArgument } from "../../cli/flags/backup-flags.ts";
+import { parseName } from "../../cli/flags/name.ts";
+import { DaemonCommand } from "../../cli/session/command.ts";
+import { confirmAtTerminal, confirmByTyping, inCluster, yesFlag } from "../../cli/terminal/confirm.ts";
+import { plain } from "../../cli/terminal/paint.ts";
+import { Progress } from "../../cli/terminal/progress.ts";
+
+export default class BackupPrune extends DaemonCommand {
+  static override summary = "Delete the backups that a schedule does not keep, without a new run.";
+  static override description =
+    "The newest backup of each VM stays, and is verified before older ones are deleted. Files that a kept one builds on stay, as do those of other schedules and clusters. It asks at a terminal; with --deleted, scripts need --yes. This machine must reach the target.";
+  static override examples = [
+    "<%= config.bin %> backup prune nightly --dry-run",
+    "<%= config.bin %> backup prune nightly --keep 3",
+    "<%= config.bin %> backup prune nightly --deleted --vm old-db",
+  ];
+  static override args = { name: scheduleArgument };
+  static override flags = {
+    keep: keepFlag({ description: "What to keep this time, as for `backup schedule`. [default: its rule]" }),
+    deleted: Flags.boolean({ description: "Also delete all backups of VMs that have been deleted." }),
+    vm: Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({
+      description: "Only the backups of this VM, and of deleted VMs that had its name.",
+      helpValue: "NAME",
+    }),
+    "dry-run": Flags.boolean({ description: "Only show what would be deleted." }),
+    yes: yesFlag,
+  };
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parse(BackupPrune);
+    const { keep, deleted = false, vm } = flags;
+    const plan = await planPrune(this.daemon(flags), { schedule: args.name, keep, deleted, vm }, new Progress());
+    if (flags["dry-run"]) return this.print(flags, pruned(plan, false));
+    if (plan.files.length > 0 && !flags.yes) {
+      const question = `this cannot be undone:\n${pruned(plan, false).text(plain)}\n`;
+      await (deleted
+        ? confirmByTyping("prune", inCluster(flags, question))
+        : confirmAtTerminal(flags, "prune", question));
+    }
+    await this.print(flags, pruned(await plan.run(), true));
+  }
+}
