@@ -1,6 +1,8 @@
 /** Where archives and backups are kept: directories of this machine, or a bucket (`s3-store.ts`). */
 
-import { open, readdir, rm, stat } from "node:fs/promises";
+import { lstat, open, readdir, rm, stat } from "node:fs/promises";
+import { UserError } from "../base/errors.ts";
+import type { Clock } from "../cli/session/clock.ts";
 import { NewFile } from "./new-file.ts";
 
 export interface StoredFile {
@@ -32,13 +34,30 @@ export interface Remnant {
   remove(): Promise<void>;
 }
 
+/** `versioned`: the store keeps the content as a former version. `locked`: the file may not be deleted yet. */
+export type Removal = "deleted" | "versioned" | "locked";
+
+/** The file is in cold storage, from which its owner must fetch it first. */
+export class ArchivedFileError extends UserError {}
+
+export interface StoreOptions {
+  /** May throw, to keep a file from being published or taken back. */
+  readonly beforeChange?: () => Promise<void>;
+  /** No user waits, so a server that is busy from the first request on gets time, too. */
+  readonly isUnattended?: boolean;
+  /** Gets the reason of each long pause before another attempt. */
+  readonly onWait?: (line: string) => void;
+  readonly clock?: Clock;
+}
+
 export interface FileStore {
   /** Throws an error with the code `ENOENT` or `NOT_FOUND` for a missing file. */
   open(path: string): Promise<StoredFile>;
-  create(path: string, replace: boolean): Promise<Draft>;
+  /** `mostBytes` is needed for files that may have many GiB. */
+  create(path: string, replace: boolean, mostBytes?: number): Promise<Draft>;
   list(folder: string): Promise<readonly FolderEntry[]>;
   remnants(folder: string): Promise<readonly Remnant[]>;
-  remove(path: string): Promise<void>;
+  remove(path: string): Promise<Removal>;
 }
 
 /** Returns the path of the file `name` in the folder of `path`. Unlike `join`, it keeps the `//` of a URL. */
@@ -50,6 +69,10 @@ export function isMissing(error: unknown): boolean {
   return ["ENOENT", "NOT_FOUND"].includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
+export function isFull(error: unknown): boolean {
+  return ["ENOSPC", "EDQUOT", "DISK_FULL"].includes((error as NodeJS.ErrnoException).code ?? "");
+}
+
 /** `beforePublish` may throw, to keep a complete file from getting its name. */
 export function directoryStore(beforePublish = async (): Promise<void> => {}): FileStore {
   const remove = (path: string): Promise<void> => rm(path, { force: true });
@@ -57,12 +80,19 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
     open: openFile,
     async create(path, replace) {
       const file = await NewFile.create(path, replace);
+      // The errors of an open file do not name it.
+      const named = (error: NodeJS.ErrnoException): never => {
+        if (!isFull(error)) throw error;
+        throw new UserError("DISK_FULL", `there is no room for ${path}`, {
+          next: "Make room there, or write elsewhere.",
+        });
+      };
       return {
-        append: (data) => file.handle.writeFile(data),
+        append: (data) => file.handle.writeFile(data).catch(named),
         async publish(verify) {
-          await file.handle.sync();
+          await file.handle.sync().catch(named);
           // Some shares send a file, or report its errors, only when it is closed.
-          await file.handle.close();
+          await file.handle.close().catch(named);
           await verify(file.partialPath);
           await beforePublish();
           await file.publish();
@@ -73,10 +103,11 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
     async list(folder) {
       const entries: FolderEntry[] = [];
       for (const name of await readdir(folder)) {
-        // Another worker may have deleted it meanwhile.
-        const found = await stat(`${folder}/${name}`).catch((error) =>
-          isMissing(error) ? null : Promise.reject(error),
-        );
+        const path = `${folder}/${name}`;
+        // A link may lead nowhere, and another worker may have deleted the file meanwhile.
+        const found = await stat(path)
+          .catch(() => lstat(path))
+          .catch((error: unknown) => (isMissing(error) ? null : Promise.reject(error)));
         if (found !== null) entries.push({ name, bytes: found.size, isFolder: found.isDirectory() });
       }
       return entries;
@@ -86,7 +117,7 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
         const name = NewFile.nameOfPartial(partial);
         return name === null ? [] : [{ name, remove: () => remove(`${folder}/${partial}`) }];
       }),
-    remove,
+    remove: (path) => remove(path).then(() => "deleted"),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Handlers for schedules of backups. */
 
 import { nextRunMs } from "../../schedule/due-runs.ts";
-import { TimeZone } from "../../schedule/time-zone.ts";
+import { TimeZone, zoneProblem } from "../../schedule/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
 import { workerFor } from "../../machine/decisions/backup-turns.ts";
 import { backupLevel, levelOf } from "../../machine/model/level.ts";
@@ -57,9 +57,10 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const schedules = after === "" && !onlyProblems ? machine.schedules.keys() : [];
       return {
         freshness,
-        schedules: schedules.map((name) =>
-          scheduleView(name, (machine.schedules.get(name) as ScheduleRecord).settings),
-        ),
+        schedules: schedules.map((name) => {
+          const { id, settings } = machine.schedules.get(name) as ScheduleRecord;
+          return { ...scheduleView(name, settings), id };
+        }),
         backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
         truncated: keys.length > pageRows,
       };
@@ -81,10 +82,9 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
 function settingsOf({ schedule, key }: SetScheduleRequest): ScheduleSettings {
   if (schedule === null) throw new UserError("INVALID_ARGUMENT", "the request has no schedule");
   const { all, vms, cluster, minutes, zone, to, local, endpoint, region, keep } = schedule;
-  if (TimeZone.find(zone) === null)
-    throw new UserError("INVALID_ARGUMENT", `there is no time zone ${JSON.stringify(zone.slice(0, 80))}`, {
-      next: "Give a name such as Europe/Berlin or UTC.",
-    });
+  const problem = zoneProblem(zone);
+  if (problem !== null)
+    throw new UserError("INVALID_ARGUMENT", problem, { next: "Give a name such as Europe/Berlin or UTC." });
   const { accessKey = "", secretKey = "" } = key ?? {};
   return {
     ...{ all, ...(vms.length > 0 && { vms }), cluster, zone, to, local },
@@ -95,7 +95,7 @@ function settingsOf({ schedule, key }: SetScheduleRequest): ScheduleSettings {
 }
 
 /** It has no field for the key. */
-function scheduleView(name: string, settings: ScheduleSettings): ScheduleView {
+function scheduleView(name: string, settings: ScheduleSettings): Omit<ScheduleView, "id"> {
   const { all, vms = [], cluster, minutes, zone, to, local, s3, keep } = settings;
   return {
     ...{ name, all, vms, cluster, minutes, zone, to, local, endpoint: s3?.endpoint ?? "", region: s3?.region ?? "" },
