@@ -134,6 +134,13 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: ["backup", "schedule", "project", "network", "layout", "shard", "share", "batch", "outcome", "lock"],
     entryKinds: [],
   },
+  6: {
+    summary: "the worker of a second copy keeps what its VM needs",
+    commands: [],
+    fields: [],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -191,7 +198,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 5;
+export const newestLevel: number = 6;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
