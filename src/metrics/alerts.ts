@@ -100,7 +100,8 @@ export const alerts: readonly Alert[] = [
     severity: "warning",
     expression: `${ofCluster("blixard_cluster_vms_without_copy")} > 0`,
     for: "15m",
-    summary: "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync.",
+    summary:
+      "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync, or its worker could not start them.",
     next: "Run `blixard volume list`; `blixard vm status` says why.",
   },
   {

@@ -266,7 +266,7 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: {},
-      help: "VMs that should run with a second copy of their disk, and have none in sync.",
+      help: "VMs that should run with a second copy of their disk, and have none that is in sync and whose worker could start them.",
     },
   },
   disk: {

@@ -2759,6 +2759,7 @@ export interface SecondCopyStatus {
   readonly ownerId: string;
   readonly nodeId: string;
   readonly inSync: boolean;
+  readonly lacks: string;
 }
 
 export function writeSecondCopyStatus(writer: Writer, message: Init<SecondCopyStatus>): void {
@@ -2766,6 +2767,7 @@ export function writeSecondCopyStatus(writer: Writer, message: Init<SecondCopySt
   if (message.ownerId) writer.string(18, message.ownerId);
   if (message.nodeId) writer.string(26, message.nodeId);
   if (message.inSync) writer.bool(32, message.inSync);
+  if (message.lacks) writer.string(42, message.lacks);
 }
 
 export function readSecondCopyStatus(reader: Reader, end: number): SecondCopyStatus {
@@ -2773,6 +2775,7 @@ export function readSecondCopyStatus(reader: Reader, end: number): SecondCopySta
   let ownerId: string = "";
   let nodeId: string = "";
   let inSync: boolean = false;
+  let lacks: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -2788,12 +2791,15 @@ export function readSecondCopyStatus(reader: Reader, end: number): SecondCopySta
       case 32:
         inSync = reader.bool();
         break;
+      case 42:
+        lacks = reader.string("lacks");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { vm, ownerId, nodeId, inSync };
+  return { vm, ownerId, nodeId, inSync, lacks };
 }
 
 export interface MachineUse {
@@ -9817,26 +9823,32 @@ export function readStayingWorkload(reader: Reader, end: number): StayingWorkloa
 
 export interface ImageListRequest {
   readonly read: Read | null;
+  readonly onlyImported: boolean;
 }
 
 export function writeImageListRequest(writer: Writer, message: Init<ImageListRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.onlyImported) writer.bool(16, message.onlyImported);
 }
 
 export function readImageListRequest(reader: Reader, end: number): ImageListRequest {
   let read: Read | null = null;
+  let onlyImported: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         read = reader.nested(readRead);
         break;
+      case 16:
+        onlyImported = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read };
+  return { read, onlyImported };
 }
 
 export interface ImageListResponse {

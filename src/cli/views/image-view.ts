@@ -35,11 +35,27 @@ export const imageListing: Listing<ImageView> = {
 
 export function imageList({ images, freshness }: ImageListResponse, choice: Choice = {}): Answer {
   const shown = chosenRows(imageListing, images, choice);
+  const warnings = imageWarnings(shown, images.find(({ builtIn }) => builtIn)?.holderIds.length ?? 0);
   return {
     json: { images: shown.map(imageJson), freshness: freshnessJson(freshness) },
-    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? ["no image matches the filters"] : [])],
+    notes: [
+      ...freshnessNotes(freshness),
+      ...warnings.map((warning) => `warning: ${warning}`),
+      ...(shown.length === 0 ? ["no image matches the filters"] : []),
+    ],
     text: (paint) => renderListing(imageListing, shown, choice, paint),
   };
+}
+
+/** Warns of images in use that would be lost with one machine, unless there are no other `machines`. */
+export function imageWarnings(images: readonly ImageView[], machines: number): readonly string[] {
+  return images.flatMap(({ name, builtIn, vms, holderNames: [holder, ...others] }) => {
+    if (builtIn || vms.length === 0 || others.length > 0) return [];
+    const image = `image ${name}, which ${vms.length === 1 ? `VM ${vms[0]} uses` : `${vms.length} VMs use`}`;
+    if (holder === undefined) return [`no node holds ${image}; import it again under this name`];
+    const next = `copy it with \`blixard image pull ${name} --node NODE\``;
+    return machines > 1 ? [`only ${holder} holds ${image}; ${next}`] : [];
+  });
 }
 
 /** Returns all details of one image in the list. */

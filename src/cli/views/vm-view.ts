@@ -31,7 +31,7 @@ import { portNic } from "../../machine/model/nic.ts";
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
   readonly guest?: GuestMachine;
-  readonly secondCopy?: { readonly worker: string; readonly state: string };
+  readonly secondCopy?: { readonly worker: string; readonly state: string; readonly lacks?: string };
   readonly healthCheck?: HealthCheck;
   readonly health?: string;
   /** Why it is unhealthy. */
@@ -218,7 +218,9 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
 
 function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
   if (secondCopy === undefined) return null;
-  const { worker, state } = secondCopy;
+  const { worker, state, lacks } = secondCopy;
+  if (state === "in-sync" && lacks !== undefined)
+    return { text: `in sync on ${worker}, but cannot take over: ${worker} ${lacks}`, tone: "warning" };
   if (state === "in-sync") return `in sync on ${worker}`;
   const text = state === "none" ? "none: no other worker has room" : `${state} on ${worker}`;
   return { text: doing === "" ? text : `${state}: ${doing}`, tone: "warning" };

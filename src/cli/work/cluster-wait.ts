@@ -106,11 +106,12 @@ export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: n
 
 /** Each owner is asked, because it is the first to know that a copy is behind. */
 function copiesBehind(nodes: readonly ReachedNode[]): readonly string[] {
-  const vms = nodes
-    .flatMap(({ id, status }) => status?.secondCopies.filter(({ ownerId, inSync }) => ownerId === id && !inSync) ?? [])
-    .map(({ vm }) => vm);
-  const more = vms.length > 1 ? `, and ${vms.length - 1} more` : "";
-  return vms.length === 0 ? [] : [`the second copy of VM ${vms[0]} is not in sync${more}`];
+  const [first, ...others] = nodes
+    .flatMap(({ id, status }) => status?.secondCopies.filter(({ ownerId }) => ownerId === id) ?? [])
+    .filter(({ inSync, lacks }) => !inSync || lacks);
+  if (first === undefined) return [];
+  const why = first.inSync ? `cannot take over: its worker ${first.lacks}` : "is not in sync";
+  return [`the second copy of VM ${first.vm} ${why}${others.length > 0 ? `, and ${others.length} more` : ""}`];
 }
 
 const countOf = ({ members }: GroupStatus, wanted: string): number =>

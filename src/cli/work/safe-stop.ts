@@ -108,9 +108,15 @@ export function stopRefusal(
 function refusalOfCopies(nodes: readonly ReachedNode[], nodeId: string): StopRefusal | null {
   const nodeOf = (id: string): ReachedNode | undefined => nodes.find((node) => node.id === id);
   const nameOf = (id: string): string => nodeOf(id)?.name || id;
-  for (const { vm, ownerId, nodeId: keeper, inSync } of nodeOf(nodeId)?.status?.secondCopies ?? []) {
+  for (const { vm, ownerId, nodeId: keeper, inSync, lacks } of nodeOf(nodeId)?.status?.secondCopies ?? []) {
     const other = ownerId === nodeId ? keeper : ownerId;
     const status = nodeOf(other)?.status ?? null;
+    if (ownerId === nodeId && lacks)
+      return {
+        passing: true,
+        message: `without ${nameOf(nodeId)} no worker could run VM ${vm} with its data: ${nameOf(keeper)} ${lacks}`,
+        next: `Give ${nameOf(keeper)} what it lacks, or stop the VM or the node without --safely. See \`blixard vm status ${vm}\`.`,
+      };
     const isBehind = ownerId === nodeId && !inSync;
     // A copy that is behind takes over no VM, so its worker is not needed.
     if (!isBehind && (!inSync || status?.stopping === false)) continue;

@@ -41,12 +41,22 @@ export function waitForVm(daemon: DaemonSession, name: string, goal: VmGoal, cha
   return watchVm(daemon, name, goal, (seen) => checkGoal(seen, goal, change, name));
 }
 
-/** Waits until a new VM runs, and the second copy of its volume, if it has one, is in sync. */
+interface SecondCopy {
+  readonly worker: string;
+  readonly state: string;
+  readonly lacks?: string;
+  readonly awaitsImage?: boolean;
+}
+
+/** Waits until a new VM runs, and the second copy of its volume, if it has one, is in sync and has the image. */
 export function waitForNewVm(daemon: DaemonSession, name: string, created: VmResponse): Promise<VmResponse> {
   return watchVm(daemon, name, "running", (seen) => {
     const result = checkGoal(seen, "running", created, name);
-    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: { state: string } };
-    if (!result.done || secondCopy === undefined || secondCopy.state === "in-sync") return result;
+    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: SecondCopy };
+    if (!result.done || secondCopy === undefined) return result;
+    const { worker, state, lacks, awaitsImage = false } = secondCopy;
+    if (awaitsImage) return { done: false, state: `${titleOf(name)} runs, but worker ${worker} ${lacks}` };
+    if (state === "in-sync") return result;
     return {
       done: false,
       state: `${titleOf(name)} runs, but ${seen.vm?.doing || "its second copy is not in sync yet"}`,

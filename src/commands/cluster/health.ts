@@ -6,6 +6,8 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyCluster } from "../../cli/work/cluster-wait.ts";
 import { keyWarnings } from "../../cli/views/tree-size-view.ts";
 import { regionWarnings } from "../../cli/work/region-warnings.ts";
+import { imageWarnings } from "../../cli/views/image-view.ts";
+import { importedImages } from "../../cli/work/imported-images.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
@@ -21,6 +23,7 @@ export default class ClusterHealth extends DaemonCommand {
     const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
     warnings.push(...keyWarnings(survey), ...regionWarnings(leader?.groups[0]));
     warnings.push(...backupWarnings(await this.daemon(flags).read(backupProblems)));
+    warnings.push(...imageWarnings(await this.daemon(flags).read(importedImages), nodes.length));
     const { answer, exit } = clusterHealth(survey, warnings);
     await this.print(flags, answer);
     return exit;

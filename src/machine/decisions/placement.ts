@@ -6,11 +6,12 @@
 
 import { Affinity } from "./affinity.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
-import { portsTaken } from "../state/ports.ts";
+import { levelOf, takeoverLevel } from "../model/level.ts";
+import { portsKept, portsTaken } from "../state/ports.ts";
 import { listCopies, copyInSync } from "../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
-import { machineMissing } from "./processor.ts";
+import { firmwareMissing, machineMissing } from "./processor.ts";
 import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { noUsage, type Usage } from "../state/views.ts";
@@ -155,8 +156,8 @@ export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }
 }
 
 /**
- * Chooses a worker for a new second copy: one on which the VM could start now, or else one with room for the copy; in
- * another zone if possible. It overwrites no copy that may have data of its own.
+ * Chooses a worker for a new second copy: one on which the VM could start now, or else one that is large enough, or
+ * else one with room for the copy; in another zone if possible. It overwrites no copy that may have data of its own.
  */
 export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
@@ -169,7 +170,9 @@ export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Ref
   const ready = evaluateWorkers(state, need, undefined, objection);
   const { able, unfit } =
     ready.able.length > 0 ? ready : evaluateWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
-  const best = able.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? able[0];
+  const isLarge = ({ node }: Able): boolean => tooSmall(state.workers.get(node) as WorkerRecord, need) === null;
+  const fit = levelOf(state) >= takeoverLevel && able.some(isLarge) ? able.filter(isLarge) : able;
+  const best = fit.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? fit[0];
   return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
 }
 
@@ -233,13 +236,35 @@ export function freeOn(
 function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
   if (worker.admin !== "active") return phrase("not-active", worker.admin);
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
+  return (
+    equipmentMissing(state, worker, spec) ??
+    (levelOf(state) < takeoverLevel ? null : firmwareMissing(state, worker, spec)) ??
+    (hasCopyOn(state, spec, worker.node) ? null : portsKept(state, worker.node, spec)) ??
+    lacking(freeOn(state, worker, spec.name), spec)
+  );
+}
+
+/** Of two copies with the same port, the one that takes over first gets it. */
+function hasCopyOn(state: MachineState, { name }: VmSpec, node: NodeId): boolean {
+  return state.secondCopies.get(state.vms.get(name)?.uuid ?? "") === node;
+}
+
+/** Returns which driver, machine type, network or port of the VM the worker cannot provide, or null. */
+export function equipmentMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
-  const missing =
-    machineMissing(state, worker, spec) ?? bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec);
-  if (missing !== null) return missing;
-  const taken = portsTaken(state, worker.node, spec);
-  if (taken !== null) return taken;
-  return lacking(freeOn(state, worker, spec.name), spec);
+  return (
+    machineMissing(state, worker, spec) ??
+    bridgeMissing(worker, spec) ??
+    overlayMissing(state, worker, spec) ??
+    portsTaken(state, worker.node, spec)
+  );
+}
+
+/** Returns why the worker could not run the VM even without other VMs, or null. */
+export function tooSmall({ cpus, memoryMib }: WorkerRecord, spec: VmSpec): Phrase | null {
+  return spec.cpus > cpus || spec.memoryMib > memoryMib
+    ? phrase("too-small", cpus, memoryMib, spec.cpus, spec.memoryMib)
+    : null;
 }
 
 export function lacking(

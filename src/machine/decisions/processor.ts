@@ -31,8 +31,18 @@ export function commonModel(state: MachineState, self: NodeId, own: WorkerQemu):
 /** Returns why the QEMU of a worker cannot boot a VM, or null. The text follows the name of the worker. */
 export function machineMissing(state: MachineState, { qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
   if (qemu === undefined || spec.driver !== "qemu") return null;
-  const boot = spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot;
+  const boot = bootOf(state, spec);
   return boot === undefined ? null : lacksMachine(qemu, boot.machine);
+}
+
+/** Returns why a worker cannot boot a VM that needs UEFI, or null. The text follows the name of the worker. */
+export function firmwareMissing(state: MachineState, { qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
+  const isMissing = qemu?.uefiBytes === 0 && spec.driver === "qemu" && bootOf(state, spec)?.firmware === "uefi";
+  return isMissing ? phrase("other-uefi", 0, 0) : null;
+}
+
+function bootOf(state: MachineState, spec: VmSpec): VmSpec["boot"] {
+  return spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot;
 }
 
 function lacksMachine({ machines, version }: WorkerQemu, machine: string): Phrase | null {

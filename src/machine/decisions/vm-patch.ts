@@ -10,7 +10,7 @@ import type { ImageManifest } from "../model/image-record.ts";
 import type { SpecPatch, VmRecord, VmSpec } from "../model/records.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { withNextSettings } from "../model/vm-size.ts";
-import { portsTaken } from "../state/ports.ts";
+import { portsKept, portsTaken } from "../state/ports.ts";
 import type { MachineState } from "../state/state.ts";
 import { findImage, pinImage } from "./image.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
@@ -49,7 +49,7 @@ export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, p
   const lacks =
     (worker !== undefined && changed.includes("network")
       ? (bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec))
-      : null) ?? (hasOtherPorts ? portsTaken(state, vm.owner, spec) : null);
+      : null) ?? (hasOtherPorts ? (portsTaken(state, vm.owner, spec) ?? portsKept(state, vm.owner, spec)) : null);
   if (lacks !== null) return refuse("NO_CAPACITY", "settings-without-place", name, worker?.name ?? vm.owner, lacks);
   return (changed.includes("network") ? connectionTaken(state, spec, vm.uuid) : null) ?? spec;
 }

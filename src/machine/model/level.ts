@@ -228,3 +228,6 @@ export const regionLevel = 5;
 
 /** From this level on, keys can be in shards (`shard-record.ts`). */
 export const shardLevel = 5;
+
+/** From this level on, the worker of a second copy keeps the ports of the VM and room for its disks (`takeover.ts`). */
+export const takeoverLevel = 6;

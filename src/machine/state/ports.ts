@@ -4,7 +4,8 @@
  */
 
 import { present } from "../../base/assert.ts";
-import type { NodeId, PublishedPort, VmSpec } from "../model/records.ts";
+import { levelOf, takeoverLevel } from "../model/level.ts";
+import type { NodeId, PublishedPort, VmRecord, VmSpec } from "../model/records.ts";
 import type { MachineState } from "./state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -19,16 +20,24 @@ export function portsTaken(state: MachineState, node: NodeId, spec: VmSpec): Phr
   return taken && phrase("port-taken", taken.port.protocol, taken.port.address, taken.port.port, taken.vm);
 }
 
+/** Like `portsTaken`, for the ports that VMs need on `node` when their second copies there take over. */
+export function portsKept(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
+  if (spec.publish === undefined || levelOf(state) < takeoverLevel) return null;
+  const taken = takenPort(state, state.workers.keys(), spec, ({ uuid }) => state.secondCopies.get(uuid) === node);
+  return taken && phrase("port-kept", portText(taken.port), taken.vm);
+}
+
 /** Returns a port of `spec` that another VM has on one of these nodes, or null. */
 export function takenPort(
   state: MachineState,
   nodes: readonly NodeId[],
   { name, publish = [] }: VmSpec,
+  counts: (vm: VmRecord) => boolean = () => true,
 ): { readonly port: PublishedPort; readonly vm: string } | null {
   for (const port of publish) {
     for (const vm of nodes.flatMap((node) => [...(state.publishing.get(portKey(node, port)) ?? [])]).sort()) {
-      if (vm === name) continue;
-      const specs = reservedSpecs(present(state.vms.get(vm), "a name of a view has a record"));
+      const record = present(state.vms.get(vm), "a name of a view has a record");
+      const specs = vm !== name && counts(record) ? reservedSpecs(record) : [];
       if (specs.some((spec) => spec.publish?.some((other) => collide(port, other)))) return { port, vm };
     }
   }

@@ -24,6 +24,11 @@ export const placementWordings = {
   "without-label": (label: string) => `lacks the label ${label}`,
   "port-taken": (protocol: string, address: string, port: number, vm: string) =>
     `publishes ${protocol} ${address}:${port} for ${titleOf(vm)}`,
+  "port-kept": (port: string, vm: string) => `keeps ${port} for ${titleOf(vm)}, whose second copy it has`,
+  "without-image": (image: string) => `has not fetched the image ${image} yet`,
+  "without-removed-image": (image: string) => `lacks the image ${image}, which was removed from the catalogue`,
+  "too-small": (cpus: number, memoryMib: number, neededCpus: number, neededMib: number) =>
+    `offers ${cpus} cpus and ${memoryMib} MiB memory in all, and the VM needs ${neededCpus} and ${neededMib} MiB`,
   "anti-affinity": (label: string) => `holds a VM with ${label}`,
   "anti-affinity-of-other": (label: string) => `holds a VM that keeps apart from ${label}`,
   "affinity-missing": (label: string) => `holds no VM with ${label}`,

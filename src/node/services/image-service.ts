@@ -54,8 +54,9 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
     return { index, ...value };
   };
   return {
-    async list({ read }, context) {
-      return { freshness: await readAs(parts, read, context), images: await viewsOf(parts) };
+    async list({ read, onlyImported }, context) {
+      const freshness = await readAs(parts, read, context);
+      return { freshness, images: [...(onlyImported ? [] : [await builtInView(parts)]), ...importedViews(parts)] };
     },
     async upload({ sha256, bytes, offset, data, zeros }: ImageUploadRequest) {
       requireCluster(parts);
@@ -170,11 +171,10 @@ async function checkPresence({ images, self }: ImageServiceParts, manifest: Imag
   if (disk !== undefined) prepareSpare(images.store.pathOf(disk.sha256), disk.sha256);
 }
 
-async function viewsOf(parts: ImageServiceParts): Promise<readonly Init<ImageView>[]> {
-  const builtIn = await builtInView(parts);
+function importedViews(parts: ImageServiceParts): readonly Init<ImageView>[] {
   const { machine } = parts.replica;
   const users = usersOfImages(machine);
-  return [builtIn, ...listImages(machine).map((image) => viewOf(parts, image, users.get(image.name) ?? []))];
+  return listImages(machine).map((image) => viewOf(parts, image, users.get(image.name) ?? []));
 }
 
 function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
@@ -188,7 +188,10 @@ function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonl
       bytes: sizeOf(manifest),
       vms,
     },
-    ...holdersOf(replica, holders),
+    ...holdersOf(
+      replica,
+      holders.filter((node) => !replica.machine.former.has(node)),
+    ),
   };
 }
 

@@ -20,6 +20,7 @@ import type { Levels } from "../membership/levels.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "./views.ts";
 import type { Shards } from "../shards/shards.ts";
+import { takeoverLack } from "../../machine/decisions/takeover.ts";
 
 export interface StatusParts {
   readonly config: Pick<DaemonConfig, "dataDir">;
@@ -79,7 +80,8 @@ function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<Seco
     if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
     // Only a running VM fills its copy.
     if (vm.desired !== "running" || hasNoProcess(vm)) return [];
-    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync: copyInSync(machine, vm) !== undefined }];
+    const inSync = copyInSync(machine, vm) !== undefined;
+    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, lacks: takeoverLack(machine, vm) ?? "" }];
   });
 }
 

@@ -4,7 +4,7 @@ import { statfsSync } from "node:fs";
 import { levelOf } from "../../machine/model/level.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { type WorkerView, listCopies, listVms, listWorkers, copyInSync } from "../../machine/state/query.ts";
+import { type WorkerView, listCopies, listVms, listWorkers } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { reportCheck } from "../../metrics/check-report.ts";
 import { peers } from "../../metrics/table.ts";
@@ -25,6 +25,7 @@ import type { WaitingVms } from "./waiting-vms.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { stateInWords, treeSizeOf } from "./views.ts";
 import { lagOf } from "../requests/freshness.ts";
+import { isProtected } from "../../machine/decisions/takeover.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
@@ -129,7 +130,7 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   for (const [state, count] of Object.entries(copyStates(machine, vms)))
     report("blixard_cluster_volume_copies", { state }, count);
   const unprotected = vms.filter(
-    (vm) => wantsSecondCopy(vm.spec) && vm.desired === "running" && !copyInSync(machine, vm),
+    (vm) => wantsSecondCopy(vm.spec) && vm.desired === "running" && !isProtected(machine, vm),
   );
   report("blixard_cluster_vms_without_copy", {}, unprotected.length);
   reportBackups(machine, report);

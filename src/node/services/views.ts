@@ -7,6 +7,7 @@ import { workerWait } from "../../machine/decisions/lease.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
+import { lastingLack, takeoverLack } from "../../machine/decisions/takeover.ts";
 import { serviceState } from "../../machine/model/service-state.ts";
 import { taskState } from "../../machine/model/task-state.ts";
 import { listWorkers } from "../../machine/state/query.ts";
@@ -164,7 +165,7 @@ export function vmView(
         detailsOf(vm, unseen ?? (wait === null ? (doubt ?? blocked) : `waits for ${wait}`)),
         // Clients show no other state of a task.
         doubt !== undefined && kindOf(name) === "task" ? { state: "unknown" } : {},
-        { isolated, secondCopy: secondCopyView(machine, vm), guest: here.guest },
+        { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest },
         vm.migration === undefined ? {} : { moving: true },
       ),
     ),
@@ -172,10 +173,13 @@ export function vmView(
 }
 
 /** The state is `none` while no worker has room for the copy. */
-function secondCopyView(machine: MachineState, { spec, uuid }: Pick<VmRecord, "spec" | "uuid">) {
+function secondCopyView(machine: MachineState, vm: VmRecord) {
+  const { spec, uuid } = vm;
   if (!wantsSecondCopy(spec)) return undefined;
   const { node = "", state = "none" } = secondCopyOf(machine, uuid) ?? {};
-  return { worker: machine.workers.get(node)?.name ?? node, state };
+  const lacks = takeoverLack(machine, vm) ?? undefined;
+  const awaitsImage = (lacks !== undefined && lastingLack(machine, vm, node) === null) || undefined;
+  return { worker: machine.workers.get(node)?.name ?? node, state, lacks, awaitsImage };
 }
 
 /** Returns the state of a VM as users see it, without what only its worker knows. */

@@ -133,6 +133,8 @@ export class LocalExecutor {
     switch (request.kind) {
       case "bring-image":
         return void (await this.#images.fetch(request.vm, signal));
+      case "keep-image":
+        return void (await this.#images.keep(request.image, signal));
       case "fetch-memory":
         return this.memory.fetch(request, signal);
       case "copy-volume":

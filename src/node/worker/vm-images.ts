@@ -1,5 +1,6 @@
 /** Fetches the image of a VM to this node before the VM starts. `vm status` shows the progress. */
 
+import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { ImageProgress } from "./local-images.ts";
@@ -15,6 +16,11 @@ export class VmImages {
   /** Returns the progress for a VM as text, or "" if nothing is being fetched. */
   doingFor(uuid: string): string {
     return this.#doing.get(uuid) ?? "";
+  }
+
+  /** Resolves when all of the image is here. */
+  keep(image: ImageRecord, signal: AbortSignal): Promise<void> {
+    return this.#images.ensure(image, { signal, thorough: false, onProgress: () => undefined });
   }
 
   /** Resolves when the VM can boot from its image. Rejects if the image is not available. */

@@ -100,12 +100,12 @@ function placementOf({ placement, diskMib }: VmView, nameOf: (node: string) => s
 
 function secondCopyOf({ details: { secondCopy } }: Workload): State | null {
   if (secondCopy === undefined) return null;
-  const { worker, state } = secondCopy;
+  const { worker, state, lacks } = secondCopy;
   if (state === "none") return { word: "no second copy", tone: "wait", reason: "no other worker has room" };
   return {
     word: `second copy on ${worker} is ${state.replace("-", " ")}`,
-    tone: state === "in-sync" ? "good" : "wait",
-    reason: "",
+    tone: state === "in-sync" && lacks === undefined ? "good" : "wait",
+    reason: lacks === undefined ? "" : `it cannot take over: ${worker} ${lacks}`,
   };
 }
 

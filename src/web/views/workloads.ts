@@ -17,7 +17,7 @@ export interface Details extends SettingDetails {
   readonly addresses?: readonly string[];
   readonly moving?: boolean;
   readonly createdIndex?: number;
-  readonly secondCopy?: { readonly worker: string; readonly state: string };
+  readonly secondCopy?: { readonly worker: string; readonly state: string; readonly lacks?: string };
 }
 
 /** It repeats the fields of the view by which thousands are sorted, so that these lie together in memory. */
@@ -121,7 +121,10 @@ function loadOf(owned: readonly Workload[]): Load {
 
 function needsUser(workload: Workload): boolean {
   const { group, details, row } = workload;
-  const lacksCopy = group === "running" && details.secondCopy !== undefined && details.secondCopy.state !== "in-sync";
+  const lacksCopy =
+    group === "running" &&
+    details.secondCopy !== undefined &&
+    (details.secondCopy.state !== "in-sync" || details.secondCopy.lacks !== undefined);
   return isStuck(workload) || row.state.tone === "bad" || lacksCopy;
 }
 

@@ -1,6 +1,7 @@
 /** Events and effects of a worker with regard to its VMs, services and tasks. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
+import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { RecordEffect } from "../record-effect.ts";
 
@@ -69,6 +70,8 @@ export type Request =
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
+  /** Fetch all of an image, and enter this worker as one of its holders. */
+  | { readonly kind: "keep-image"; readonly image: ImageRecord }
   /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */
   | { readonly kind: "check-volume"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
   /** Create and sync the volume of a VM. An existing volume is not changed. */

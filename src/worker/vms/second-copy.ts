@@ -21,6 +21,7 @@ import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Request } from "./event.ts";
 import { isLeaving } from "../../machine/decisions/copy-drain.ts";
+import { lastingLack } from "../../machine/decisions/takeover.ts";
 
 export const pause = { firstMs: 500, lastMs: 30_000 };
 /** After so long without a copy in sync, another worker gets the copy. */
@@ -135,9 +136,12 @@ function circumstances(worker: Worker, running: Process): string {
   return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
 }
 
+/** Returns whether the copy should go to another worker, and can. */
 export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
   const isDue = isLeaving(machine, copy) || nowMs - behindSinceMs >= replaceAfterMs;
-  return isDue && typeof placeSecondCopy(machine, vm) === "string";
+  if (!isDue && lastingLack(machine, vm, copy.node) === null) return false;
+  const other = placeSecondCopy(machine, vm);
+  return typeof other === "string" && (isDue || lastingLack(machine, vm, other) === null);
 }
 
 export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
@@ -187,7 +191,8 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
     if (ownVm(worker, running) === undefined) reason = "the VM has ended";
     else if (secondCopyOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
     else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
-    else if (mustMove(worker, vm, copy)) reason = "its worker is drained";
+    else if (mustMove(worker, ownVm(worker, running) ?? vm, copy))
+      reason = isLeaving(worker.machine, copy) ? "its worker is drained" : "its worker could not start the VM";
     return reason !== null;
   };
   try {

@@ -22,6 +22,7 @@ import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { watchSecondCopies } from "./second-copy.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
+import { watchCopyImages } from "./copy-images.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -38,6 +39,7 @@ export function checkVms(worker: Worker): void {
   watchDisks(worker, own);
   watchSecondCopies(worker, own);
   watchStoppedCopies(worker);
+  watchCopyImages(worker);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkVolumes(worker, own);

@@ -115,6 +115,8 @@ export interface Worker extends StepContext {
   /** Stopped VMs whose second copy a work sees to, and whether one is being filled (`stopped-copy.ts`). */
   readonly stoppedCopies: Set<string>;
   isFillingCopy: boolean;
+  /** Digests of the images that are being fetched for second copies (`copy-images.ts`). */
+  readonly copyImages: Set<string>;
   /** Live migrations: to this worker, as the index of the move by uuid; and away from it. */
   readonly arriving: Map<string, number>;
   readonly leaving: Map<string, LeavingVm>;
@@ -182,6 +184,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     diskWatches: new Map(),
     stoppedCopies: new Set(),
     isFillingCopy: false,
+    copyImages: new Set(),
     arriving: new Map(),
     leaving: new Map(),
     givingUp: new Set(),

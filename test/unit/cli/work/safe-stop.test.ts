@@ -114,8 +114,13 @@ test("learners and nodes without a cluster may always stop", () => {
 });
 
 /** Five voters. VM db has its disk on `ownerId`, and its second copy on the other one of n1 and n2. */
-function withCopy(ownerId: "n1" | "n2", inSync: boolean, second: Partial<MemberStatus>): readonly MemberStatus[] {
-  const secondCopies = [{ vm: "db", ownerId, nodeId: ownerId === "n1" ? "n2" : "n1", inSync }];
+function withCopy(
+  ownerId: "n1" | "n2",
+  inSync: boolean,
+  second: Partial<MemberStatus>,
+  lacks = "",
+): readonly MemberStatus[] {
+  const secondCopies = [{ vm: "db", ownerId, nodeId: ownerId === "n1" ? "n2" : "n1", inSync, lacks }];
   return [
     { name: "n1", secondCopies },
     { name: "n2", secondCopies, ...second },
@@ -151,4 +156,17 @@ test("`cluster wait --caught-up` waits for second copies, and other goals do not
     );
   expect(check(false, true)).toEqual({ done: false, state: "the second copy of VM db is not in sync" });
   expect([check(true, true).done, check(false, false).done]).toEqual([true, true]);
+});
+
+test("a copy in sync whose worker could not start the VM keeps the owner from stopping, and is waited for", () => {
+  const lacking = (ownerId: "n1" | "n2") => withCopy(ownerId, true, {}, "has no bridge br0");
+  expect([refusal(lacking("n1"))?.message, refusal(lacking("n2"))]).toEqual([
+    "without n1 no worker could run VM db with its data: n2 has no bridge br0",
+    null,
+  ]);
+  const survey = { nodes: reachedNodes(lacking("n1")), wantedVoters: 0 };
+  expect(checkGoals(survey, { formed: 5, leader: true, caughtUp: true }, new Map())).toEqual({
+    done: false,
+    state: "the second copy of VM db cannot take over: its worker has no bridge br0",
+  });
 });

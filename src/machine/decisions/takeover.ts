@@ -1,0 +1,51 @@
+/**
+ * What the worker of a second copy needs besides the data to take over the VM (row D5). A copy protects its VM only if
+ * it is in sync and its worker lacks nothing. Free processors and memory do not count, because they are not reserved.
+ */
+
+import type { ImageRecord } from "../model/image-record.ts";
+import { levelOf } from "../model/level.ts";
+import type { NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
+import { withNextSettings } from "../model/vm-size.ts";
+import { copyInSync } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import type { Phrase } from "../texts/phrase.ts";
+import { phrase, textOf } from "../texts/wording.ts";
+import { findImage } from "./image.ts";
+import { equipmentMissing, tooSmall } from "./placement.ts";
+import { firmwareMissing } from "./processor.ts";
+
+/** Returns the image that `node` must fetch before the VM can boot there. A VM that has its disk may need none. */
+export function missingImage(state: MachineState, vm: VmRecord, node: NodeId): ImageRecord | undefined {
+  const { image: name, imageDigest } = withNextSettings(vm).spec;
+  const image = imageDigest === undefined ? undefined : findImage(state, name, imageDigest);
+  const isBootedFrom = (image?.manifest.kernel ?? image?.manifest.iso) !== undefined;
+  return isBootedFrom && image?.holders.includes(node) === false ? image : undefined;
+}
+
+/** Returns what the worker lacks for the VM and cannot get by itself, or null. The text follows its name. */
+export function lastingLack(state: MachineState, vm: VmRecord, node: NodeId): Phrase | null {
+  const worker = state.workers.get(node);
+  return worker === undefined ? null : lackOn(state, vm, worker);
+}
+
+function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase | null {
+  const { spec } = withNextSettings(vm);
+  if (spec.imageDigest !== undefined && findImage(state, spec.image, spec.imageDigest) === undefined)
+    return phrase("without-removed-image", spec.image);
+  return equipmentMissing(state, worker, spec) ?? firmwareMissing(state, worker, spec) ?? tooSmall(worker, spec);
+}
+
+/** Returns why the worker of the second copy could not start the VM, or null. The text follows its name. */
+export function takeoverLack(state: MachineState, vm: VmRecord): string | null {
+  const node = state.secondCopies.get(vm.uuid);
+  if (node === undefined) return null;
+  const image = missingImage(state, vm, node);
+  const lack = lastingLack(state, vm, node) ?? (image === undefined ? null : phrase("without-image", image.name));
+  return lack === null ? null : textOf(lack, levelOf(state));
+}
+
+/** Returns whether the VM would start from its second copy if its machine were lost. */
+export function isProtected(state: MachineState, vm: VmRecord): boolean {
+  return copyInSync(state, vm) !== undefined && takeoverLack(state, vm) === null;
+}

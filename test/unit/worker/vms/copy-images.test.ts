@@ -1,0 +1,39 @@
+/** Workers see to it that a second copy can take over (row D5). */
+
+import { expect, test } from "vitest";
+import type { Command } from "../../../../src/machine/model/commands.ts";
+import { takeoverLevel } from "../../../../src/machine/model/level.ts";
+import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
+import { Scenario } from "./scenario.ts";
+
+const blob = { sha256: "1".repeat(64), bytes: 10 };
+const image = { name: name("app"), digest: "a".repeat(64) };
+const withCopy = { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 } as const;
+
+test("the worker of a copy fetches the image once for all VMs, with growing pauses, until it holds it", () => {
+  const run = new Scenario("n2", takeoverLevel - 1);
+  run.held.add("keep-image");
+  run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
+  expect(run.ask(create("db", { ...withCopy, image: image.name }))).toEqual(["keep-image"]);
+  expect(run.ask(create("web", { ...withCopy, image: image.name }))).toEqual([]);
+  for (const pauseMs of [500, 1_000]) {
+    expect(run.fail("keep-image", "no answer")).toEqual(["warn: the image for a second copy cannot be fetched"]);
+    expect([run.pass(pauseMs - 1), run.pass(1)]).toEqual([[], ["keep-image"]]);
+  }
+  run.ask({ kind: "image-hold", ...image, node: "n2", held: true });
+  expect([run.succeed("keep-image"), run.pass(60_000)]).toEqual([[], []]);
+  expect(run.ask({ kind: "image-hold", ...image, node: "n2", held: false })).toEqual(["keep-image"]);
+});
+
+test("a copy leaves a worker that could not start the VM, but only for one that could", () => {
+  const run = new Scenario("n1", takeoverLevel);
+  run.held.add("watch-link");
+  run.ask(create("db", withCopy));
+  const keeper = () => run.log.state.secondCopies.get(uuidFor("db"));
+  const register = (node: string, cpus: number): Command => worker(node, { drivers: ["qemu"], cpus });
+  run.ask(register("n2", 1));
+  run.ask(register("n3", 1));
+  expect(run.ask({ kind: "vm-set", name: name("db"), cpus: 2 })).toEqual([]);
+  expect(run.ask(register("n3", 2))).toContain("submit volume-place");
+  expect([keeper(), run.pass(60_000)]).toEqual(["n3", []]);
+});
