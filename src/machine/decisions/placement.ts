@@ -226,7 +226,9 @@ export function freeOn(
     cpus -= vm.spec.cpus;
     memoryMib -= vm.spec.memoryMib;
   }
-  return { cpus, memoryMib, diskMib: worker.diskMib - usage.diskMib };
+  const diskMib = worker.diskMib - usage.diskMib;
+  // Less than nothing would also refuse the start and the takeover of a VM whose disk is there already.
+  return { cpus, memoryMib, diskMib: levelOf(state) < takeoverLevel ? diskMib : Math.max(0, diskMib) };
 }
 
 /**

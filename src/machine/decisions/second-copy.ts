@@ -8,6 +8,7 @@ import { usedMib } from "../model/volume-layout.ts";
 import { isBound } from "../model/bond.ts";
 import type { SecondCopyCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
+import { levelOf, takeoverLevel } from "../model/level.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { copyKey, wantsSecondCopy, type CopyRecord } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
@@ -15,7 +16,7 @@ import { secondCopyOf } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
-import { placeSecondCopy } from "./placement.ts";
+import { freeOn, placeSecondCopy } from "./placement.ts";
 import { noSuchVm } from "./vm-answer.ts";
 
 export function decideSecondCopy(state: MachineState, command: SecondCopyCommand, index: number): Decision {
@@ -84,6 +85,24 @@ export function copyWritesFor(
   return spec.diskMib === 0
     ? refuse("INVALID_ARGUMENT", "copies-without-disk", spec.name)
     : withNewCopy(state, vm, index);
+}
+
+/**
+ * Adds to a decision that enlarges the disks of a VM the room for them on the worker of the second copy. Returns a
+ * refusal if that worker has none.
+ */
+export function withCopyRoom(state: MachineState, decision: Decision): Decision {
+  if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
+  const vm = decision.writes.find((write) => write.table === "vm")?.record;
+  const copy = vm == null || !wantsSecondCopy(vm.spec) ? undefined : secondCopyOf(state, vm.uuid);
+  const worker = copy && state.workers.get(copy.node);
+  if (vm == null || copy === undefined || worker === undefined) return decision;
+  const { name } = vm.spec;
+  const diskMib = usedMib(vm.spec);
+  if (diskMib <= Math.max(copy.diskMib, usedMib((state.vms.get(name) ?? vm).spec))) return decision;
+  const [freeMib, moreMib] = [freeOn(state, worker, name).diskMib, diskMib - copy.diskMib];
+  if (freeMib < moreMib) return refuse("NO_CAPACITY", "copy-without-room", name, worker.name, freeMib, moreMib);
+  return { ...decision, writes: [...decision.writes, rowOf({ ...copy, diskMib })] };
 }
 
 function rowOf(record: CopyRecord): Write {

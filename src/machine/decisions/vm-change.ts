@@ -22,6 +22,7 @@ import { hasVolume } from "../model/volume-record.ts";
 import { differingSettings, type SettingName } from "../model/vm-settings.ts";
 import { rootDisk } from "../model/volume-layout.ts";
 import { addressWrites } from "./network-addresses.ts";
+import { withCopyRoom } from "./second-copy.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -43,7 +44,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
   const networks = addressWrites(state, withNextSettings(record).spec);
-  return accept(answerFor(record, true), { table: "vm", key: name, record }, ...networks, ...events);
+  const write = { table: "vm", key: name, record } as const;
+  return withCopyRoom(state, accept(answerFor(record, true), write, ...networks, ...events));
 }
 
 /** Returns the VM with the requested settings, for its present process or for the next one. */

@@ -19,7 +19,7 @@ import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../model/volume-layout.ts";
 import { copyInSync } from "../state/query.ts";
-import { decideSecondCopy } from "./second-copy.ts";
+import { decideSecondCopy, withCopyRoom } from "./second-copy.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
@@ -32,13 +32,13 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
     case "volume-give-up":
       return decideGiveUp(state, command, index);
     case "volume-add":
-      return decideAddition(state, command, index);
+      return withCopyRoom(state, decideAddition(state, command, index));
     case "volume-attach":
       return decideAttachment(state, command, index);
     case "volume-delete":
       return decideDeletion(state, command, index);
     case "volume-grow":
-      return decideGrow(state, command, index);
+      return withCopyRoom(state, decideGrow(state, command, index));
     case "volume-found":
       return decideFound(state, command, index);
     case "volume-forget":

@@ -247,6 +247,7 @@ function settling(vm: VmRecord): string {
   return "pending";
 }
 
+/** A worker may offer less than its VMs use, and the fields of the message cannot be negative. */
 export function workerView({ worker, usage }: Worker): Init<WorkerView> {
   return {
     nodeId: worker.node,
@@ -256,8 +257,8 @@ export function workerView({ worker, usage }: Worker): Init<WorkerView> {
     memoryMib: worker.memoryMib,
     diskMib: worker.diskMib,
     freeCpus: Math.max(0, worker.cpus - usage.cpus),
-    freeMemoryMib: worker.memoryMib - usage.memoryMib,
-    freeDiskMib: worker.diskMib - usage.diskMib,
+    freeMemoryMib: Math.max(0, worker.memoryMib - usage.memoryMib),
+    freeDiskMib: Math.max(0, worker.diskMib - usage.diskMib),
     drivers: [...worker.drivers],
     vms: usage.vms,
     labels: [...(worker.labels ?? [])],

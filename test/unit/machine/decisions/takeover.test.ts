@@ -6,7 +6,8 @@ import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { ImageManifest } from "../../../../src/machine/model/image-record.ts";
 import { takeoverLevel } from "../../../../src/machine/model/level.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
-import { getVm, secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { getVm, listWorkers, secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { workerView } from "../../../../src/node/services/views.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 const [db, uuid, digest] = [name("db"), uuidFor("db"), "a".repeat(64)];
@@ -103,5 +104,35 @@ test("of two copies from below the level that have the same port, one takes over
   log.accept(register("n3"));
   log.accept(create("other", { ...withCopy, node: "n3", publish }));
   log.accept({ kind: "cluster-level", level: takeoverLevel });
+  expect(failOver().ok).toBe(true);
+});
+
+const enlargements = (diskMib: number): readonly Command[] => [
+  { kind: "volume-grow", name: db, diskMib },
+  { kind: "volume-add", name: db, disk: { name: "data", diskMib: diskMib - 100 } },
+  { kind: "vm-set", name: db, diskMib },
+  { kind: "vm-set", name: db, volumes: [{ name: "data", diskMib: diskMib - 100 }] },
+];
+
+test.for([0, 1, 2, 3])("disks grow only within the room of the copy's worker, and reserve it: command %i", (at) => {
+  const { log, protection } = clusterWith();
+  log.accept(register("n2", { diskMib: 150 }));
+  expect(log.refuse(enlargements(151)[at]!)).toMatch(/^NO_CAPACITY .* needs 51 MiB more, and its worker n2 has 50 MiB/);
+  log.accept(enlargements(150)[at]!);
+  expect([log.state.usage.get("n2")?.diskMib, protection()]).toEqual([150, true]);
+});
+
+test("a disk that loses its second copy in the same command needs no room for it", () => {
+  const { log } = clusterWith();
+  log.accept(register("n2", { diskMib: 100 }));
+  log.accept({ kind: "vm-set", name: db, diskMib: 200, settings: { replicas: 1 } });
+  expect(log.state.usage.get("n2")?.diskMib).toBe(100);
+});
+
+test("a worker that offers less than is in use can be listed, and its copy takes over", () => {
+  const { log, failOver } = clusterWith();
+  log.accept(register("n1", { memoryMib: 1 }));
+  log.accept(register("n2", { diskMib: 50 }));
+  expect(listWorkers(log.state).map(workerView)).toMatchObject([{ freeMemoryMib: 0 }, { freeDiskMib: 0 }]);
   expect(failOver().ok).toBe(true);
 });
