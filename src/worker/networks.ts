@@ -3,8 +3,8 @@
  * never tells a kernel where a VM is: kernels learn that, so a worker that is late cannot write an old place.
  */
 
-import { ipv4Text, rangeOf } from "../base/ip-address.ts";
-import type { LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
+import { ipv4Text, parseIp, rangeOf } from "../base/ip-address.ts";
+import type { ClosedPort, LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
 import { type NetworkRecord, overlayProblem, serviceAddress, workerAddress } from "../machine/model/network-record.ts";
 import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts";
 import { reservedSpecs } from "../machine/model/vm-size.ts";
@@ -17,13 +17,14 @@ import {
   macOf,
   nicsOf,
   overlayAddress,
+  plainPort,
   portNic,
   tapOf,
 } from "../machine/model/nic.ts";
 
 /** Hypervisors drop packets on the usual ports of VXLAN. Policies of ESP select by port, so encryption has its own. */
 export function tunnelPort({ encrypted }: NetworkRecord): number {
-  return encrypted === true ? encryptedPort : 7100;
+  return encrypted === true ? encryptedPort : plainPort;
 }
 
 /** Returns a plan for each network that the worker is in. */
@@ -33,6 +34,27 @@ export function networkPlans(state: MachineState, self: NodeId): readonly Networ
     return network === undefined || network.bridge !== undefined ? [] : (planFor(state, network, self) ?? []);
   });
 }
+
+/**
+ * Takes the ports at which the daemon listens out of a plan. The network process outlives the daemon. It would open such
+ * a port when the daemon stops, and the daemon could not start again.
+ */
+export function withoutDaemonPorts(
+  plan: NetworkPlan,
+  daemon: readonly { readonly host: string; readonly port: number }[],
+): { readonly plan: NetworkPlan; readonly withheld: readonly ClosedPort[] } {
+  const isApart = (host: string, address: string): boolean =>
+    parseIp(host)?.family === 4 && host !== address && host !== "0.0.0.0" && address !== "0.0.0.0";
+  const isOfDaemon = ({ protocol, address, port }: NetworkPort): boolean =>
+    protocol === "tcp" && daemon.some((own) => own.port === port && !isApart(own.host, address));
+  return {
+    plan: { ...plan, ports: plan.ports.filter((port) => !isOfDaemon(port)) },
+    withheld: plan.ports.filter(isOfDaemon).map((port) => ({ ...port, error: daemonPortError })),
+  };
+}
+
+/** The `error` of a port that `withoutDaemonPorts` has taken out. */
+export const daemonPortError = "the daemon listens there";
 
 /** Returns the workers in a network: those that have one of its VMs, or all if one of these publishes a port. */
 export function membersOf(

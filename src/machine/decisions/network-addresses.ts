@@ -6,6 +6,7 @@
 import { hostOf, ipv4Number, ipv4Text } from "../../base/ip-address.ts";
 import { isOverlay } from "../model/nic.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
+import { levelOf, poolLevel } from "../model/level.ts";
 import { type NetworkRecord, overlayProblem, prefixOf, vmAddresses } from "../model/network-record.ts";
 import type { Nic, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import { addressKey, networkProblem, nicCopy } from "../model/vm-network.ts";
@@ -60,11 +61,19 @@ function freeAddress(state: MachineState, network: NetworkRecord): string | null
   const count = last - first + 1;
   const start = network.lastAddress === undefined ? 0 : ipv4Number(network.lastAddress) - first + 1;
   const link = { ...network, network: network.name };
+  const others = otherMachines(state, network);
   for (let step = 0; step < count; step += 1) {
     const number = first + ((start + step) % count);
+    if (others.has(ipv4Text(number))) continue;
     if (!state.connected.has(addressKey(link, { family: 4, value: BigInt(number) }))) return ipv4Text(number);
   }
   return null;
+}
+
+/** Returns the addresses that are known to be in use on the bridge of a pool. A worker may have joined after it. */
+function otherMachines(state: MachineState, { bridge, dns = [] }: NetworkRecord): ReadonlySet<string> {
+  if (bridge === undefined || levelOf(state) < poolLevel) return new Set();
+  return new Set([...dns, ...state.workers.keys().flatMap((node) => state.workers.get(node)?.overlay?.address ?? [])]);
 }
 
 /** Returns the rows of the networks whose next free address the complete specification takes. */

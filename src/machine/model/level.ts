@@ -135,7 +135,7 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   6: {
-    summary: "the worker of a second copy keeps what its VM needs",
+    summary: "the worker of a second copy keeps what its VM needs, and pools pass over the addresses of workers",
     commands: [],
     fields: [],
     tables: [],
@@ -231,3 +231,6 @@ export const shardLevel = 5;
 
 /** From this level on, the worker of a second copy keeps the ports of the VM and room for its disks (`takeover.ts`). */
 export const takeoverLevel = 6;
+
+/** From this level on, a pool passes over the addresses of workers and of its name servers. */
+export const poolLevel = 6;

@@ -6,7 +6,8 @@ import type { Nic, VmSpec } from "./records.ts";
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
 export const userAddress = "10.0.2.15";
 
-/** UDP port of the tunnels of encrypted networks. */
+/** UDP ports of the tunnels of plain and of encrypted networks. */
+export const plainPort = 7100;
 export const encryptedPort = 7101;
 
 /** MAC addresses in private networks begin with this. */

@@ -16,15 +16,18 @@ import type { NetworkRequest, NetworkSettings, NetworkView } from "../../transpo
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { type ClaimParts, knownNodes, refuseNodeInPool } from "./node-claims.ts";
 
 export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" | "deleteNetwork" | "listNetworks">;
 
-export function networkHandlers(parts: ServiceParts): NetworkHandlers {
+export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandlers {
   const { replica, requests } = parts;
   const change = (kind: NetworkCommand["kind"]) => async (asked: NetworkRequest, context: CallContext) => {
     requireLevel(parts, overlayLevel, "there are networks");
     const name = parseName(asked.name, "network name");
     const settings = kind === "network-create" && asked.settings !== null ? settingsOf(asked.settings) : {};
+    if (kind === "network-create" && asked.settings?.poolFirst)
+      refuseNodeInPool(knownNodes(parts), asked.settings.poolFirst, asked.settings.poolLast);
     const envelope = hashedEnvelope(parts, asked, { kind, name, ...settings }, context);
     const { index } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
     const network = replica.machine.networks.get(name);

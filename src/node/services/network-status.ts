@@ -13,7 +13,7 @@ import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { VmHandle } from "../../vm/driver.ts";
 import { type NetworkFinding, pathFindings } from "../../worker/network-findings.ts";
-import { membersOf, tunnelPort, vmsIn } from "../../worker/networks.ts";
+import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../worker/networks.ts";
 import type { DialNode } from "../host/concrete.ts";
 import type { Encryption } from "../worker/encryption.ts";
 import type { LocalNetworks, NetworkHere } from "../worker/local-networks.ts";
@@ -140,7 +140,7 @@ function portFinding(node: string, { protocol, address, port, vm, error }: Close
       ? ["another program has it", "End that program, or publish another port. The port opens when it is free."]
       : error === "EADDRNOTAVAIL"
         ? [`${address} is no address of this machine`, "Publish it on 0.0.0.0."]
-        : [error, "See the log of its daemon."];
+        : [error, error === daemonPortError ? "Publish another port." : "See the log of its daemon."];
   const text = `${protocol === "udp" ? "UDP " : ""}port ${port} of VM ${vm} is not open on ${node}: ${why}`;
   return { ...finding("port", node, text, next), port };
 }

@@ -15,8 +15,9 @@ import type { Snapshots } from "../worker/snapshots.ts";
 import type { ServiceParts } from "./service-parts.ts";
 import type { HealthParts } from "./worker-health.ts";
 import type { CopyLinks } from "../worker/copy-links.ts";
+import type { ClaimParts } from "./node-claims.ts";
 
-export interface VmServiceParts extends ServiceParts, HealthParts {
+export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly self: NodeId;
   /** Returns the id of the member with this id or name. */
   readonly resolveNode: (node: string) => NodeId;

@@ -50,6 +50,7 @@ import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
 import { silences } from "./worker-health.ts";
 import { freshness } from "../requests/freshness.ts";
+import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -59,7 +60,10 @@ export async function changeVm(
   context: CallContext,
 ): Promise<Init<VmResponse>> {
   requireCluster(parts);
-  if (command.kind === "vm-create") requireResources(context.caller, command.spec);
+  if (command.kind === "vm-create") {
+    requireResources(context.caller, command.spec);
+    refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+  }
   const { index } = await parts.requests.execute<VmAnswered>(
     hashedEnvelope(parts, asked, command, context),
     timeoutOf(context),
@@ -207,7 +211,11 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
     get: ({ name, read }, context) => getNamed(parts, name, read, context),
     async plan(request, context) {
       const fresh = await readAs(parts, { consistent: true }, context);
-      return { freshness: fresh, plan: JSON.stringify(planOf(parts, createCommand(parts, request))) };
+      const command = createCommand(parts, request);
+      const plan = planOf(parts, command);
+      // A VM that exists keeps what it has.
+      if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+      return { freshness: fresh, plan: JSON.stringify(plan) };
     },
     async type(request, context) {
       requireCluster(parts);

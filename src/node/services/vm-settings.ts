@@ -37,6 +37,7 @@ import {
 import { requireHostAccess, requireResources } from "./host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 
 /** The level of `vm set` and `vm rename`. */
 export const settingsLevel = 4;
@@ -51,6 +52,7 @@ export async function setVm(
   const { cpus, memoryMib, diskMib, labels, clearLabels, restart, restartLimit, restartBackoffMs } = request;
   if (request.isService) requireHostAccess(context.caller, "process");
   const patch = request.settings.length === 0 ? {} : await requestedPatch(parts, name, request, context);
+  refuseNodeClaims(knownNodes(parts), name, patch.settings ?? {});
   const before = getVm(parts.replica.machine, name);
   if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
   const command: VmCommand = {

@@ -13,17 +13,20 @@ import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../
 import type { Clock } from "../../shell/ports.ts";
 import type { JoinedNetwork } from "../../vm/network/joined-network.ts";
 import type { MachineNetworks } from "../../vm/network/machine-networks.ts";
-import { networkPlans } from "../../worker/networks.ts";
+import { networkPlans, withoutDaemonPorts } from "../../worker/networks.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { devicesOfMachine } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { TunnelKeys } from "./tunnel-keys.ts";
+import { parseAddress } from "../../transport/address.ts";
+import type { DaemonConfig } from "../host/config.ts";
 
 export interface LocalNetworksOptions {
   readonly self: NodeId;
   readonly machine: () => MachineState;
   readonly requests: Pick<Requests, "linearize">;
+  readonly config: Pick<DaemonConfig, "listen" | "metrics">;
   readonly clock: Clock;
   readonly log: Log;
   readonly networks: MachineNetworks;
@@ -43,6 +46,8 @@ export interface NetworkHere {
 interface Applied {
   readonly plan: NetworkPlan;
   readonly text: string;
+  /** The published ports that the plan lacks, because the daemon needs them. */
+  readonly withheld: readonly ClosedPort[];
   /** Null if the namespace could not be made, or is not as planned; then `problem` says why. */
   readonly joined: JoinedNetwork | null;
   readonly problem: string;
@@ -147,9 +152,9 @@ export class LocalNetworks {
   /** Checks a network now, and probes the ways to its other workers. Throws if it does not work here. */
   async examine(network: string): Promise<NetworkHere> {
     await this.#refresh(true);
-    const { plan, joined = null } = this.#applied.get(network) ?? {};
+    const { plan, joined = null, withheld = [] } = this.#applied.get(network) ?? {};
     if (plan === undefined || joined === null) throw new Error(this.#problemOf(network));
-    const { closed } = await joined.process.update(plan);
+    const closed = [...(await joined.process.update(plan)).closed, ...withheld];
     const unconnected = plan.guests.filter(({ tap }) => !joined.has(tap));
     return { pid: joined.pid, closed, unconnected, probes: await joined.process.probe(plan) };
   }
@@ -187,7 +192,7 @@ export class LocalNetworks {
     if (this.#isStopped) return;
     const [checksAll, beganMs] = [this.#checksAll, clock()];
     this.#checksAll = false;
-    const plans = networkPlans(machine(), self).map((plan) => ({ plan, text: JSON.stringify(plan) }));
+    const plans = this.#plans();
     this.#planAtMs = clock() + 9 * Math.min(50, Math.max(0, clock() - beganMs - 2));
     const outside = plans.length === 0 ? new Set() : devicesOfMachine();
     const changed = plans.filter(
@@ -202,9 +207,18 @@ export class LocalNetworks {
     await networks.protect(all);
     await networks.keepOnly(all);
     await this.#options.keys.follow(all);
-    for (const { plan, text } of changed) applied.set(plan.name, { plan, text, ...(await this.#apply(plan)) });
+    for (const one of changed) applied.set(one.plan.name, { ...one, ...(await this.#apply(one.plan)) });
     this.#isClean = all.length === 0 && !(await networks.hasAny());
     if (this.#isClean) await networks.unprotect();
+  }
+
+  #plans(): readonly Pick<Applied, "plan" | "text" | "withheld">[] {
+    const { machine, self, config } = this.#options;
+    const daemon = [config.listen, config.metrics ?? []].flat().map((address) => parseAddress(address, 0));
+    return networkPlans(machine(), self).map((whole) => ({
+      ...withoutDaemonPorts(whole, daemon),
+      text: JSON.stringify(whole),
+    }));
   }
 
   async #apply(plan: NetworkPlan): Promise<Pick<Applied, "joined" | "problem">> {
