@@ -73,6 +73,16 @@ TakeOver(m) ==
     /\ disk' = [Excluded(m) EXCEPT !.home = m]
     /\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
 
+(* vm-migrate and vm-switch: a user asks for it, or a home whose own disk  *)
+(* fails.  Such a disk keeps what is durable, as in PowerCut.  The home    *)
+(* has ended its guest, and starts none before it has read the outcome.    *)
+MoveToCopy(m) ==
+    /\ disk.home \notin runs
+    /\ m \in (leased \cap disk.inSync) \ {disk.home}
+    /\ disk' = [Excluded(m) EXCEPT !.home = m]
+    /\ view' = [view EXCEPT ![disk.home] = disk']
+    /\ UNCHANGED <<leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked>>
+
 Expire(n) ==
     /\ n \in leased
     /\ leased' = leased \ {n}
@@ -209,7 +219,7 @@ ShutDown(n) ==
 
 ReplicasNext ==
     \/ \E n \in Node :
-          \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
+          \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ MoveToCopy(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
           \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n) \/ ShutDown(n)
           \/ \E w \in Write : Issue(n, w)
           \/ \E m \in Node : Link(n, m) \/ Repair(n, m) \/ Report(n, m) \/ Forget(n, m) \/ Unlink(n, m)

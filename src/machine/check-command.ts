@@ -73,6 +73,13 @@ const exitShape = shape({
 
 const ownerFields = { kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier };
 
+const rescueShape = shape({
+  uuid: isIdentifier,
+  node: isIdentifier,
+  generation: isCount(1),
+  fault: isOneOf("failed", "full"),
+});
+
 const againShape = shape({ uuid: isIdentifier, generation: isCount(1), attempt: isCount(1) });
 
 /** Maximum number of nodes that a checkpoint names: the present members, and former ones. */
@@ -122,7 +129,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     ),
   ],
   ["vm-rename", shape({ kind: isKind, name: isName, newName: isName })],
-  ["vm-migrate", shape({ kind: isKind, name: isWorkloadName }, { to: isIdentifier })],
+  ["vm-migrate", shape({ kind: isKind, name: isWorkloadName }, { to: isIdentifier, rescue: isShape(rescueShape) })],
   ["vm-switch", shape({ kind: isKind, name: isWorkloadName, uuid: isIdentifier, generation: isCount(1) })],
   ["vm-carry", shape({ kind: isKind, name: isName }, { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest) })],
   [

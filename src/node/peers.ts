@@ -20,6 +20,7 @@ import type { Question } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
 import { groupName } from "../machine/model/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
+import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** Data about a VM that only its worker has. */
 export interface VmHere {
@@ -33,6 +34,8 @@ export interface VmHere {
   readonly isUp?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
+  /** Set if this will probably not pass by itself. */
+  readonly diskFault?: DiskFault;
   /** Why the guest reaches no other machine through QEMU's user network. Absent: it does, or it has another network. */
   readonly isolated?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */

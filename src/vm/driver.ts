@@ -10,6 +10,7 @@ import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { Freeze } from "./freeze-result.ts";
 import type { HeldVolume } from "./held-volume.ts";
+import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
@@ -210,6 +211,8 @@ export interface VmHandle {
   readonly openScreen?: (() => Promise<Duplex | null>) | undefined;
   /** Why the guest is blocked, for people; null or undefined if it is not. It continues when its disk works. */
   readonly blocked?: string | null | undefined;
+  /** Set while the guest is blocked by its own disk, and that will probably not pass by itself. */
+  readonly diskFault?: DiskFault | null | undefined;
   /** The machine that the guest has. Undefined if the driver is not QEMU, or the process has not answered yet. */
   readonly guest?: GuestMachine | undefined;
   /** Undefined if the driver does not support live migration. */

@@ -8,6 +8,7 @@ import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisk
 import type { Agent } from "./guest-agent.ts";
 import type { HeldVolume } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
+import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** A program and its arguments, which are never passed to a shell. It runs in the run directory. */
 export interface VmCommand {
@@ -34,6 +35,8 @@ export interface VmControl {
   status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
+  /** See `VmHandle.diskFault`. */
+  readonly diskFault?: DiskFault | null;
   /** See `VmHandle.guest`. */
   readonly guest?: GuestMachine | undefined;
   /** Requests that the guest is paused or resumed. `status` shows whether it was. */

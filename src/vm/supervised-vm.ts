@@ -114,6 +114,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.link;
   }
 
+  get diskFault(): VmHandle["diskFault"] {
+    return this.#control.diskFault;
+  }
+
   get blocked(): string | null | undefined {
     return this.#control.blocked;
   }

@@ -37,15 +37,20 @@ function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase
 }
 
 /** Returns why the worker of the second copy could not start the VM, or null. The text follows its name. */
-export function takeoverLack(state: MachineState, vm: VmRecord): string | null {
+export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | null {
   const node = state.secondCopies.get(vm.uuid);
   if (node === undefined) return null;
   const image = missingImage(state, vm, node);
-  const lack = lastingLack(state, vm, node) ?? (image === undefined ? null : phrase("without-image", image.name));
+  return lastingLack(state, vm, node) ?? (image === undefined ? null : phrase("without-image", image.name));
+}
+
+/** Returns `takeoverProblem` in words. */
+export function takeoverLack(state: MachineState, vm: VmRecord): string | null {
+  const lack = takeoverProblem(state, vm);
   return lack === null ? null : textOf(lack, levelOf(state));
 }
 
 /** Returns whether the VM would start from its second copy if its machine were lost. */
 export function isProtected(state: MachineState, vm: VmRecord): boolean {
-  return copyInSync(state, vm) !== undefined && takeoverLack(state, vm) === null;
+  return copyInSync(state, vm) !== undefined && takeoverProblem(state, vm) === null;
 }

@@ -7,6 +7,7 @@ import { decideLiveMigration } from "./live-migration.ts";
 import { decideReassign } from "./lease.ts";
 import { decideMigrate, decideSwitch } from "./migration.ts";
 import { decidePreempt } from "./preemption.ts";
+import { decideRescue } from "./rescue.ts";
 import { decideRollback } from "./rollback.ts";
 import type { MachineState } from "../state/state.ts";
 import { decideRetry } from "./task.ts";
@@ -48,8 +49,12 @@ export function decideVm(
       return decideHealth(state, command, index);
     case "steady-report":
       return decideSteady(state, command, index);
-    case "vm-migrate":
-      return decideMigrate(state, command, index);
+    case "vm-migrate": {
+      const { rescue } = command;
+      return rescue === undefined
+        ? decideMigrate(state, command, index)
+        : decideRescue(state, { ...command, rescue }, index);
+    }
     case "vm-carry":
     case "vm-hand-over":
     case "vm-keep":

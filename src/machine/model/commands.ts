@@ -27,6 +27,7 @@ import type { SettingCommand } from "./cluster-settings.ts";
 import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
 import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
+import type { DiskFault } from "./volume-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -70,7 +71,7 @@ export type VmCommand =
   /** Gives a stopped VM another name. */
   | { readonly kind: "vm-rename"; readonly name: Name; readonly newName: Name }
   /** Begins a move to worker `to`, or to one that the scheduler chooses. */
-  | { readonly kind: "vm-migrate"; readonly name: Name; readonly to?: NodeId }
+  | { readonly kind: "vm-migrate"; readonly name: Name; readonly to?: NodeId; readonly rescue?: Rescue }
   /** Assigns the new owner to a VM that is being moved and has ended on its former worker. */
   | { readonly kind: "vm-switch"; readonly name: Name; readonly uuid: string; readonly generation: number }
   /** Assigns a worker for the next attempt of a task, after an attempt failed or while the task waits for a place. */
@@ -203,6 +204,14 @@ export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; re
   | { readonly kind: "volume-in-sync"; readonly since: number }
   | { readonly kind: "volume-exclude"; readonly reason: string }
 );
+
+/** The owner `node` asks for the move to the second copy, because this generation of the VM cannot use its volume. */
+export interface Rescue {
+  readonly uuid: string;
+  readonly node: NodeId;
+  readonly generation: number;
+  readonly fault: DiskFault;
+}
 
 export type VolumeCommand =
   | SecondCopyCommand

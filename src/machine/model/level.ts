@@ -135,9 +135,10 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   6: {
-    summary: "the worker of a second copy keeps what its VM needs, and pools pass over the addresses of workers",
+    summary:
+      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, and pools pass over the addresses of workers",
     commands: [],
-    fields: [],
+    fields: ["vm-migrate.rescue"],
     tables: [],
     entryKinds: [],
   },
@@ -234,3 +235,6 @@ export const takeoverLevel = 6;
 
 /** From this level on, a pool passes over the addresses of workers and of its name servers. */
 export const poolLevel = 6;
+
+/** From this level on, a VM whose own disk fails moves to its second copy (`rescue.ts`). */
+export const rescueLevel = 6;

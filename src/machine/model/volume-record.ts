@@ -26,6 +26,9 @@ export interface CopyRecord {
 /** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */
 export type CopyState = "empty" | "behind" | "in-sync";
 
+/** Why a guest cannot continue with its own volume: writes or flushes fail again, or there has been no room for long. */
+export type DiskFault = "failed" | "full";
+
 export function wantsSecondCopy({ replicas = 1 }: Pick<VmSpec, "replicas">): boolean {
   return replicas > 1;
 }

@@ -35,6 +35,9 @@ export const volumeWordings = {
   "copy-placed": (worker: string) => `worker ${worker} gets the second copy of its disk`,
   "copy-in-sync": (worker: string) => `the copy of its disk on worker ${worker} is in sync`,
   "copy-excluded": (worker: string, why: string) => `the copy of its disk on worker ${worker} falls behind: ${why}`,
+  "disk-failed": (fault: string, worker: string) =>
+    `its disk ${fault === "full" ? "stays full" : "fails"}, so it restarts from its second copy on worker ${worker}`,
+  "no-copy-in-sync": (vm: string) => `${titleOf(vm)} has no second copy in sync`,
   "copy-changed": (vm: string, since: number) => `the second copy of ${titleOf(vm)} has changed since entry ${since}`,
   "copy-is-second": (vm: string, node: string) =>
     `node ${node} has the second copy of the disk of ${titleOf(vm)}; set --replicas 1 first`,

@@ -30,7 +30,7 @@ import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../machine/model/image-record.ts";
 import { withBoundVolume } from "./bound-vms.ts";
-import { volumeAdvice } from "./volume-advice.ts";
+import { faultAdvice, volumeAdvice } from "./volume-advice.ts";
 import { refuseMigrationFromVolume } from "./volume-refusals.ts";
 import { ExecInputs } from "./exec-input.ts";
 import { guestField } from "./guest-machine.ts";
@@ -291,6 +291,8 @@ function respond(
   const view = vmView(replica.machine, vm, owner, here);
   // When a worker has lost a VM and restarts it, the record still says `running`.
   const observed = here.isUp === false && ranUnderFormerLease(replica.machine, vm) ? "pending" : view.observed;
-  const advice = volumeAdvice(replica.machine, vm);
+  const { diskFault } = here;
+  const advice =
+    diskFault === undefined ? volumeAdvice(replica.machine, vm) : faultAdvice(replica.machine, vm, diskFault);
   return { index, freshness: fresh, vm: { ...view, observed, doing: here.doing, advice } };
 }

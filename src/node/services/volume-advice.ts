@@ -4,9 +4,10 @@ import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
 import { placeAtCopy, placeBeside } from "../../machine/decisions/placement.ts";
-import { levelOf, volumeLevel } from "../../machine/model/level.ts";
+import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
+import { levelOf, rescueLevel, volumeLevel } from "../../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { hasVolume } from "../../machine/model/volume-record.ts";
+import { type DiskFault, hasVolume, wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { listCopies, copyInSync } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
@@ -22,6 +23,23 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
     return "accepted" in placed ? textOf(placed.message, levelOf(machine)) : "";
   }
   return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
+}
+
+/** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
+export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): string {
+  const { name } = vm.spec;
+  const [worker, level] = [nameOf(machine, vm.owner), levelOf(machine)];
+  const command = rescueOf(machine, vm, fault);
+  const decision = decideRescue(machine, command, 0);
+  const to = `its second copy on ${nameOf(machine, command.to ?? "")}`;
+  if (decision.accepted)
+    return level < rescueLevel
+      ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
+      : `it restarts from ${to} by itself`;
+  if (vm.migration !== undefined) return "";
+  const why = wantsSecondCopy(vm.spec) ? `${textOf(decision.message, level)}; ` : "";
+  if (fault === "full") return `${why}make room on ${worker}, and the guest continues by itself`;
+  return `${why}look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
 }
 
 function adviceForBond(machine: MachineState, { owner }: VmRecord): string {

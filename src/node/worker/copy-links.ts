@@ -5,13 +5,14 @@ import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, VmLink } from "../../vm/driver.ts";
-import type { Request } from "../../worker/vms/event.ts";
+import type { Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock, scrubChunks, isFileError, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
@@ -24,6 +25,7 @@ import { keepUp } from "./link-upkeep.ts";
 /** Time for the other worker to start its server, or to make a copy durable. */
 const stepMs = 120_000;
 const checkMs = 3_000;
+const faultEveryMs = 1_000;
 /** A guest waits this long for its copy before it boots without it. */
 const reopenMs = 8_000;
 /** The other worker may need this much more time, to duplicate or compare the former copy. */
@@ -35,11 +37,13 @@ type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | 
 export class CopyLinks {
   readonly #options: Options;
   readonly #vms: LocalVms;
+  readonly #report: (event: VmEvent) => void;
   /** The last request for each link. A request that was cancelled must end before the next one begins. */
   readonly #last = new WeakMap<VmLink, Promise<unknown>>();
   readonly #doing = new WeakMap<VmLink, string>();
 
-  constructor(options: Options, vms: LocalVms) {
+  constructor(options: Options, vms: LocalVms, report: (event: VmEvent) => void) {
+    this.#report = report;
     this.#options = options;
     this.#vms = vms;
   }
@@ -180,11 +184,23 @@ export class CopyLinks {
     if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
     const over = new AbortController();
     const damage = keepUp(this.#options, { uuid, name, link, peer }, over.signal);
-    const failure = watchLink(link, this.#checkOf(peer, uuid, name), AbortSignal.any([signal, over.signal]));
+    const watching = AbortSignal.any([signal, over.signal]);
+    this.#watchOwnDisk(uuid, watching);
+    const failure = watchLink(link, this.#checkOf(peer, uuid, name), watching);
     const reason = await Promise.race([failure, damage]);
     over.abort();
     await link.progress();
     return reason ?? "";
+  }
+
+  #watchOwnDisk(uuid: string, over: AbortSignal): void {
+    const handle = this.#vms.handleOf(uuid);
+    let reported: DiskFault | null = null;
+    const timer = setInterval(() => {
+      if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);
+      const fault = handle?.diskFault ?? null;
+      if (fault !== reported) this.#report({ kind: "disk-fault", uuid, fault: (reported = fault) });
+    }, faultEveryMs).unref();
   }
 
   #checkOf(peer: Connection, uuid: string, link: string): () => Promise<unknown> {

@@ -45,7 +45,7 @@ export class LocalExecutor {
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
-    this.links = new CopyLinks(options, this.#vms);
+    this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
@@ -126,6 +126,7 @@ export class LocalExecutor {
       ...{ pid: handle?.identity.pid ?? 0, doing },
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
+      ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
     };
   }
 

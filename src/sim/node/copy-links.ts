@@ -71,7 +71,7 @@ export class CopyLinks {
     if (volume === undefined) return;
     volume.marked = undefined;
     if (link === undefined || link.isAwaited === true) return;
-    const isFlushed = isOrderly && !link.isBroken;
+    const isFlushed = isOrderly && !link.isBroken && volume.fault === undefined;
     if (isFlushed) [volume.durable, link.file.durable] = [volume.records, link.file.records];
     if (isFlushed || this.#node.world.planted?.links === "any-end-is-orderly") volume.equalSince = link.since;
   }
@@ -193,6 +193,9 @@ export class CopyLinks {
     const link = host.volumes.fileOf(request.uuid)?.link;
     if (link?.isAwaited === true && link.since === request.since) return this.#reopen(request, link, waiting);
     if (link?.isBroken !== false) return waiting.done("the link is broken");
+    const { uuid } = request;
+    const fault = host.volumes.fileOf(uuid)?.fault;
+    if (fault !== undefined) this.#node.parts?.executor.handle({ kind: "disk-fault", uuid, fault });
     this.#node.later(lookEveryMs, () => this.#watch(request, waiting));
   }
 

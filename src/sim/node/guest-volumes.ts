@@ -3,6 +3,7 @@
  * power cut loses what is not durable. Only the simulator knows how many records a disk must have.
  */
 
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 
@@ -17,6 +18,8 @@ export interface GuestVolume {
   sinceMs: number | null;
   /** The second copy, which gets every record. While the link is broken, the guest waits. */
   link?: { readonly file: GuestVolume; readonly since: number; isBroken: boolean; isAwaited?: boolean } | undefined;
+  /** Why the guest stands still until its process ends. */
+  fault?: DiskFault | undefined;
   /** The row of the second copy to which this file was equal when it came to rest. */
   equalSince?: number | undefined;
   /** The guest's process knows that this copy lacks at most the records `after` this number. */
@@ -84,7 +87,7 @@ export class GuestVolumes {
     const disk = this.#volumes.get(uuid) ?? { records: 0, durable: 0, sinceMs: null };
     this.#volumes.set(uuid, disk);
     disk.sinceMs = this.#world.scheduler.nowMs;
-    disk.equalSince = undefined;
+    disk.equalSince = disk.fault = undefined;
     const expected = this.#world.written.get(uuid)?.records ?? 0;
     if (disk.records < expected)
       recordProblem(this.#world, `VM ${name} has lost data on ${this.#host}: ${disk.records} of ${expected} records`);
@@ -107,7 +110,7 @@ export class GuestVolumes {
     const more = Math.floor((this.#world.scheduler.nowMs - disk.sinceMs) / recordEveryMs);
     disk.sinceMs += more * recordEveryMs;
     const { link } = disk;
-    if (link?.isBroken === true) return;
+    if (link?.isBroken === true || disk.fault !== undefined) return;
     const before = disk.records;
     disk.records += more;
     const flushed = disk.records - (disk.records % recordsPerFlush);
@@ -117,6 +120,15 @@ export class GuestVolumes {
     if (link === undefined || link.file.records !== before) return;
     link.file.records = disk.records;
     if (flushed > before) link.file.durable = flushed;
+  }
+
+  /** Lets the disk of a running guest fail. It loses what the guest has not flushed. */
+  fail(uuid: string, fault: DiskFault): void {
+    const disk = this.#volumes.get(uuid);
+    if (disk?.sinceMs == null) return;
+    this.advance(uuid);
+    disk.fault = fault;
+    this.#loseUnflushed(uuid, disk);
   }
 
   /** Returns the file of a volume or of a copy. */
@@ -131,13 +143,17 @@ export class GuestVolumes {
 
   /** Simulates a power cut. From the latest copy, it may take what the guest has not flushed. */
   losePower(): void {
-    const { written } = this.#world;
     for (const [uuid, disk] of this.#volumes) {
       this.end(uuid);
-      const latest = written.get(uuid);
-      if (latest?.records === disk.records) written.set(uuid, { ...latest, records: latest.flushed });
-      disk.records = disk.durable;
+      this.#loseUnflushed(uuid, disk);
     }
+  }
+
+  #loseUnflushed(uuid: string, disk: GuestVolume): void {
+    const { written } = this.#world;
+    const latest = written.get(uuid);
+    if (latest?.records === disk.records) written.set(uuid, { ...latest, records: latest.flushed });
+    disk.records = disk.durable;
   }
 
   /** Records a problem if the disk of this VM, which belongs here, lacks records. */

@@ -1,6 +1,7 @@
 /**
  * Continues guests that QEMU has paused because their disk returned an error. QEMU keeps the failed request and repeats
- * it when the guest continues, so the guest never sees the error.
+ * it when the guest continues, so the guest never sees the error. A failed flush is the exception: the kernel may have
+ * dropped the writes, so QEMU answers all later flushes with the same error. Its events do not tell flushes from writes.
  */
 
 import { existsSync } from "node:fs";
@@ -8,6 +9,7 @@ import { rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RunDir } from "../driver.ts";
 import type { AskQemu } from "./qmp-client.ts";
 
@@ -15,6 +17,19 @@ const answerMs = 5_000;
 const retryMs = { full: 1_000, failed: 10_000 } as const;
 /** Free space from which on the guest continues. */
 const leastRoomBytes = 16 * 1024 * 1024;
+/** A disk that has no room for this time stays full. */
+const staysFullMs = 30_000;
+/** Errors with less than this time between them belong together. */
+const calmMs = 60_000;
+/** If QEMU finds no room so often although there is some, it repeats the error of a flush. */
+const mostFutileRetries = 3;
+
+/** Errors that belong together. The retries are those since the disk was last found without room. */
+interface Trouble {
+  readonly sinceMs: number;
+  lastMs: number;
+  retries: number;
+}
 
 export class DiskErrors {
   readonly #dir: RunDir;
@@ -22,6 +37,8 @@ export class DiskErrors {
   /** Whether something else, such as a live migration, decides when the guest continues. */
   readonly #isHeld: () => boolean;
   #reason: string | null = null;
+  #fault: DiskFault | null = null;
+  #trouble: Trouble = { sinceMs: 0, lastMs: -Infinity, retries: 0 };
   /** The kind of the last error. `query-block` shows only that of the first one. */
   #wasFull: boolean | undefined;
   #isPaused = false;
@@ -38,6 +55,11 @@ export class DiskErrors {
   /** Why the guest is paused, or null. */
   get reason(): string | null {
     return this.#reason;
+  }
+
+  /** Set while the guest is paused, and that will probably not pass by itself. */
+  get fault(): DiskFault | null {
+    return this.#fault;
   }
 
   /** Whether a user has paused the guest. QEMU does not show this for a guest that it has paused itself. */
@@ -73,18 +95,34 @@ export class DiskErrors {
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
       while (!this.#closed && (await this.#isBlocked())) {
-        const isFull = this.#wasFull ?? (await this.#isFull());
-        this.#reason = isFull
-          ? "the disk of its worker is full"
-          : "its worker cannot read or write its disk, and tries again";
+        const isFull = await this.#assess();
         await delay(isFull ? retryMs.full : retryMs.failed, undefined, { ref: false });
         if (isFull && !(await this.#hasRoom())) continue;
         // No other step may come between this check and the command, because the guest might already run elsewhere.
-        if (!this.#closed && !this.isPaused && !this.#isHeld()) await this.#ask("cont", {}, answerMs);
+        if (this.#closed || this.isPaused || this.#isHeld()) continue;
+        this.#trouble.retries += 1;
+        await this.#ask("cont", {}, answerMs);
       }
-      this.#reason = null;
+      [this.#reason, this.#fault] = [null, null];
     }
     this.#isChecking = false;
+  }
+
+  /** Sets the reason and the fault of a guest that is paused. Returns whether it waits for room. */
+  async #assess(): Promise<boolean> {
+    const nowMs = performance.now();
+    if (nowMs - this.#trouble.lastMs > calmMs) this.#trouble = { sinceMs: nowMs, lastMs: nowMs, retries: 0 };
+    const trouble = this.#trouble;
+    trouble.lastMs = nowMs;
+    const wasFull = this.#wasFull ?? (await this.#isFull());
+    if (wasFull && !(await this.#hasRoom())) trouble.retries = 0;
+    const isFull = wasFull && trouble.retries < mostFutileRetries;
+    if (isFull) this.#fault = nowMs - trouble.sinceMs >= staysFullMs ? "full" : null;
+    else this.#fault = trouble.retries > 0 ? "failed" : null;
+    this.#reason = isFull
+      ? "the disk of its worker is full"
+      : "its worker cannot read or write its disk, and tries again";
+    return isFull;
   }
 
   async #isBlocked(): Promise<boolean> {

@@ -20,6 +20,7 @@ import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
 import { type AskQemu, QmpClient } from "./qmp-client.ts";
 import { QemuLink } from "./qemu-link.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 
 /** The socket appears some tens of milliseconds after the process. */
 const connectRetryMs = 20;
@@ -96,7 +97,13 @@ export class QemuControl implements VmControl {
     return typeof word === "string" ? (statusWords[word] ?? "running") : "unresponsive";
   }
 
+  get diskFault(): DiskFault | null {
+    if (this.link.hasLostWrites) return "failed";
+    return this.link.hasFailed ? null : this.#diskErrors.fault;
+  }
+
   get blocked(): string | null {
+    if (this.diskFault === "failed") return "its disk fails on its worker";
     return this.link.hasFailed
       ? "the second copy of its disk has failed, and is being excluded"
       : this.#diskErrors.reason;

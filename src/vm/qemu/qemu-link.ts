@@ -89,6 +89,11 @@ export class QemuLink implements VmLink {
   /** Changes whenever this class stops the guest or lets it go. */
   stops = 0;
   hasFailed = false;
+  /**
+   * Whether a flush of the own file has failed. The kernel may have dropped the writes, so QEMU fails all later flushes.
+   * It forgets that when the file is opened again, as `detach` does, so this guest must never continue.
+   */
+  hasLostWrites = false;
   onFailure: () => void = () => undefined;
 
   constructor(dir: RunDir, qemu: LinkedQemu) {
@@ -103,7 +108,9 @@ export class QemuLink implements VmLink {
 
   /** Whether nothing else may continue the guest. This class does so when it is ready. */
   get holdsGuest(): boolean {
-    return this.#hasStoppedGuest || this.hasFailed || existsSync(join(this.#own.path, awaitedFile));
+    return (
+      this.#hasStoppedGuest || this.hasFailed || this.hasLostWrites || existsSync(join(this.#own.path, awaitedFile))
+    );
   }
 
   async isAwaited(since: number): Promise<boolean> {
@@ -125,6 +132,8 @@ export class QemuLink implements VmLink {
   /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */
   noteEvent({ event, data, timeMs }: QmpEvent): void {
     if (event === "BLOCK_IO_ERROR" || event === "RESUME") this.#keepsFailedWrite = event !== "RESUME";
+    this.hasLostWrites ||=
+      event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.mine && data["type"] === "flush";
     if (timeMs < this.#beganMs) return;
     const isOfCopy = event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.copy;
     if (!this.exists || (!isOfCopy && !(event === "BLOCK_IO_ERROR" && this.#isFilling))) return;
@@ -200,6 +209,7 @@ export class QemuLink implements VmLink {
   }
 
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
+    if (this.hasLostWrites) throw failure("the guest waits for its own disk");
     this.#beganMs = Date.now();
     await this.#inTurn(() => writeKey(this.#own.path, target.key));
     await this.#inTurn(async () => {
@@ -325,6 +335,7 @@ export class QemuLink implements VmLink {
   async detach(): Promise<void> {
     if (!this.exists) return;
     await this.cut();
+    if (this.hasLostWrites) return;
     await this.#attempt("job-cancel", { id: job });
     await this.#endOfJob();
     await this.#whileStopped(async () => {

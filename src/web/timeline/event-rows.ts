@@ -18,6 +18,7 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   ...{ "disk-added": "gets a disk", "disk-grown": "gets a larger disk", "disk-given-up": "gives up its disk" },
   ...{ "copy-placed": "gets a second copy", "copy-in-sync": "has its second copy in sync", stays: "stays on @" },
   ...{ "copy-excluded": "runs without its second copy", "ended-twice": "may have run twice" },
+  "disk-failed": "cannot use its disk on @",
 };
 const ofOthers: Readonly<Record<string, string>> = {
   ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },

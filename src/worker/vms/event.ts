@@ -3,6 +3,7 @@
 import type { Command, Reply } from "../../machine/model/commands.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RecordEffect } from "../record-effect.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
@@ -56,6 +57,8 @@ export type VmEvent =
   | { readonly kind: "time" }
   /** The process of a VM has ended, for whatever reason. */
   | ({ readonly kind: "ended"; readonly uuid: string; readonly lostGuard?: boolean } & ProcessEnd)
+  /** During `watch-link`: the guest cannot continue with its own volume, or can again (null). */
+  | { readonly kind: "disk-fault"; readonly uuid: string; readonly fault: DiskFault | null }
   /** The lease was renewed: watchdogs may let VMs run until `untilMs`. */
   | { readonly kind: "lease-renewed"; readonly untilMs: number }
   | { readonly kind: "lease-ended" }

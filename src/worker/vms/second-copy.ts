@@ -191,7 +191,8 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
     if (ownVm(worker, running) === undefined) reason = "the VM has ended";
     else if (secondCopyOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
     else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
-    else if (mustMove(worker, ownVm(worker, running) ?? vm, copy))
+    // No other copy can be filled from a disk that fails.
+    else if (running.diskFault === null && mustMove(worker, ownVm(worker, running) ?? vm, copy))
       reason = isLeaving(worker.machine, copy) ? "its worker is drained" : "its worker could not start the VM";
     return reason !== null;
   };
@@ -200,6 +201,8 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
   } catch (error) {
     if (reason === null) throw error;
     return reason;
+  } finally {
+    running.diskFault = null;
   }
 }
 

@@ -9,6 +9,7 @@ import { unreachable } from "../../base/assert.ts";
 import { adoptAll } from "./adoption.ts";
 import type { VmEffect, VmEvent } from "./event.ts";
 import { sendMemory } from "./memory-source.ts";
+import { noteDiskFault } from "./rescue.ts";
 import { checkVms } from "./vm-check.ts";
 import { endAll, noteEnd } from "./vm-end.ts";
 import { renewLease } from "./vm-launch.ts";
@@ -44,6 +45,8 @@ function receive(worker: Worker, event: VmEvent): void {
       return;
     case "ended":
       return noteEnd(worker, event);
+    case "disk-fault":
+      return noteDiskFault(worker, event);
     case "lease-renewed":
       return renewLease(worker, event.untilMs);
     case "lease-ended":

@@ -23,6 +23,7 @@ import type { Steps, Worker } from "./worker.ts";
 import { watchSecondCopies } from "./second-copy.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
 import { watchCopyImages } from "./copy-images.ts";
+import { rescueVms } from "./rescue.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -38,6 +39,7 @@ export function checkVms(worker: Worker): void {
   watchAddresses(worker, own);
   watchDisks(worker, own);
   watchSecondCopies(worker, own);
+  rescueVms(worker, own);
   watchStoppedCopies(worker);
   watchCopyImages(worker);
   checkLiveMigrations(worker, own);

@@ -84,8 +84,8 @@ export function addProcess(
   running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "isFree">,
   isSuspended = false,
 ): Process {
-  const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false };
-  const added = { ...running, isSuspended, stillSinceMs: null, ...flags };
+  const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false, isBeingRescued: false };
+  const added: Process = { ...running, isSuspended, stillSinceMs: null, diskFault: null, ...flags };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);
   worker.ended.delete(running.uuid);

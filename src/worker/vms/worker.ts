@@ -4,6 +4,7 @@
  */
 
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { ProcessEnd, Result, VmEffect } from "./event.ts";
 
@@ -54,6 +55,9 @@ export interface Process {
   /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
   mayBeLinked: boolean;
   hasCopyWork: boolean;
+  /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
+  diskFault: DiskFault | null;
+  isBeingRescued: boolean;
 }
 
 export interface EndedProcess extends ProcessEnd {

@@ -12,6 +12,7 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
   ],
   "a late report counts": ["ask = <<m, disk.since>>", "ask[1] = m", "InSyncHasFlushed|NothingReturns"],
   "any copy takes over": ["    /\\ m \\in disk.inSync\n", "", "InSyncHasFlushed"],
+  "a VM moves to any copy": ["(leased \\cap disk.inSync)", "leased", "InSyncHasFlushed"],
   "a VM starts without an exclusion": [
     "disk' = Excluded(n) /\\ runs'",
     "disk' = disk /\\ runs'",
