@@ -94,7 +94,7 @@ function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Comm
   const source = state.workers.get(vm.owner);
   if (guest?.generation !== vm.generation)
     return refuse("WRONG_STATE", "guest-unknown", name, source?.name ?? vm.owner);
-  const objection: Objection = ({ qemu }) => continuationProblem(guest, source?.qemu, qemu);
+  const objection: Objection = ({ qemu }) => continuationProblem(levelOf(state), guest, source?.qemu, qemu);
   const target = state.workers.get(placed.placement.node) as WorkerRecord;
   const problem = objection(target);
   if (problem === null) return placed;

@@ -3,7 +3,7 @@
  * when it boots, and crashes when it uses one that is gone. So it gets a model that all workers have.
  */
 
-import { levelOf, processorLevel } from "../model/level.ts";
+import { levelOf, mitigationLevel, processorLevel } from "../model/level.ts";
 import { hostModel, type GuestMachine, type WorkerQemu } from "../model/qemu-record.ts";
 import type { NodeId, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
@@ -17,15 +17,29 @@ export function getsHostModel(state: MachineState, spec: VmSpec): boolean {
 }
 
 /**
- * Returns the best model of worker `self` that all other workers have. `own` is what it has now; its record may be
- * older. Workers with another accelerator do not count, because no guest moves there with its memory.
+ * Features with which a guest defends itself against attacks by speculative execution, by the maker of the processor.
+ * Most models lack them, and QEMU's manual ("Recommendations for KVM CPU model configuration") says to switch them on.
+ */
+const mitigations: ReadonlyMap<string, readonly string[]> = new Map([
+  ["GenuineIntel", ["pcid", "spec-ctrl", "stibp", "ssbd", "md-clear"]],
+  ["AuthenticAMD", ["ibpb", "stibp", "virt-ssbd", "amd-ssbd"]],
+]);
+
+/**
+ * Returns the best model of worker `self` that all other workers have, with the mitigations that they all have, such as
+ * `Haswell-v4.pcid.md-clear`. `own` is what it has now; its record may be older. Workers with another accelerator, or
+ * with KVM and a processor of another maker, do not count, because no guest moves there with its memory.
  */
 export function commonModel(state: MachineState, self: NodeId, own: WorkerQemu): string {
+  const isKvm = own.accelerator === "kvm";
   const others = state.workers.keys().flatMap((node) => {
     const qemu = node === self ? undefined : state.workers.get(node)?.qemu;
-    return qemu?.accelerator === own.accelerator ? [qemu] : [];
+    return qemu?.accelerator === own.accelerator && (!isKvm || qemu.vendor === own.vendor) ? [qemu] : [];
   });
-  return own.models.find((model) => others.every(({ models }) => models.includes(model))) ?? hostModel;
+  const base = own.models.find((model) => others.every(({ models }) => models.includes(model)));
+  if (base === undefined) return hostModel;
+  const wanted = isKvm && levelOf(state) >= mitigationLevel ? (mitigations.get(own.vendor) ?? []) : [];
+  return [base, ...wanted.filter((one) => [own, ...others].every(({ features }) => features.includes(one)))].join(".");
 }
 
 /** Returns why the QEMU of a worker cannot boot a VM, or null. The text follows the name of the worker. */
@@ -54,6 +68,7 @@ function lacksMachine({ machines, version }: WorkerQemu, machine: string): Phras
  * What has no record is no obstacle: then the QEMU of the target decides.
  */
 export function continuationProblem(
+  level: number,
   guest: GuestMachine,
   source: WorkerQemu | undefined,
   target: WorkerQemu | undefined,
@@ -65,7 +80,7 @@ export function continuationProblem(
     lacksMachine(target, guest.machine) ??
     versionProblem(guest, target) ??
     firmwareProblem(guest, target) ??
-    processorProblem(guest, source, target)
+    processorProblem(level, guest, source, target)
   );
 }
 
@@ -91,12 +106,21 @@ function firmwareProblem({ uefiBytes }: GuestMachine, target: WorkerQemu): Phras
   return uefiBytes === 0 || uefiBytes === target.uefiBytes ? null : phrase("other-uefi", target.uefiBytes, uefiBytes);
 }
 
-function processorProblem(guest: GuestMachine, source: WorkerQemu | undefined, target: WorkerQemu): Phrase | null {
+function processorProblem(
+  level: number,
+  guest: GuestMachine,
+  source: WorkerQemu | undefined,
+  target: WorkerQemu,
+): Phrase | null {
   const { model, accelerator } = guest;
   // With KVM, a guest sees the maker of the real processor whatever its model is, and Intel and AMD differ in details.
   if (source !== undefined && accelerator === "kvm" && source.vendor !== target.vendor)
     return phrase("other-vendor", target.vendor, source.vendor);
-  if (model !== hostModel) return target.models.includes(model) ? null : phrase("without-model", model);
+  if (model !== hostModel) {
+    const [base = "", ...added] = level < mitigationLevel ? [model] : model.split(".");
+    const hasModel = target.models.includes(base) && added.every((feature) => target.features.includes(feature));
+    return hasModel ? null : phrase("without-model", model);
+  }
   if (source === undefined) return null;
   if (accelerator === "kvm" && source.processor !== target.processor)
     return phrase("other-processor", target.processor, source.processor);

@@ -136,7 +136,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, and pools pass over the addresses of workers",
+      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, and guests get the mitigations of their processor",
     commands: [],
     fields: ["vm-migrate.rescue"],
     tables: [],
@@ -238,3 +238,6 @@ export const poolLevel = 6;
 
 /** From this level on, a VM whose own disk fails moves to its second copy (`rescue.ts`). */
 export const rescueLevel = 6;
+
+/** From this level on, the name of a processor model can have further features (`processor.ts`). */
+export const mitigationLevel = 6;

@@ -1,4 +1,4 @@
-/** Converts between the names of processor models and QEMU's option `-cpu`. */
+/** Converts between the names of processor models and QEMU's option `-cpu`. Added features follow after dots. */
 
 import type { Accelerator, hostModel as hostInState } from "../../machine/model/qemu-record.ts";
 
@@ -24,12 +24,14 @@ const genericOption = [genericModel.base, ...genericModel.features.map((feature)
 /** Returns the value of `-cpu`. With `isStrict`, QEMU ends if it cannot give the guest all features of the model. */
 export function processorOption(model: string, accelerator: Accelerator, isStrict: boolean): string {
   if (model === hostModel) return accelerator === "kvm" ? "host,+x2apic" : "max";
-  return (model === genericModel.name ? genericOption : model) + (isStrict ? ",enforce" : "");
+  const [base = "", ...added] = model.split(".");
+  const features = added.map((feature) => `+${feature}`);
+  return [base === genericModel.name ? genericOption : base, ...features, ...(isStrict ? ["enforce"] : [])].join(",");
 }
 
 /** Returns the model of a value of `-cpu`, also of those that earlier releases wrote. */
 export function modelOf(option: string): string {
-  if (option.startsWith(genericOption)) return genericModel.name;
-  const [name = ""] = option.split(",");
-  return name === "max" ? hostModel : name;
+  const [base = "", ...rest] = option.replace(genericOption, genericModel.name).split(",");
+  if (base === "max" || base === hostModel) return hostModel;
+  return [base, ...rest.filter((word) => word.startsWith("+")).map((word) => word.slice(1))].join(".");
 }

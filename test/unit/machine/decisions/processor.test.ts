@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { commonModel, getsHostModel } from "../../../../src/machine/decisions/processor.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { processorLevel } from "../../../../src/machine/model/level.ts";
+import { mitigationLevel, processorLevel } from "../../../../src/machine/model/level.ts";
 import type { GuestMachine, WorkerQemu } from "../../../../src/machine/model/qemu-record.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { digest } from "../../../../src/machine/state/state.ts";
@@ -53,7 +53,8 @@ test("a VM of QEMU can ask for the processor of its worker", () => {
 test.each([
   ["alone", [], /^Skylake-Server-v4$/],
   ["beside an older processor", [skylake, haswell], /^Haswell-v4$/],
-  ["beside one of another maker", [haswell, epyc], /^qemu64-v1,.*\+avx2,/],
+  ["beside one of another maker", [haswell, epyc], /^Haswell-v4$/],
+  ["beside one that has only the generic model", [{ ...haswell, models: olderModels }], /^qemu64-v1,.*\+avx2,/],
   ["beside workers without KVM or without a record", [emulated, undefined], /^Skylake-Server-v4$/],
 ])("QEMU gets the best model that the workers have: %s", (_, others, argument) => {
   const { state } = clusterOf(skylake, ...others);
@@ -72,7 +73,7 @@ test("a worker with another processor than its record has starts only what it ca
 });
 
 test("the model of a process is read from its arguments, and a target insists on all of its features", () => {
-  for (const model of ["host", "x86-64-v3", "qemu64-v1", "Haswell-v4"])
+  for (const model of ["host", "x86-64-v3", "qemu64-v1", "Haswell-v4", "Haswell-v4.pcid.md-clear", "x86-64-v3.ssbd"])
     for (const waits of [false, true]) expect(modelOf(processorArgument(model, waits))).toBe(model);
   expect(modelOf("max")).toBe("host");
   expect(processorArgument("Haswell-v4", true)).toBe("Haswell-v4,enforce");
@@ -168,4 +169,29 @@ test("a guest does not move if its machine is not known, or was seen before a re
   log.accept({ kind: "vm-restart", name: name("db"), force: false });
   log.accept(report("db", "running", 2));
   expect(log.refuse(command)).toContain("worker n1 has not said which machine");
+});
+
+const having = (qemu: WorkerQemu, ...more: readonly string[]) => ({ ...qemu, features: [...qemu.features, ...more] });
+const patched = having(haswell, "pcid", "spec-ctrl", "stibp", "ssbd", "md-clear", "ibpb");
+
+test.each([
+  ["Haswell-v4,+pcid,+spec-ctrl,+stibp,+ssbd,+md-clear", patched, [patched, epyc, emulated]],
+  ["Haswell-v4,+pcid", patched, [having(haswell, "pcid")]],
+  ["EPYC-v3,+ibpb,+virt-ssbd", having(epyc, "ibpb", "virt-ssbd", "pcid"), [patched]],
+  ["qemu64-v1", having(emulated, "pcid"), []],
+])("with KVM, a guest gets the mitigations that all workers of its maker have: %s", (argument, own, others) => {
+  const log = clusterOf(own, ...others);
+  expect(commonModel(log.state, "n1", own)).toBe(argument.split(",")[0]);
+  log.accept({ kind: "cluster-level", level: mitigationLevel });
+  expect(processorArgument(commonModel(log.state, "n1", own))).toBe(argument);
+});
+
+test("a guest with mitigations moves only to a worker that has them", () => {
+  const log = clusterOf(patched, having(haswell, "pcid"), patched);
+  log.accept({ kind: "cluster-level", level: mitigationLevel });
+  const model = "Haswell-v4.pcid.md-clear";
+  const command = migrateLive(log, { model });
+  expect(log.refuse({ ...command, to: "n2" })).toContain("lacks the processor model Haswell-v4.pcid.md-clear");
+  log.accept(command);
+  expect(getVm(log.state, "db")?.migration).toMatchObject({ to: "n3", model });
 });
