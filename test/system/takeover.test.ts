@@ -7,6 +7,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { bootIso, countingDisk } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
+import { killIfThere, processesIn } from "./own-processes.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
@@ -39,6 +40,43 @@ async function importImage(file: string, content: Buffer, name: string): Promise
   await cluster.node("n1").json(["image", "import", join(run.directory, file), "--name", name, "--memory", "32"]);
 }
 
+/** Creates a VM on n1 whose guest writes through to its disk all the time. Returns its uuid. */
+async function createWriter(name: string, replicas: string): Promise<string> {
+  await importImage("counting.raw", countingDisk(), "counting");
+  await cluster.any.json([
+    "vm",
+    "create",
+    name,
+    "--image",
+    "counting",
+    "--node",
+    "n1",
+    "--replicas",
+    replicas,
+    ...waits,
+  ]);
+  return (await cluster.vm(name)).uuid;
+}
+
+const failFlush = (uuid: string) => writeFileSync(join(cluster.node("n1").dataDir, "vms", uuid, "fail"), "");
+const diskOn = ({ dataDir }: TestNode, uuid: string) => readFileSync(join(dataDir, "vms", uuid, "disk.raw"));
+
+async function writesOn(node: TestNode, uuid: string): Promise<void> {
+  const before = diskOn(node, uuid);
+  await eventually(() => !diskOn(node, uuid).equals(before), waitMs, "the guest writes");
+}
+
+async function advises(name: string, advice: RegExp): Promise<void> {
+  await eventually(async () => advice.test((await cluster.vm(name)).advice), waitMs, String(advice));
+  expect(await cluster.vm(name)).toMatchObject({ observed: "paused", waiting: "its disk fails on its worker" });
+}
+
+async function restartAndDelete(name: string, uuid: string): Promise<void> {
+  await cluster.any.json(["vm", "restart", name, "--force", ...waits]);
+  await writesOn(cluster.node("n1"), uuid);
+  await cluster.any.json(["vm", "delete", name, "--yes", "--wait"]);
+}
+
 describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () => {
   beforeAll(async () => {
     cluster = await run.cluster(2, { ...steadyVms, environment: { PATH: pathWithFailingQemu() } });
@@ -66,18 +104,10 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     expectRefusal(await n1.cli(["vm", "set", "web", ...publish]), 6, "ALREADY_EXISTS", /daemon of node n2/);
   });
 
-  test("after one failed flush, a VM with a copy in sync runs there, and one without says what to do", async () => {
+  test("after one failed flush, a VM runs on the worker of its copy", async () => {
     const [n1, n2] = cluster.nodes as [TestNode, TestNode];
-    await importImage("counting.raw", countingDisk(), "counting");
-    const failAfterStart = async (name: string, replicas: string): Promise<string> => {
-      await n1.json(["vm", "create", name, "--image", "counting", "--node", "n1", "--replicas", replicas, ...waits]);
-      const { uuid } = await cluster.vm(name);
-      writeFileSync(join(n1.dataDir, "vms", uuid, "fail"), "");
-      return uuid;
-    };
-    await failAfterStart("alone", "1");
-    const uuid = await failAfterStart("db", "2");
-
+    const uuid = await createWriter("db", "2");
+    failFlush(uuid);
     const runsOnCopy = async (): Promise<boolean> => {
       const { ownerName, observed } = await cluster.vm("db");
       return ownerName === "n2" && observed === "running";
@@ -85,14 +115,30 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     await eventually(runsOnCopy, waitMs, "db runs on n2");
     expect(n2.log).toContain("is here as its second copy");
     expect(succeeded(await n1.cli(["events"])).stdout).toContain("its disk fails, so it restarts from its second copy");
-    const disk = () => readFileSync(join(n2.dataDir, "vms", uuid, "disk.raw"));
-    const before = disk();
-    await eventually(() => !disk().equals(before), waitMs, "the guest writes again");
+    await writesOn(n2, uuid);
+    await n1.json(["vm", "delete", "db", "--yes", "--wait"]);
+  });
 
-    await eventually(async () => /vm restart alone --force/.test((await cluster.vm("alone")).advice), waitMs, "advice");
-    expect(await cluster.vm("alone")).toMatchObject({ observed: "paused", waiting: "its disk fails on its worker" });
-    await n1.json(["vm", "restart", "alone", "--force", ...waits]);
-    expect((await cluster.vm("alone")).observed).toBe("running");
-    await n1.json(["vm", "stop", "alone", "db", "--force", "--wait"]);
+  test("a VM without a copy says what to do, and that helps", async () => {
+    const uuid = await createWriter("alone", "1");
+    failFlush(uuid);
+    await advises("alone", /vm restart alone --force/);
+    await restartAndDelete("alone", uuid);
+  });
+
+  test("a guest whose flush has failed does not continue when its copy is lost, too", async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const uuid = await createWriter("stuck", "2");
+    await n1.json(["vm", "create", "big", "--driver", "process", "--cpus", "8", "--node", "n2"]);
+    failFlush(uuid);
+    await advises("stuck", /cannot go to worker n2 .* cpus/);
+    const before = diskOn(n1, uuid);
+    for (const { pid, commandLine } of processesIn(n2.dataDir))
+      if (commandLine[0] === "qemu-nbd") killIfThere(pid, "SIGKILL");
+    await eventually(async () => /waits for its own disk/.test((await cluster.vm("stuck")).doing), waitMs, "unlinked");
+    await advises("stuck", /no second copy in sync/);
+    expect(diskOn(n1, uuid).equals(before)).toBe(true);
+    await restartAndDelete("stuck", uuid);
+    await n1.json(["vm", "delete", "big", "--yes", "--wait"]);
   });
 });
