@@ -36,8 +36,8 @@ export function networkPlans(state: MachineState, self: NodeId): readonly Networ
 }
 
 /**
- * Takes the ports at which the daemon listens out of a plan. The network process outlives the daemon. It would open such
- * a port when the daemon stops, and the daemon could not start again.
+ * Takes the ports at which the daemon listens out of a plan. The network process outlives the daemon. It would open
+ * such a port when the daemon stops, and the daemon could not start again.
  */
 export function withoutDaemonPorts(
   plan: NetworkPlan,

@@ -1,13 +1,13 @@
 /**
- * Moves a VM whose own disk fails, or stays full, to its second copy (row D5, `MoveToCopy` in `spec/Replicas.tla`). It is
- * a cold migration with a forced stop, because the guest stands still and cannot shut down. QEMU has answered no flush
- * that the copy lacks, so the guest loses as much as in a power cut.
+ * Moves a VM whose own disk fails, or stays full, to its second copy (row D5, `MoveToCopy` in `spec/Replicas.tla`).
+ * It is a cold migration with a forced stop, because the guest stands still and cannot shut down. QEMU has answered no
+ * flush that the copy lacks, so the guest loses as much as in a power cut.
  */
 
-import type { Rescue, VmCommand } from "../model/commands.ts";
+import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
 import type { VmRecord } from "../model/records.ts";
-import type { DiskFault } from "../model/volume-record.ts";
+import type { DiskFault, Rescue } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
 import { copyInSync } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";

@@ -27,7 +27,7 @@ import type { SettingCommand } from "./cluster-settings.ts";
 import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
 import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
-import type { DiskFault } from "./volume-record.ts";
+import type { Rescue } from "./volume-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -204,14 +204,6 @@ export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; re
   | { readonly kind: "volume-in-sync"; readonly since: number }
   | { readonly kind: "volume-exclude"; readonly reason: string }
 );
-
-/** The owner `node` asks for the move to the second copy, because this generation of the VM cannot use its volume. */
-export interface Rescue {
-  readonly uuid: string;
-  readonly node: NodeId;
-  readonly generation: number;
-  readonly fault: DiskFault;
-}
 
 export type VolumeCommand =
   | SecondCopyCommand

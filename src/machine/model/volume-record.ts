@@ -26,8 +26,16 @@ export interface CopyRecord {
 /** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */
 export type CopyState = "empty" | "behind" | "in-sync";
 
-/** Why a guest cannot continue with its own volume: writes or flushes fail again, or there has been no room for long. */
+/** Why a guest cannot continue with its own volume: writes or flushes fail again, or it stays full. */
 export type DiskFault = "failed" | "full";
+
+/** The owner `node` asks for the move to the second copy, because this generation of the VM cannot use its volume. */
+export interface Rescue {
+  readonly uuid: string;
+  readonly node: NodeId;
+  readonly generation: number;
+  readonly fault: DiskFault;
+}
 
 export function wantsSecondCopy({ replicas = 1 }: Pick<VmSpec, "replicas">): boolean {
   return replicas > 1;

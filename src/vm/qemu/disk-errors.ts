@@ -1,7 +1,7 @@
 /**
  * Continues guests that QEMU has paused because their disk returned an error. QEMU keeps the failed request and repeats
  * it when the guest continues, so the guest never sees the error. A failed flush is the exception: the kernel may have
- * dropped the writes, so QEMU answers all later flushes with the same error. Its events do not tell flushes from writes.
+ * dropped the writes, so QEMU repeats the error for all later flushes. Its events do not tell flushes from writes.
  */
 
 import { existsSync } from "node:fs";

@@ -90,7 +90,7 @@ export class QemuLink implements VmLink {
   stops = 0;
   hasFailed = false;
   /**
-   * Whether a flush of the own file has failed. The kernel may have dropped the writes, so QEMU fails all later flushes.
+   * Whether a flush of the own file has failed. The kernel may have dropped the writes, so QEMU fails later flushes.
    * It forgets that when the file is opened again, as `detach` does, so this guest must never continue.
    */
   hasLostWrites = false;
