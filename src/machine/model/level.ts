@@ -134,6 +134,14 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: ["backup", "schedule", "project", "network", "layout", "shard", "share", "batch", "outcome", "lock"],
     entryKinds: [],
   },
+  6: {
+    summary:
+      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, and guests get the mitigations of their processor",
+    commands: [],
+    fields: ["vm-migrate.rescue"],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -191,7 +199,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 5;
+export const newestLevel: number = 6;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
@@ -221,3 +229,15 @@ export const regionLevel = 5;
 
 /** From this level on, keys can be in shards (`shard-record.ts`). */
 export const shardLevel = 5;
+
+/** From this level on, the worker of a second copy keeps the ports of the VM and room for its disks (`takeover.ts`). */
+export const takeoverLevel = 6;
+
+/** From this level on, a pool passes over the addresses of workers and of its name servers. */
+export const poolLevel = 6;
+
+/** From this level on, a VM whose own disk fails moves to its second copy (`rescue.ts`). */
+export const rescueLevel = 6;
+
+/** From this level on, the name of a processor model can have further features (`processor.ts`). */
+export const mitigationLevel = 6;

@@ -27,12 +27,17 @@ export const volumeWordings = {
     `the disk of ${titleOf(vm)} has ${diskMib} MiB, and disks cannot become smaller`,
   "disk-without-room": (vm: string, worker: string, freeMib: number, neededMib: number) =>
     `the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and worker ${worker} has ${freeMib} MiB left`,
+  "copy-without-room": (vm: string, worker: string, freeMib: number, neededMib: number) =>
+    `the second copy of the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and its worker ${worker} has ${freeMib} MiB left; offer more with \`blixard worker register\` there, or drain that worker, so that another one gets the copy`,
   "disk-grown": (diskMib: number) => `its disk has ${diskMib} MiB`,
   "worker-lost": (worker: string) => `worker ${worker} does not answer`,
   "disk-given-up": (worker: string) => `it may start without its disk, which is kept on worker ${worker}`,
   "copy-placed": (worker: string) => `worker ${worker} gets the second copy of its disk`,
   "copy-in-sync": (worker: string) => `the copy of its disk on worker ${worker} is in sync`,
   "copy-excluded": (worker: string, why: string) => `the copy of its disk on worker ${worker} falls behind: ${why}`,
+  "disk-failed": (fault: string, worker: string) =>
+    `its disk ${fault === "full" ? "stays full" : "fails"}, so it restarts from its second copy on worker ${worker}`,
+  "no-copy-in-sync": (vm: string) => `${titleOf(vm)} has no second copy in sync`,
   "copy-changed": (vm: string, since: number) => `the second copy of ${titleOf(vm)} has changed since entry ${since}`,
   "copy-is-second": (vm: string, node: string) =>
     `node ${node} has the second copy of the disk of ${titleOf(vm)}; set --replicas 1 first`,

@@ -30,7 +30,7 @@ import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../machine/model/image-record.ts";
 import { withBoundVolume } from "./bound-vms.ts";
-import { volumeAdvice } from "./volume-advice.ts";
+import { faultAdvice, volumeAdvice } from "./volume-advice.ts";
 import { refuseMigrationFromVolume } from "./volume-refusals.ts";
 import { ExecInputs } from "./exec-input.ts";
 import { guestField } from "./guest-machine.ts";
@@ -50,6 +50,7 @@ import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
 import { silences } from "./worker-health.ts";
 import { freshness } from "../requests/freshness.ts";
+import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -59,7 +60,10 @@ export async function changeVm(
   context: CallContext,
 ): Promise<Init<VmResponse>> {
   requireCluster(parts);
-  if (command.kind === "vm-create") requireResources(context.caller, command.spec);
+  if (command.kind === "vm-create") {
+    requireResources(context.caller, command.spec);
+    refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+  }
   const { index } = await parts.requests.execute<VmAnswered>(
     hashedEnvelope(parts, asked, command, context),
     timeoutOf(context),
@@ -207,7 +211,11 @@ export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
     get: ({ name, read }, context) => getNamed(parts, name, read, context),
     async plan(request, context) {
       const fresh = await readAs(parts, { consistent: true }, context);
-      return { freshness: fresh, plan: JSON.stringify(planOf(parts, createCommand(parts, request))) };
+      const command = createCommand(parts, request);
+      const plan = planOf(parts, command);
+      // A VM that exists keeps what it has.
+      if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+      return { freshness: fresh, plan: JSON.stringify(plan) };
     },
     async type(request, context) {
       requireCluster(parts);
@@ -283,6 +291,8 @@ function respond(
   const view = vmView(replica.machine, vm, owner, here);
   // When a worker has lost a VM and restarts it, the record still says `running`.
   const observed = here.isUp === false && ranUnderFormerLease(replica.machine, vm) ? "pending" : view.observed;
-  const advice = volumeAdvice(replica.machine, vm);
+  const { diskFault } = here;
+  const advice =
+    diskFault === undefined ? volumeAdvice(replica.machine, vm) : faultAdvice(replica.machine, vm, diskFault);
   return { index, freshness: fresh, vm: { ...view, observed, doing: here.doing, advice } };
 }

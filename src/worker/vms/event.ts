@@ -1,7 +1,9 @@
 /** Events and effects of a worker with regard to its VMs, services and tasks. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
+import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RecordEffect } from "../record-effect.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
@@ -55,6 +57,8 @@ export type VmEvent =
   | { readonly kind: "time" }
   /** The process of a VM has ended, for whatever reason. */
   | ({ readonly kind: "ended"; readonly uuid: string; readonly lostGuard?: boolean } & ProcessEnd)
+  /** During `watch-link`: the guest cannot continue with its own volume, or can again (null). */
+  | { readonly kind: "disk-fault"; readonly uuid: string; readonly fault: DiskFault | null }
   /** The lease was renewed: watchdogs may let VMs run until `untilMs`. */
   | { readonly kind: "lease-renewed"; readonly untilMs: number }
   | { readonly kind: "lease-ended" }
@@ -69,6 +73,8 @@ export type Request =
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
+  /** Fetch all of an image, and enter this worker as one of its holders. */
+  | { readonly kind: "keep-image"; readonly image: ImageRecord }
   /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */
   | { readonly kind: "check-volume"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
   /** Create and sync the volume of a VM. An existing volume is not changed. */

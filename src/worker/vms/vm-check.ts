@@ -22,6 +22,8 @@ import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { watchSecondCopies } from "./second-copy.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
+import { watchCopyImages } from "./copy-images.ts";
+import { rescueVms } from "./rescue.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -37,7 +39,9 @@ export function checkVms(worker: Worker): void {
   watchAddresses(worker, own);
   watchDisks(worker, own);
   watchSecondCopies(worker, own);
+  rescueVms(worker, own);
   watchStoppedCopies(worker);
+  watchCopyImages(worker);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkVolumes(worker, own);

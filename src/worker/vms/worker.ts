@@ -4,6 +4,7 @@
  */
 
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
+import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { ProcessEnd, Result, VmEffect } from "./event.ts";
 
@@ -54,6 +55,9 @@ export interface Process {
   /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
   mayBeLinked: boolean;
   hasCopyWork: boolean;
+  /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
+  diskFault: DiskFault | null;
+  isBeingRescued: boolean;
 }
 
 export interface EndedProcess extends ProcessEnd {
@@ -118,6 +122,8 @@ export interface Worker extends StepContext {
   /** Stopped VMs whose second copy a work sees to, and whether one is being filled (`stopped-copy.ts`). */
   readonly stoppedCopies: Set<string>;
   isFillingCopy: boolean;
+  /** Digests of the images that are being fetched for second copies (`copy-images.ts`). */
+  readonly copyImages: Set<string>;
   /** Live migrations: to this worker, as the index of the move by uuid; and away from it. */
   readonly arriving: Map<string, number>;
   readonly leaving: Map<string, LeavingVm>;
@@ -185,6 +191,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     diskWatches: new Map(),
     stoppedCopies: new Set(),
     isFillingCopy: false,
+    copyImages: new Set(),
     arriving: new Map(),
     leaving: new Map(),
     givingUp: new Set(),

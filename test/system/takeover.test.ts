@@ -1,0 +1,144 @@
+/** A second copy takes over with an image that only the owner had, and from a disk that fails (row D5). */
+
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { bootIso, countingDisk } from "./boot-disk.ts";
+import { type Cluster, steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { killIfThere, processesIn } from "./own-processes.ts";
+import { expectRefusal, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
+
+const run = useRun();
+const waitMs = 180_000;
+const waits = ["--wait", "--timeout", `${waitMs}ms`];
+let cluster: Cluster;
+
+/** QEMU runs in the directory of its VM. One flush fails for each file `fail` there. */
+const failingFlush = `#include <errno.h>
+#include <unistd.h>
+#include <sys/syscall.h>
+int fdatasync(int fd) { if (unlink("fail") == 0) { errno = EIO; return -1; } return syscall(SYS_fdatasync, fd); }
+`;
+
+/** Returns a search path in which QEMU has `failingFlush`. */
+function pathWithFailingQemu(): string {
+  const [bin, path = ""] = [join(run.directory, "bin"), process.env["PATH"]];
+  mkdirSync(bin);
+  execFileSync("gcc", ["-shared", "-fPIC", "-o", join(bin, "fail.so"), "-x", "c", "-"], { input: failingFlush });
+  const script = `#!/bin/sh\nPATH='${path}' LD_PRELOAD='${bin}/fail.so' exec qemu-system-x86_64 "$@"\n`;
+  writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o700 });
+  return `${bin}:${path}`;
+}
+
+async function importImage(file: string, content: Buffer, name: string): Promise<void> {
+  writeFileSync(join(run.directory, file), content);
+  await cluster.node("n1").json(["image", "import", join(run.directory, file), "--name", name, "--memory", "32"]);
+}
+
+/** Creates a VM on n1 whose guest writes through to its disk all the time. Returns its uuid. */
+async function createWriter(name: string, replicas: string): Promise<string> {
+  await importImage("counting.raw", countingDisk(), "counting");
+  await cluster.any.json([
+    "vm",
+    "create",
+    name,
+    "--image",
+    "counting",
+    "--node",
+    "n1",
+    "--replicas",
+    replicas,
+    ...waits,
+  ]);
+  return (await cluster.vm(name)).uuid;
+}
+
+const failFlush = (uuid: string) => writeFileSync(join(cluster.node("n1").dataDir, "vms", uuid, "fail"), "");
+const diskOn = ({ dataDir }: TestNode, uuid: string) => readFileSync(join(dataDir, "vms", uuid, "disk.raw"));
+
+async function writesOn(node: TestNode, uuid: string): Promise<void> {
+  const before = diskOn(node, uuid);
+  await eventually(() => !diskOn(node, uuid).equals(before), waitMs, "the guest writes");
+}
+
+async function advises(name: string, advice: RegExp): Promise<void> {
+  await eventually(async () => advice.test((await cluster.vm(name)).advice), waitMs, String(advice));
+  expect(await cluster.vm(name)).toMatchObject({ observed: "paused", waiting: "its disk fails on its worker" });
+}
+
+async function restartAndDelete(name: string, uuid: string): Promise<void> {
+  await cluster.any.json(["vm", "restart", name, "--force", ...waits]);
+  await writesOn(cluster.node("n1"), uuid);
+  await cluster.any.json(["vm", "delete", name, "--yes", "--wait"]);
+}
+
+describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () => {
+  beforeAll(async () => {
+    cluster = await run.cluster(2, { ...steadyVms, environment: { PATH: pathWithFailingQemu() } });
+    await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+  });
+
+  test("the only copy of an image in use is a warning, until the worker of a second copy has fetched it", async () => {
+    const n1 = cluster.node("n1");
+    const warnings = async () =>
+      (await n1.json(["cluster", "health"])).warnings.filter((it: string) => /image/.test(it));
+    await importImage("setup.iso", bootIso("from the CD "), "setup");
+    await n1.json(["vm", "create", "box", "--image", "setup", "--disk", "1", "--node", "n1", "--no-start"]);
+    expect(await warnings()).toEqual([expect.stringContaining("only n1 holds image setup, which VM box uses")]);
+    await n1.json(["vm", "set", "box", "--replicas", "2"]);
+    await eventually(async () => (await cluster.vm("box")).secondCopy.lacks === undefined, waitMs, "n2 has the image");
+    expect((await n1.json(["image", "inspect", "setup", "--consistent"])).holders).toHaveLength(2);
+  });
+
+  test("no VM gets the port of a daemon", async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const publish = ["--publish", `${n2.address.split(":")[1]}:80`];
+    const create = ["vm", "create", "web", "--no-start"];
+    expectRefusal(await n1.cli([...create, ...publish]), 6, "ALREADY_EXISTS", /daemon of node n2/);
+    await n1.json(create);
+    expectRefusal(await n1.cli(["vm", "set", "web", ...publish]), 6, "ALREADY_EXISTS", /daemon of node n2/);
+  });
+
+  test("after one failed flush, a VM runs on the worker of its copy", async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const uuid = await createWriter("db", "2");
+    failFlush(uuid);
+    const runsOnCopy = async (): Promise<boolean> => {
+      const { ownerName, observed } = await cluster.vm("db");
+      return ownerName === "n2" && observed === "running";
+    };
+    await eventually(runsOnCopy, waitMs, "db runs on n2");
+    expect(n2.log).toContain("is here as its second copy");
+    expect(succeeded(await n1.cli(["events"])).stdout).toContain("its disk fails, so it restarts from its second copy");
+    await writesOn(n2, uuid);
+    await n1.json(["vm", "delete", "db", "--yes", "--wait"]);
+  });
+
+  test("a VM without a copy says what to do, and that helps", async () => {
+    const uuid = await createWriter("alone", "1");
+    failFlush(uuid);
+    await advises("alone", /vm restart alone --force/);
+    await restartAndDelete("alone", uuid);
+  });
+
+  test("a guest whose flush has failed does not continue when its copy is lost, too", async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const uuid = await createWriter("stuck", "2");
+    await n1.json(["vm", "create", "big", "--driver", "process", "--cpus", "8", "--node", "n2"]);
+    failFlush(uuid);
+    await advises("stuck", /cannot go to worker n2 .* cpus/);
+    const before = diskOn(n1, uuid);
+    for (const { pid, commandLine } of processesIn(n2.dataDir))
+      if (commandLine[0] === "qemu-nbd") killIfThere(pid, "SIGKILL");
+    await eventually(async () => /waits for its own disk/.test((await cluster.vm("stuck")).doing), waitMs, "unlinked");
+    await advises("stuck", /no second copy in sync/);
+    expect(diskOn(n1, uuid).equals(before)).toBe(true);
+    await restartAndDelete("stuck", uuid);
+    await n1.json(["vm", "delete", "big", "--yes", "--wait"]);
+  });
+});
