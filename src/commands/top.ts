@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Flags } from "@oclif/core";
 import { ListCommand } from "../cli/session/list-command.ts";
 import { type Sample, type TopOrder, top } from "../cli/views/top-view.ts";
-import { surveyNodes } from "../cli/work/node-survey.ts";
+import { quickSurveyMs, surveyNodes } from "../cli/work/node-survey.ts";
 
 const orders = ["cpu", "memory", "name"] as const satisfies readonly TopOrder[];
 const sampledForMs = 1_000;
@@ -21,7 +21,9 @@ export default class Top extends ListCommand {
     const { flags } = await this.parse(Top);
     const daemon = this.daemon(flags);
     const sample = async (): Promise<Sample> => {
-      const nodes = await daemon.read((asked, options) => surveyNodes(asked, options, true));
+      const nodes = await daemon.read((asked, options) =>
+        surveyNodes(asked, options, { withUse: true, mostMs: quickSurveyMs }),
+      );
       return { timeMs: performance.now(), nodes };
     };
     let before = await sample();

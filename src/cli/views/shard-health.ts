@@ -20,7 +20,7 @@ export interface ShardHealth {
   readonly shard: ShardStatus;
   /** The report of its leader, or else of the member that knows most. Null: no member answers. */
   readonly status: GroupStatus | null;
-  /** Empty unless a majority follows it. */
+  /** Empty unless a majority follows it, or is busy. */
   readonly leaderId: string;
   /** Those that vote at present. */
   readonly voterIds: readonly string[];
@@ -49,6 +49,43 @@ export const nameIn = (nodes: readonly Pick<ReachedNode, "id" | "name">[], id: s
 const votersIn = ({ members }: GroupStatus): readonly string[] =>
   members.flatMap(({ id, role }) => (role === "voter" ? [id] : [])).sort();
 
+/**
+ * Returns whether a member has not answered in time although it runs: a leader has just heard from it, or it has just
+ * led a member that answers.
+ */
+export function isBusy(nodes: readonly ReachedNode[], id: string): boolean {
+  const node = nodes.find((one) => one.id === id);
+  if (node?.status !== null || node.isLate !== true) return false;
+  return nodes
+    .flatMap(({ status }) => status?.groups ?? [])
+    .some(({ leaderId, lagMs, members, electionTimeoutMs }) => {
+      const silentMs = leaderId === id ? lagMs : members.find((member) => member.id === id)?.heardMs;
+      return (silentMs ?? Infinity) <= electionTimeoutMs;
+    });
+}
+
+/** How many voters a group has, and how many of them report, report the present leader, or are busy. */
+export interface VoterCount {
+  readonly voters: number;
+  readonly answering: number;
+  readonly following: number;
+  readonly busy: number;
+}
+
+/** A busy voter counts towards the quorum. It counts as a follower, too, unless all that answer lack a leader. */
+export function healthBy({ voters, answering, following, busy }: VoterCount, isWell: boolean): Health {
+  if ((answering + busy) * 2 <= voters) return "no quorum";
+  if ((following + busy) * 2 <= voters || (following === 0 && answering > 0)) return "no leader";
+  return isWell ? "healthy" : "degraded";
+}
+
+/** Returns what to do about busy members; null if there is none. */
+export function busyAdvice(nodes: readonly ReachedNode[]): string | null {
+  const names = nodes.filter(({ id }) => isBusy(nodes, id)).map(({ id }) => nameIn(nodes, id));
+  if (names.length === 0) return null;
+  return `${names.join(" and ")} did not answer in time, but other members are in contact; give more time with --timeout`;
+}
+
 /** Its members must have applied `target`. */
 export function shardHealth(shard: ShardStatus, nodes: readonly ReachedNode[], target = 0): ShardHealth {
   const holders = nodes.filter(({ id }) => holdersOf(shard).includes(id));
@@ -62,11 +99,12 @@ export function shardHealth(shard: ShardStatus, nodes: readonly ReachedNode[], t
   const voterIds = status === null ? shard.voterIds : votersIn(status);
   const reports = voterIds.flatMap((id) => reportOf(id) ?? []);
   const following = reports.filter(({ leaderId, term }) => leaderId !== "" && term === status?.term);
-  const leaderId = following.length * 2 > voterIds.length ? (following[0]?.leaderId ?? "") : "";
+  const busy = voterIds.filter((id) => isBusy(nodes, id)).length;
+  const leaderId = (following.length + busy) * 2 > voterIds.length ? (following[0]?.leaderId ?? "") : "";
   const peers = holders.map((node) => peerOf(shard, node, reportOf(node.id), voterIds, target));
   const isWell = peers.every(({ state }) => state === "formed");
-  const working = leaderId === "" ? "no leader" : isWell ? "healthy" : "degraded";
-  const health = shard.state !== "open" ? "no leader" : reports.length * 2 <= voterIds.length ? "no quorum" : working;
+  const count = { voters: voterIds.length, answering: reports.length, following: following.length, busy };
+  const health = shard.state === "open" ? healthBy(count, isWell) : "no leader";
   return { shard, status, leaderId, voterIds, answering: reports.length, health, peers };
 }
 
@@ -99,14 +137,15 @@ export function shardSentence(
   if (state !== "open")
     return `group ${group} is being ${state === "founding" ? "founded" : "recovered"} by ${nameIn(nodes, founderId)}`;
   const verb = health.startsWith("no ") ? "has" : "is";
-  const leader = leaderId === "" ? "none" : nameIn(nodes, leaderId);
+  const leader = leaderId !== "" ? nameIn(nodes, leaderId) : verb === "has" ? "none" : "not known";
   return `group ${group} ${verb} ${health}: ${answering} of ${voterIds.length} voters answer, leader ${leader}`;
 }
 
 /** Returns what to do about a shard that is not well; null if it is, or if it mends itself. */
 export function shardAdvice({ shard, health, voterIds }: ShardHealth, nodes: readonly ReachedNode[]): string | null {
   const { group, state, founderId } = shard;
-  const isOff = (id: string): boolean => (nodes.find((node) => node.id === id)?.status ?? null) === null;
+  const isOff = (id: string): boolean =>
+    (nodes.find((node) => node.id === id)?.status ?? null) === null && !isBusy(nodes, id);
   const off = voterIds.filter(isOff).map((id) => nameIn(nodes, id));
   const recover = `\`blixard cluster recover --group ${group}\``;
   if (state === "recovering" && isOff(founderId))

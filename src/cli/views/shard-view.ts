@@ -4,7 +4,7 @@ import type { GroupStatus, Sharding, TreeSize } from "../../transport/messages.g
 import { formatBytes } from "../flags/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { type Health, holdersOf, nameIn, shardAdvice, unplannedShards } from "./shard-health.ts";
+import { busyAdvice, type Health, holdersOf, nameIn, shardAdvice, unplannedShards } from "./shard-health.ts";
 import type { ShardSurvey } from "../work/shard-survey.ts";
 import { type Cell, renderTable } from "./table.ts";
 
@@ -97,7 +97,7 @@ function stateCell({ state, health }: GroupRow): Cell {
 }
 
 export function shardNotes({ shards, nodes }: ShardSurvey): readonly string[] {
-  return shards.flatMap((shard) => shardAdvice(shard, nodes) ?? []);
+  return [...shards.map((shard) => shardAdvice(shard, nodes)), busyAdvice(nodes)].flatMap((note) => note ?? []);
 }
 
 /** `cluster shards`. */

@@ -7,7 +7,10 @@ import { checksOf, type MemberCheck, memberCheckText } from "../views/check-view
 import { leaderText } from "../views/cluster-view.ts";
 import { type ClusterSurvey, peerState } from "./cluster-wait.ts";
 import {
+  busyAdvice,
   type Health,
+  healthBy,
+  isBusy,
   isShard,
   type PeerState,
   type ShardHealth,
@@ -72,8 +75,8 @@ function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey)
   const term = Math.max(0, ...reports.map((own) => own.term));
   const following = reports.filter((own) => own.leaderId !== "" && own.term === term).length;
   const well = nodes.every((node) => peerState(node, group, wantedVoters).state === "formed");
-  const health =
-    answering * 2 <= voters ? "no quorum" : following * 2 <= voters ? "no leader" : well ? "healthy" : "degraded";
+  const busy = [...isVoter].filter((id) => isBusy(nodes, id)).length;
+  const health = healthBy({ voters, answering, following, busy }, well);
   return { group, health, voters, answering };
 }
 
@@ -118,6 +121,7 @@ function healthAnswer(
           `group ${one.group.group} is ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
       ),
       ...shards.flatMap((one) => [shardSentence(one, nodes), shardAdvice(one, nodes) ?? []].flat()),
+      ...[busyAdvice(nodes) ?? []].flat(),
       ...checks.map(memberCheckText),
       `the cluster is at level ${level}${nextLevel === "" ? "" : `; \`blixard cluster upgrade\` says what level ${level + 1} waits for`}`,
     ],

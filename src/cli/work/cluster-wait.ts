@@ -5,7 +5,7 @@ import type { GroupStatus, Sharding } from "../../transport/messages.generated.t
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { type ReachedNode, surveyNodes } from "./node-survey.ts";
+import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
 import {
   isShard,
   nameIn,
@@ -31,8 +31,12 @@ export interface ClusterSurvey {
   readonly sharding?: Sharding | null;
 }
 
-export async function surveyCluster(asked: Connection, options: CallOptions): Promise<ClusterSurvey> {
-  const nodes = await surveyNodes(asked, options);
+export async function surveyCluster(
+  asked: Connection,
+  options: CallOptions,
+  how?: SurveyOptions,
+): Promise<ClusterSurvey> {
+  const nodes = await surveyNodes(asked, options, how);
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
   const { wantedVoters, sharding } = await asked.cluster.clusterStatus({}, options);
@@ -43,8 +47,11 @@ export async function surveyCluster(asked: Connection, options: CallOptions): Pr
 export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
   // The members must apply what was committed at the first check, because under load new entries always follow.
   let targets: ReadonlyMap<string, number> | undefined;
+  // A member that hangs must not delay the first checks, and a slow one must get its time in the later ones.
+  let mostMs = quickSurveyMs;
   return daemon.wait(async (asked, options) => {
-    const survey = await surveyCluster(asked, options);
+    const survey = await surveyCluster(asked, options, { mostMs });
+    if (survey.nodes.some(({ isLate }) => isLate)) mostMs *= 2;
     targets ??= commitIndices(survey.nodes);
     return checkGoals(survey, goals, targets);
   }, goalText(goals));

@@ -54,10 +54,11 @@ async function announce(daemon: DaemonSession, withdraw: boolean): Promise<void>
 }
 
 async function awaitPermission(daemon: DaemonSession, nodeId: string): Promise<void> {
-  const endMs = realClock.now() + catchUpMs;
+  let endMs: number | undefined;
   let targets: ReadonlyMap<string, number> | undefined;
   for (;;) {
     const nodes = await daemon.read(surveyNodes);
+    endMs ??= realClock.now() + catchUpMs;
     targets ??= commitIndices(nodes);
     const refusal = stopRefusal(nodes, nodeId, targets);
     if (refusal === null) break;

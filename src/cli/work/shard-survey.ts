@@ -8,7 +8,7 @@ import { holdersOf, type ShardHealth, shardHealth } from "../views/shard-health.
 
 export interface ShardSurvey {
   readonly cluster: ClusterStatusResponse;
-  /** Only the members of shards. */
+  /** Only the members of shards, and the leader of `meta`, which knows whether they run. */
   readonly nodes: readonly ReachedNode[];
   readonly shards: readonly ShardHealth[];
 }
@@ -18,7 +18,8 @@ export async function surveyShards(asked: Connection, options: CallOptions, cons
   const cluster = await asked.cluster.clusterStatus({ read: { consistent } }, options);
   const { shards = [] } = cluster.sharding ?? {};
   const holders = new Set(shards.flatMap(holdersOf));
-  const nodes = holders.size === 0 ? [] : await surveyNodes(asked, options, false, (id) => holders.has(id));
+  const isWanted = (id: string): boolean => holders.has(id) || id === cluster.group?.leaderId;
+  const nodes = holders.size === 0 ? [] : await surveyNodes(asked, options, { isWanted });
   return { cluster, nodes, shards: shards.map((shard) => shardHealth(shard, nodes)) };
 }
 

@@ -66,7 +66,8 @@ export function troubledShards(state: ClusterState) {
   const { statuses, shards = [] } = state;
   if (shards.length === 0) return [];
   const nodes = membersOf(state).map(({ id, name, address, role }) => {
-    return { id, name, address, memberRole: role, status: statuses.get(id) ?? null, failure: null };
+    const status = statuses.get(id) ?? null;
+    return { id, name, address, memberRole: role, status, failure: null, isLate: status === null };
   });
   return shards
     .filter((shard) => holdersOf(shard).every((id) => statuses.has(id)))

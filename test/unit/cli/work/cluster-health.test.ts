@@ -30,8 +30,8 @@ test("six nodes, of which five vote, are formed and healthy", async () => {
   }
   const last = daemons.at(-1)!;
   expect(await run(last, "cluster", "wait", "--formed", "6", "--caught-up")).toContain("6 of 6 members formed");
-  // A member that does not answer within a second counts as failed, which happens on a busy machine.
-  await expect
-    .poll(async () => JSON.parse(await run(last, "cluster", "health", "--json")), { timeout: 60_000 })
-    .toMatchObject({ health: "healthy", groups: [{ voters: 5, answering: 5 }] });
+  expect(JSON.parse(await run(last, "cluster", "health", "--json"))).toMatchObject({
+    health: "healthy",
+    groups: [{ voters: 5, answering: 5 }],
+  });
 });

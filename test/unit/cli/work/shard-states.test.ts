@@ -20,6 +20,8 @@ import { decode, encode, type Init } from "../../../../src/transport/wire.ts";
 
 interface Given {
   readonly off?: readonly string[];
+  /** Those of `off` that neither answer nor refuse, each with the time since a leader has heard from it. */
+  readonly late?: Readonly<Record<string, number>>;
   readonly learners?: readonly string[];
   readonly names?: readonly string[];
   /** What nodes report about the shard, besides the usual. */
@@ -39,14 +41,28 @@ function surveyOf(given: Given = {}): ClusterSurvey {
   const roleOf = (id: string): string => (learners.includes(id) ? "learner" : "voter");
   const groupOf = (self: string, leaderId: string, ids: readonly string[]): Init<GroupStatus> => ({
     ...{ leaderId, role: self === leaderId ? "leader" : "follower", term: 2, appliedIndex: 50, commitIndex: 50 },
-    members: ids.map((id) => ({ id, name: id, role: roleOf(id) })),
+    members: ids.map((id) => ({
+      id,
+      name: id,
+      role: roleOf(id),
+      heardMs: self === leaderId ? (given.late?.[id] ?? 0) : null,
+    })),
+    electionTimeoutMs: 1_000,
   });
   const nodes = names.map((id) => {
     const ofShard = { group: "shard-1", id: "shard-1-9", ...groupOf(id, "n3", voterIds), ...reports[id] };
     const groups = [{ group: "meta", ...groupOf(id, "n1", names) }, ...(voterIds.includes(id) ? [ofShard] : [])];
     const sent = { nodeId: id, clusterId: "c", version: id === "n4" ? "1.0" : "1.1", groups, tree: { bytes } };
     const status = off.includes(id) ? null : decode(readNodeStatusResponse, encode(writeNodeStatusResponse, sent));
-    return { id, name: id, address: id, memberRole: roleOf(id), status, failure: status ? null : "refused" };
+    return {
+      id,
+      name: id,
+      address: id,
+      memberRole: roleOf(id),
+      status,
+      failure: status ? null : "refused",
+      isLate: id in (given.late ?? {}),
+    };
   });
   return { nodes, wantedVoters: 3, sharding: { count: 1, depth: 1, voters: 3, shards: [shard] } };
 }
@@ -60,6 +76,7 @@ test.each<[string, Given, number, string]>([
   ["the leader has died", { off: ["n3"], reports: { n4: leaderless } }, 4, "group shard-1 has no leader"],
   ["they cannot elect", { reports: { n3: leaderless, n4: leaderless, n5: leaderless } }, 4, "has no leader"],
   ["two are off", { off: ["n4", "n5"] }, 5, "start n4 or n5; if they are lost for good, see `blixard cluster recover"],
+  ["two are silent", { off: ["n4", "n5"], late: { n4: 9_000, n5: 9_000 } }, 5, "cannot be written"],
   ["two run a group that was given up", { reports: { n4: lost, n5: lost } }, 5, "1 of 3 voters answer"],
   ["it is being founded", { shard: { state: "founding", founderId: "n3" } }, 4, "shard-1 is being founded by n3"],
   [
@@ -71,6 +88,19 @@ test.each<[string, Given, number, string]>([
 ])("health, if %s", (_name, given, exit, text) => {
   const health = clusterHealth(surveyOf(given));
   expect([health.exit, health.answer.notes?.join("\n")]).toEqual([exit, expect.stringContaining(text)]);
+});
+
+test.each<[string, readonly string[], Given["reports"]]>([
+  ["two followers", ["n4", "n5"], {}],
+  ["all voters of the shard", ["n3", "n4", "n5"], {}],
+  ["both leaders", ["n1", "n3"], { n4: { lagMs: 80 } }],
+])("busy members are not down, and no reason to recover: %s", (_name, off, reports = {}) => {
+  const late = Object.fromEntries(off.map((id) => [id, 50]));
+  const { exit, answer } = clusterHealth(surveyOf({ off, late, reports }));
+  const notes = answer.notes?.join("\n");
+  expect([exit, notes]).toEqual([1, expect.stringContaining("group shard-1 is degraded")]);
+  expect(notes).toContain("give more time with --timeout");
+  expect(notes).not.toMatch(/recover|cannot be written|start n/);
 });
 
 test("a wait names the shard that is not formed, not founded or behind", () => {
