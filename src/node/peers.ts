@@ -31,6 +31,8 @@ export interface VmHere {
   readonly hasData?: boolean;
   /** The process runs, and the guest has reported that it is up. Absent: not known. */
   readonly isUp?: boolean;
+  /** The worker has neither a process of the VM nor a lease, so the state may still say that the VM runs. */
+  readonly isGone?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
   /** Why the guest reaches no other machine through QEMU's user network. Absent: it does, or it has another network. */

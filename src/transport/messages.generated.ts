@@ -4488,26 +4488,32 @@ export function readRaiseLevelResponse(reader: Reader, end: number): RaiseLevelR
 
 export interface ClusterStatusRequest {
   readonly read: Read | null;
+  readonly withCopies: boolean;
 }
 
 export function writeClusterStatusRequest(writer: Writer, message: Init<ClusterStatusRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.withCopies) writer.bool(160, message.withCopies);
 }
 
 export function readClusterStatusRequest(reader: Reader, end: number): ClusterStatusRequest {
   let read: Read | null = null;
+  let withCopies: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         read = reader.nested(readRead);
         break;
+      case 160:
+        withCopies = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read };
+  return { read, withCopies };
 }
 
 export interface ClusterStatusResponse {
@@ -4522,6 +4528,7 @@ export interface ClusterStatusResponse {
   readonly checkOn: boolean;
   readonly tree: TreeSize | null;
   readonly sharding: Sharding | null;
+  readonly missingCopies: MissingCopies | null;
 }
 
 export function writeClusterStatusResponse(writer: Writer, message: Init<ClusterStatusResponse>): void {
@@ -4536,6 +4543,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   if (message.checkOn) writer.bool(72, message.checkOn);
   if (message.tree !== undefined && message.tree !== null) writer.nested(82, writeTreeSize, message.tree);
   if (message.sharding !== undefined && message.sharding !== null) writer.nested(90, writeSharding, message.sharding);
+  if (message.missingCopies !== undefined && message.missingCopies !== null) writer.nested(162, writeMissingCopies, message.missingCopies);
 }
 
 export function readClusterStatusResponse(reader: Reader, end: number): ClusterStatusResponse {
@@ -4550,6 +4558,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let checkOn: boolean = false;
   let tree: TreeSize | null = null;
   let sharding: Sharding | null = null;
+  let missingCopies: MissingCopies | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4586,12 +4595,75 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 90:
         sharding = reader.nested(readSharding);
         break;
+      case 162:
+        missingCopies = reader.nested(readMissingCopies);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree, sharding };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree, sharding, missingCopies };
+}
+
+export interface MissingCopies {
+  readonly count: number;
+  readonly first: readonly MissingCopy[];
+}
+
+export function writeMissingCopies(writer: Writer, message: Init<MissingCopies>): void {
+  if (message.count) writer.uint(8, message.count);
+  for (const item of message.first ?? []) writer.nested(18, writeMissingCopy, item);
+}
+
+export function readMissingCopies(reader: Reader, end: number): MissingCopies {
+  let count: number = 0;
+  let first: MissingCopy[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        count = reader.uint();
+        break;
+      case 18:
+        (first ??= []).push(reader.nested(readMissingCopy));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { count, first: first ?? none };
+}
+
+export interface MissingCopy {
+  readonly vm: string;
+  readonly reason: string;
+}
+
+export function writeMissingCopy(writer: Writer, message: Init<MissingCopy>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.reason) writer.string(18, message.reason);
+}
+
+export function readMissingCopy(reader: Reader, end: number): MissingCopy {
+  let vm: string = "";
+  let reason: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        reason = reader.string("reason");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, reason };
 }
 
 export interface TraceRequest {

@@ -21,6 +21,7 @@ import { printable } from "../terminal/printable.ts";
 import { formatPublishedPort } from "../flags/published-port.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
+import type { SecondCopyView } from "../../node/services/second-copy-view.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
 import { differingSettings, type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { settingText } from "../flags/setting-forms.ts";
@@ -31,7 +32,9 @@ import { portNic } from "../../machine/model/nic.ts";
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
   readonly guest?: GuestMachine;
-  readonly secondCopy?: { readonly worker: string; readonly state: string };
+  readonly secondCopy?: SecondCopyView;
+  /** `to` is null until the worker is chosen. */
+  readonly move?: { readonly to: string | null; readonly live: boolean };
   readonly healthCheck?: HealthCheck;
   readonly health?: string;
   /** Why it is unhealthy. */
@@ -191,6 +194,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["observed", observedCell(vm.observed)],
     ["desired", vm.desired],
     ["owner", vm.ownerName === "" ? vm.ownerId : `${vm.ownerName} (${vm.ownerId})`],
+    ["move", moveCell(vm, details)],
     ["health", healthCell(vm)],
     ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
     ["advice", vm.advice || null],
@@ -216,12 +220,18 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
   ];
 }
 
+function moveCell({ doing }: VmView, { move }: VmDetails): Cell {
+  if (move === undefined) return null;
+  const text = `${move.live ? "live" : "cold"}, to ${move.to ?? "another worker"}${doing === "" ? "" : `: ${doing}`}`;
+  return { text, tone: "warning" };
+}
+
 function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
   if (secondCopy === undefined) return null;
-  const { worker, state } = secondCopy;
+  const { worker, state, reason = "no worker is chosen for it" } = secondCopy;
   if (state === "in-sync") return `in sync on ${worker}`;
-  const text = state === "none" ? "none: no other worker has room" : `${state} on ${worker}`;
-  return { text: doing === "" ? text : `${state}: ${doing}`, tone: "warning" };
+  if (state === "none") return { text: `none: ${reason}`, tone: "warning" };
+  return { text: doing === "" ? `${state} on ${worker}` : `${state}: ${doing}`, tone: "warning" };
 }
 
 /** The settings for which `fieldsOf` has lines of their own. */

@@ -1,7 +1,7 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { GroupStatus, Sharding } from "../../transport/messages.generated.ts";
+import type { GroupStatus, MissingCopies, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -29,18 +29,20 @@ export interface ClusterSurvey {
   /** How many members should vote. 0: all. */
   readonly wantedVoters: number;
   readonly sharding?: Sharding | null;
+  /** Only in a survey `withCopies`. */
+  readonly missingCopies?: MissingCopies | null;
 }
 
 export async function surveyCluster(
   asked: Connection,
   options: CallOptions,
-  how?: SurveyOptions,
+  { withCopies = false, ...how }: SurveyOptions & { readonly withCopies?: boolean } = {},
 ): Promise<ClusterSurvey> {
   const nodes = await surveyNodes(asked, options, how);
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
-  const { wantedVoters, sharding } = await asked.cluster.clusterStatus({}, options);
-  return { nodes, wantedVoters, sharding };
+  const { wantedVoters, sharding, missingCopies } = await asked.cluster.clusterStatus({ withCopies }, options);
+  return { nodes, wantedVoters, sharding, missingCopies };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */

@@ -93,15 +93,24 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
   });
 }
 
-/** Waits until a VM that does not run has its new worker, and its disk is there. Throws if it stays. */
-export async function awaitStoppedMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
+/**
+ * Waits until a workload has its new worker, and runs there if it ran before. Throws if it stays. `change` is the answer
+ * to the request for the move.
+ */
+export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
   const isMoving = ({ vm }: VmResponse): boolean =>
     (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
-  if (!isMoving(change)) return change;
-  const seen = await watchVm(daemon, name, "moved", (now) =>
-    now.vm !== null && isMoving(now) ? { done: false, state: stateOf(now.vm, name) } : { done: true, value: now },
-  );
-  await requireMoved(daemon, name, change, seen, "is still on");
+  // A daemon of an earlier release does not say that a VM moves. Such a VM stops only in order to start again.
+  const isUnderWay = change.vm?.desired === "running" || change.vm?.observed === "stopping";
+  if (!isMoving(change) && !isUnderWay) return change;
+  const moved = isMoving(change)
+    ? await watchVm(daemon, name, "moved", (now) =>
+        now.vm !== null && isMoving(now) ? { done: false, state: stateOf(now.vm, name) } : { done: true, value: now },
+      )
+    : null;
+  const starts = moved === null || moved.vm?.desired === "running";
+  const seen = starts ? await awaitVm(daemon, name, "running") : moved;
+  await requireMoved(daemon, name, change, seen, starts ? "still runs on" : "is still on");
   return seen;
 }
 
@@ -109,12 +118,12 @@ export async function awaitStoppedMove(daemon: DaemonSession, name: string, chan
  * Throws if a move has failed and the VM runs on its former worker.
  * `change` is the answer to the request for the move.
  */
-export async function requireMoved(
+async function requireMoved(
   daemon: DaemonSession,
   name: string,
   change: VmResponse,
   { vm }: VmResponse,
-  stays = "still runs on",
+  stays: string,
 ): Promise<void> {
   const { vm: before, index } = change;
   if (vm === null || vm.ownerId !== before?.ownerId || before.desired !== "stopped") return;
@@ -130,6 +139,7 @@ export async function requireMoved(
  * events keep it. In them, the end of the guest stands before it.
  */
 async function failureSince(daemon: DaemonSession, name: string, since: number): Promise<string> {
+  if (kindOf(name) !== "vm") return "";
   const { history } = await daemon.read((asked, options) => asked.vm.inspect({ name }, options));
   const events = JSON.parse(history) as readonly Pick<ShownEvent, "index" | "text">[];
   const failures = events.filter(({ index }) => index > since).map(({ text }) => /it was to move .*/s.exec(text)?.[0]);

@@ -5,21 +5,24 @@ import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyCluster } from "../../cli/work/cluster-wait.ts";
 import { keyWarnings } from "../../cli/views/tree-size-view.ts";
+import { redundancyWarnings } from "../../cli/work/redundancy-warnings.ts";
 import { regionWarnings } from "../../cli/work/region-warnings.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
   static override description =
-    "Shows for each member and group whether it is formed, forming or failed, and the last error. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum, in any group. Warns of scheduled backups that have failed or are missing, and from 30 days before a certificate expires.";
+    "Shows for each member and group whether it is formed, forming or failed, and the last error. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum, in any group. Warnings do not change it. Warns of two voters, of VMs whose second copy is not in sync, of scheduled backups that have failed or are missing, and from 30 days before a certificate expires.";
   static override examples = ["<%= config.bin %> cluster health", "<%= config.bin %> cluster health --json"];
 
   override async run(): Promise<number> {
     const { flags } = await this.parse(ClusterHealth);
-    const survey = await this.daemon(flags).read(surveyCluster);
+    const survey = await this.daemon(flags).read((asked, options) =>
+      surveyCluster(asked, options, { withCopies: true }),
+    );
     const { nodes } = survey;
     const warnings = [...signingWarnings(nodes), ...expiryWarnings(nodes, this.ownCertificate, Date.now())];
     const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
-    warnings.push(...keyWarnings(survey), ...regionWarnings(leader?.groups[0]));
+    warnings.push(...redundancyWarnings(survey), ...keyWarnings(survey), ...regionWarnings(leader?.groups[0]));
     warnings.push(...backupWarnings(await this.daemon(flags).read(backupProblems)));
     const { answer, exit } = clusterHealth(survey, warnings);
     await this.print(flags, answer);

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { awaitMoved, awaitVm, requireMoved, startWaitMs, awaitStoppedMove } from "../../cli/work/vm-wait.ts";
+import { awaitColdMove, awaitMoved, startWaitMs } from "../../cli/work/vm-wait.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Move a VM to another worker, with a restart or with its memory.";
@@ -38,11 +38,7 @@ export default class VmMigrate extends DaemonCommand {
       );
     }
     if (!wait) return this.print(flags, vmChanged(name, "is to move", changed));
-    const waiting = this.waitingDaemon(flags, startWaitMs());
-    if (changed.vm?.observed === "stopped" || changed.vm?.observed === "failed")
-      return this.print(flags, vmChanged(name, "has moved", await awaitStoppedMove(waiting, name, changed)));
-    const seen = await awaitVm(waiting, name, "running");
-    await requireMoved(daemon, name, changed, seen);
+    const seen = await awaitColdMove(this.waitingDaemon(flags, startWaitMs()), name, changed);
     await this.print(flags, vmChanged(name, "has moved", seen));
   }
 }

@@ -34,6 +34,7 @@ import type { ScheduleHandlers } from "./schedule-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { reportViolation } from "./violation-service.ts";
 import { readEvents } from "./event-service.ts";
+import { missingCopies } from "./second-copy-view.ts";
 import { groupStatus } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
 import type { NetworkHandlers } from "./network-service.ts";
@@ -111,7 +112,10 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     },
     ...memberChanges(parts),
     ...orders(parts),
-    clusterStatus: async ({ read }, context) => statusOf(parts, await readAs(parts, read, context)),
+    async clusterStatus({ read, withCopies }, context) {
+      const status = statusOf(parts, await readAs(parts, read, context));
+      return withCopies ? { ...status, missingCopies: await missingCopies(replica.machine) } : status;
+    },
 
     ...traceChecks(parts),
     ...clusterStreams(parts),

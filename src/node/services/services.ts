@@ -65,6 +65,7 @@ export interface DaemonParts extends BackupParts {
   readonly checkpointStore: CheckpointStore;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
+  readonly isGone: (uuid: string) => boolean;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
   /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
   readonly mirrorDisk: (move: VmCarryRequest, disk: Duplex) => void;

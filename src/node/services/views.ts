@@ -36,8 +36,7 @@ import type {
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
-import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
-import { secondCopyOf } from "../../machine/state/query.ts";
+import { secondCopyView } from "./second-copy-view.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";
@@ -115,9 +114,12 @@ export function treeSizeOf(machine: MachineState, ...others: readonly MachineSta
   return { keys: sum("size"), bytes: sum("bytes"), limitBytes: treeLimitOf(machine) };
 }
 
+/** Why the last report about a VM may be outdated. */
 export interface Silence {
   /** For how long the leader has not heard from the worker of a VM, if that is too long. */
   readonly silentMs?: number | undefined;
+  /** For how long this node has had no leader, if the lease of the worker may have ended since. */
+  readonly leaderlessMs?: number | undefined;
 }
 
 /** States that last only while the worker is alive. */
@@ -128,9 +130,9 @@ export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest"> & Silence,
+  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest" | "isGone"> & Silence,
 ): Init<VmView> {
-  const { pid, blocked, isolated, silentMs } = here;
+  const { pid, blocked, isolated } = here;
   const level = levelOf(machine);
   const vm = vmInWords(record, level);
   const { spec, uuid, owner, desired, generation, failure, exit, placement, changedIndex } = vm;
@@ -139,10 +141,8 @@ export function vmView(
   const wait = volumeWait(machine, vm) ?? workerWait(machine, vm);
   const unseen = unseenText(machine, vm);
   const reported = unseen === null ? observedState(vm, wait, blocked) : "unreachable";
-  const doubt =
-    silentMs !== undefined && liveStates.has(reported)
-      ? `worker ${ownerName} has not answered for ${Math.round(silentMs / 1000)} s; its last report was: ${reported}`
-      : undefined;
+  const doubt = doubtAbout(reported, ownerName, here);
+  const isOutdated = doubt !== undefined || unseen !== null || wait !== null;
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
   return {
     name: shortName(name),
@@ -151,7 +151,7 @@ export function vmView(
     ownerId: owner,
     ownerName,
     desired,
-    observed: doubt === undefined ? reported : "unknown",
+    observed: doubt?.observed ?? reported,
     generation,
     failure: textOf(failure ?? "", level),
     exit: exit === null ? "" : JSON.stringify(exit),
@@ -161,21 +161,54 @@ export function vmView(
     movingTo: vm.migration?.live === true ? (vm.migration.to ?? "") : "",
     details: JSON.stringify(
       Object.assign(
-        detailsOf(vm, unseen ?? (wait === null ? (doubt ?? blocked) : `waits for ${wait}`)),
-        // Clients show no other state of a task.
-        doubt !== undefined && kindOf(name) === "task" ? { state: "unknown" } : {},
+        detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
+        isOutdated ? doubtedDetails(vm, doubt) : {},
         { isolated, secondCopy: secondCopyView(machine, vm), guest: here.guest },
-        vm.migration === undefined ? {} : { moving: true },
+        moveDetails(machine, vm),
       ),
     ),
   };
 }
 
-/** The state is `none` while no worker has room for the copy. */
-function secondCopyView(machine: MachineState, { spec, uuid }: Pick<VmRecord, "spec" | "uuid">) {
-  if (!wantsSecondCopy(spec)) return undefined;
-  const { node = "", state = "none" } = secondCopyOf(machine, uuid) ?? {};
-  return { worker: machine.workers.get(node)?.name ?? node, state };
+interface Doubt {
+  readonly observed: "waiting" | "unknown";
+  readonly reason: string;
+}
+
+/** Returns what to show in place of a report that the VM has a process; undefined if the report can be trusted. */
+function doubtAbout(
+  reported: string,
+  worker: string,
+  { isGone, silentMs, leaderlessMs }: Pick<VmHere, "isGone"> & Silence,
+): Doubt | undefined {
+  if (!liveStates.has(reported)) return undefined;
+  if (isGone === true) {
+    const reason = `waits for a leader: its process has ended, and worker ${worker} has no lease`;
+    return { observed: "waiting", reason };
+  }
+  const unknown = (why: string, ms: number): Doubt => {
+    return { observed: "unknown", reason: `${why} for ${Math.round(ms / 1000)} s; its last report was: ${reported}` };
+  };
+  if (silentMs !== undefined) return unknown(`worker ${worker} has not answered`, silentMs);
+  return leaderlessMs === undefined ? undefined : unknown("this node has had no leader", leaderlessMs);
+}
+
+/** Replaces the details that come from the same outdated report as the observed state. */
+function doubtedDetails({ spec }: VmRecord, doubt: Doubt | undefined): Record<string, unknown> {
+  const kind = kindOf(spec.name);
+  return {
+    ...(spec.health === undefined ? {} : { health: "unknown", healthDetail: undefined }),
+    // Clients show no other state of a task.
+    ...(kind === "task" && doubt !== undefined ? { state: "unknown" } : {}),
+    ...(kind === "service" && doubt?.observed === "waiting" ? { state: "stopped" } : {}),
+  };
+}
+
+function moveDetails(machine: MachineState, { migration }: VmRecord): Record<string, unknown> {
+  if (migration === undefined) return {};
+  const node = migration.disk?.to ?? migration.to;
+  const to = node === null ? null : (machine.workers.get(node)?.name ?? node);
+  return { moving: true, move: { to, live: migration.live === true } };
 }
 
 /** Returns the state of a VM as users see it, without what only its worker knows. */

@@ -11,7 +11,8 @@ import type { Init } from "../../transport/wire.ts";
 import { inspectRun } from "../host/concrete.ts";
 import { timeoutOf } from "./service-parts.ts";
 import { vmView, workerNames } from "./views.ts";
-import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { silences } from "./worker-health.ts";
+import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { freshness } from "../requests/freshness.ts";
 
 /** Maximum number of events; the latest are returned. */
@@ -23,6 +24,7 @@ export async function inspectVm(
   { name }: VmNameRequest,
   context: CallContext,
 ): Promise<Init<VmInspectResponse>> {
+  const silenceOf = await silences(parts, timeoutOf(context));
   const vm = vmNamed(parts, name);
   const { machine } = parts.replica;
   const history = eventsAfter(machine, 0, Infinity).events.filter(
@@ -30,7 +32,7 @@ export async function inspectVm(
   );
   const answer = {
     freshness: freshness(parts.replica, false),
-    vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", { pid: parts.localPid(vm.uuid) }),
+    vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),
     record: JSON.stringify(vmInWords(vm, levelOf(machine))),
     history: JSON.stringify(history.slice(-historyLimit)),
   };

@@ -13,7 +13,8 @@ import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { ServiceParts } from "./service-parts.ts";
-import type { HealthParts } from "./worker-health.ts";
+import type { Silence } from "./views.ts";
+import type { HealthParts, SilenceOf } from "./worker-health.ts";
 import type { CopyLinks } from "../worker/copy-links.ts";
 
 export interface VmServiceParts extends ServiceParts, HealthParts {
@@ -24,6 +25,8 @@ export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly handleOf: (uuid: string) => VmHandle | undefined;
   /** Returns the process id of a VM that runs here, or 0. */
   readonly localPid: (uuid: string) => number;
+  /** Returns `isGone` of `VmHere` for a VM of this worker. */
+  readonly isGone: (uuid: string) => boolean;
   /** Sends the memory of a VM that moves to another worker. */
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
   /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
@@ -36,6 +39,15 @@ export interface VmServiceParts extends ServiceParts, HealthParts {
   readonly links: Pick<CopyLinks, "serve">;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
+}
+
+/** Returns what this node knows about the process of a VM, without a request to its worker. */
+export function knownHere(
+  parts: VmServiceParts,
+  { uuid, owner }: VmRecord,
+  silenceOf: SilenceOf,
+): Pick<VmHere, "pid" | "isGone"> & Silence {
+  return { pid: parts.localPid(uuid), isGone: owner === parts.self && parts.isGone(uuid), ...silenceOf(owner) };
 }
 
 export function vmNamed(parts: VmServiceParts, name: string): VmRecord {

@@ -42,7 +42,7 @@ import type { VmHere } from "../peers.ts";
 import { type Silence, vmView, workerNames } from "./views.ts";
 import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
-import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { giveUpVolume, volumeHandlers } from "./volume-service.ts";
 import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "./vm-streams.ts";
@@ -90,10 +90,7 @@ export async function* listKind(
   for await (const slice of slicesOf(records)) {
     const vms: Init<VmView>[] = [];
     for (const vm of slice.filter(isAsked)) {
-      const view = vmView(machine, vm, names.get(vm.owner) ?? "", {
-        pid: parts.localPid(vm.uuid),
-        silentMs: silenceOf(vm.owner),
-      });
+      const view = vmView(machine, vm, names.get(vm.owner) ?? "", knownHere(parts, vm, silenceOf));
       textBytes += textBytesOf(view);
       const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
       if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
@@ -132,8 +129,8 @@ export async function getNamed(
   const vm = vmNamed(parts, name);
   const here = await parts.askOwner(vm);
   const isSilent = here.hasData === undefined && vm.owner !== "";
-  const silentMs = isSilent ? (await silences(parts, timeoutOf(context)))(vm.owner) : undefined;
-  return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, { ...here, silentMs });
+  const silence = isSilent ? (await silences(parts, timeoutOf(context)))(vm.owner) : {};
+  return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, { ...here, ...silence });
 }
 
 /** Returns the worker that the user chose, as a field of a command; no field if none was chosen. */

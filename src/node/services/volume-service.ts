@@ -26,6 +26,7 @@ import { disksOf, usedMib } from "../../machine/model/volume-layout.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "./service-parts.ts";
+import { copySizeMib } from "./second-copy-view.ts";
 import { slicesOf } from "./slices.ts";
 import { workerNames } from "./views.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
@@ -58,7 +59,9 @@ async function listVolumes(
   const view = (vm: string, uuid: string, node: NodeId, diskMib: number, state: string): Init<VolumeView> => {
     return { vm, uuid, nodeId: node, nodeName: names.get(node) ?? node, diskMib, state };
   };
-  const copies = listCopies(machine).map((copy) => view(copy.vm, copy.uuid, copy.node, copy.diskMib, stateOf(copy)));
+  const copies = listCopies(machine).map((copy) =>
+    view(copy.vm, copy.uuid, copy.node, copySizeMib(machine, copy), stateOf(copy)),
+  );
   const volumes: Init<VolumeView>[] = [];
   for await (const vms of slicesOf(listVms(machine), 1_000)) {
     for (const { spec, uuid, owner, disk, migration } of vms.filter((vm) => hasVolume(vm.spec))) {

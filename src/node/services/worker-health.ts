@@ -4,7 +4,9 @@ import type { NodeId } from "../../machine/model/records.ts";
 import type { WorkerView } from "../../transport/messages.generated.ts";
 import { overdueShare } from "../../worker/duties/lease-book.ts";
 import type { DialNode } from "../host/concrete.ts";
+import { lagOf } from "../requests/freshness.ts";
 import type { ServiceParts } from "./service-parts.ts";
+import type { Silence } from "./views.ts";
 
 export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
 
@@ -33,8 +35,8 @@ export async function healthByNode(parts: HealthParts, timeoutMs: number): Promi
   }
 }
 
-/** Returns for how long a worker has been silent; undefined if it is healthy, or that is not known. */
-export type SilenceOf = (node: NodeId) => number | undefined;
+/** Returns why the reports of a worker may be outdated; no field if nothing indicates that. */
+export type SilenceOf = (node: NodeId) => Silence;
 
 /** A view of VMs waits no longer for the leader. Then it shows the last reports. */
 const longestWaitMs = 2_000;
@@ -42,13 +44,15 @@ const longestWaitMs = 2_000;
 /** Finds the workers whose reports may be outdated. `leftMs` is the time that the call has. */
 export async function silences(parts: HealthParts, leftMs: number): Promise<SilenceOf> {
   const { machine, raft } = parts.replica;
-  if (machine.leases.keys().every((node) => node === raft.self)) return () => undefined;
+  if (machine.leases.keys().every((node) => node === raft.self)) return () => ({});
   const healthOf = await healthByNode(parts, Math.ceil(Math.min(longestWaitMs, leftMs / 4)));
+  const leaderlessMs = raft.leader === null ? (lagOf(parts.replica) ?? process.uptime() * 1000) : 0;
   return (node) => {
     const lease = machine.leases.get(node);
-    if (node === raft.self || lease?.held !== true) return undefined;
+    if (node === raft.self || lease?.held !== true) return {};
+    if (leaderlessMs >= lease.leaseMs) return { leaderlessMs };
     const { health, silentMs } = healthOf(node);
     // A leader of an earlier release calls a worker with a long lease degraded between its renewals.
-    return health !== "healthy" && silentMs >= lease.leaseMs * overdueShare ? silentMs : undefined;
+    return health !== "healthy" && silentMs >= lease.leaseMs * overdueShare ? { silentMs } : {};
   };
 }

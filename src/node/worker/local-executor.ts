@@ -115,6 +115,11 @@ export class LocalExecutor {
     return this.#vms.handleOf(uuid);
   }
 
+  /** Returns whether a VM certainly has no process here, and cannot get one before this worker has a lease again. */
+  isGone(uuid: string): boolean {
+    return this.#vms.handleOf(uuid) === undefined && this.leased.known() && !this.#options.mayRun();
+  }
+
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
@@ -126,6 +131,7 @@ export class LocalExecutor {
       ...{ pid: handle?.identity.pid ?? 0, doing },
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
+      ...(this.isGone(uuid) ? { isGone: true } : {}),
     };
   }
 

@@ -100,8 +100,8 @@ function placementOf({ placement, diskMib }: VmView, nameOf: (node: string) => s
 
 function secondCopyOf({ details: { secondCopy } }: Workload): State | null {
   if (secondCopy === undefined) return null;
-  const { worker, state } = secondCopy;
-  if (state === "none") return { word: "no second copy", tone: "wait", reason: "no other worker has room" };
+  const { worker, state, reason = "" } = secondCopy;
+  if (state === "none") return { word: "no second copy", tone: "wait", reason };
   return {
     word: `second copy on ${worker} is ${state.replace("-", " ")}`,
     tone: state === "in-sync" ? "good" : "wait",

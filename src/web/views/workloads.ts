@@ -17,7 +17,7 @@ export interface Details extends SettingDetails {
   readonly addresses?: readonly string[];
   readonly moving?: boolean;
   readonly createdIndex?: number;
-  readonly secondCopy?: { readonly worker: string; readonly state: string };
+  readonly secondCopy?: { readonly worker: string; readonly state: string; readonly reason?: string };
 }
 
 /** It repeats the fields of the view by which thousands are sorted, so that these lie together in memory. */

@@ -58,3 +58,17 @@ test.each([
   expect([exit, answers]).toEqual([expected, []]);
   if (exit !== 0) expect(JSON.parse(stdout).error.message).toMatch(/^VM db is still on n1: .*no room$/);
 });
+
+test.each([
+  ["vm", "pending"],
+  ["vm", "stopping"],
+  ["service", "stopped"],
+])("a %s that is %s and should not run is not awaited to run", async (kind, observed) => {
+  const handlers = {
+    migrate: async () => ({ index: 5, vm: { ...vm, observed, desired: "stopped", details: '{"moving":true}' } }),
+    get: async () => ({ index: 7, vm: { ...vm, observed: "stopped", desired: "stopped", ownerId: "id-of-n2" } }),
+  };
+  const { address } = await startServer(handlersOf({ [kind]: handlers, cluster: { nodeStatus: async () => ({}) } }));
+  const { exit, stderr } = await blixard(kind, "migrate", "db", "--wait", "--timeout", "20s", "--addr", address);
+  expect(exit, stderr).toBe(0);
+});

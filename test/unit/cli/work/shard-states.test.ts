@@ -6,6 +6,7 @@ import { shardHealth } from "../../../../src/cli/views/shard-health.ts";
 import { keyWarnings } from "../../../../src/cli/views/tree-size-view.ts";
 import { clusterHealth } from "../../../../src/cli/work/cluster-health.ts";
 import { checkGoals, type ClusterSurvey } from "../../../../src/cli/work/cluster-wait.ts";
+import { redundancyWarnings } from "../../../../src/cli/work/redundancy-warnings.ts";
 import { stopRefusal } from "../../../../src/cli/work/safe-stop.ts";
 import { exitRefusal } from "../../../../src/cli/work/shard-exit.ts";
 import { upgradeStatus } from "../../../../src/cli/work/upgrade-view.ts";
@@ -150,6 +151,19 @@ test("health warns of a full shard, and suggests the first one if learners hold 
   expect(without({ learners: ["n2"], bytes: 99e6 })).toEqual([]);
   expect(without({ bytes: 101e6 })).toEqual([]);
   expect(keyWarnings(surveyOf({ learners: ["n2"], bytes: 101e6 }))).toEqual([]);
+});
+
+test("health warns of groups with two voters, and of missing second copies", () => {
+  expect(redundancyWarnings(surveyOf())).toEqual([]);
+  expect(redundancyWarnings(surveyOf({ names: ["n3", "n4"] }))).toEqual([expect.stringMatching(/two voters.*third/)]);
+  expect(redundancyWarnings(surveyOf({ shard: { voterIds: ["n3", "n4"] } }))).toEqual([
+    expect.stringContaining("shard-1 has two voters"),
+  ]);
+  const missingCopies = { count: 3, first: [{ vm: "db", reason: "the copy on n2 is behind" }] };
+  expect(redundancyWarnings({ ...surveyOf(), missingCopies })).toEqual([
+    "VM db has no second copy in sync, so it cannot fail over: the copy on n2 is behind",
+    expect.stringContaining("2 more"),
+  ]);
 });
 
 /** Returns what has been written to stdout and stderr so far. */

@@ -27,7 +27,21 @@ test.each([
     );
     const observed = (name: string, here: object): unknown =>
       vmView(log.state, log.state.vms.get(name)!, "n1", { pid: 0, ...here }).observed;
-    expect(observed("web", { silentMs: silenceOf("n1") })).toBe(shown);
-    expect(observed("off", { silentMs: silenceOf("n1") })).toBe(observed("off", {}));
+    expect(observed("web", silenceOf("n1"))).toBe(shown);
+    expect(observed("off", silenceOf("n1"))).toBe(observed("off", {}));
   },
 );
+
+test.each([
+  [19_000, "running"],
+  [21_000, "unknown"],
+])("a node without a leader for %i ms shows the VM of another worker as %s", async (lagMs, shown) => {
+  const log = MachineLog.started();
+  log.accept(worker("n1"));
+  log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 20_000, killBudgetMs: 400 });
+  log.accept(create("web"));
+  log.accept(report("web", "running", 1));
+  const replica = { machine: log.state, raft: { self: "n2", role: "Follower", leader: null }, lagMs: () => lagMs };
+  const silenceOf = await silences({ replica } as unknown as HealthParts, 1_000);
+  expect(vmView(log.state, log.state.vms.get("web")!, "n1", { pid: 0, ...silenceOf("n1") }).observed).toBe(shown);
+});

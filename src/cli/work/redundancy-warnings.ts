@@ -1,0 +1,29 @@
+/** Warnings about what one failure would stop or lose, although it has several members or should have two copies. */
+
+import type { ClusterSurvey } from "./cluster-wait.ts";
+
+export function redundancyWarnings(survey: ClusterSurvey): readonly string[] {
+  return [...voterWarnings(survey), ...copyWarnings(survey)];
+}
+
+/** A group of two needs both for a majority. Shards cannot have more voters while the cluster has only two members. */
+function voterWarnings({ nodes, sharding }: ClusterSurvey): readonly string[] {
+  if (nodes.filter(({ memberRole }) => memberRole.startsWith("voter")).length === 2) {
+    const next = nodes.length === 2 ? "let a third node join" : "see `blixard cluster voters`";
+    return [`the cluster has two voters, so the failure of either one stops it; ${next}`];
+  }
+  const pairs = (sharding?.shards ?? []).filter(({ voterIds }) => voterIds.length === 2).map(({ group }) => group);
+  return pairs.map(
+    (group) =>
+      `${group} has two voters, so the failure of either one stops it; see \`blixard cluster shards --voters 3\``,
+  );
+}
+
+function copyWarnings({ missingCopies }: ClusterSurvey): readonly string[] {
+  const { count = 0, first = [] } = missingCopies ?? {};
+  const more = count - first.length;
+  return [
+    ...first.map(({ vm, reason }) => `VM ${vm} has no second copy in sync, so it cannot fail over: ${reason}`),
+    ...(more > 0 ? [`${more} more of the VMs lack a second copy in sync; see \`blixard volume list\``] : []),
+  ];
+}

@@ -1,0 +1,56 @@
+/** What users see of the second copies of volumes. */
+
+import { mayHaveData } from "../../machine/decisions/local-volume.ts";
+import { placeSecondCopy } from "../../machine/decisions/placement.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { usedMib } from "../../machine/model/volume-layout.ts";
+import { type CopyRecord, wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { copyInSync, getVmByUuid, listVms, secondCopyOf } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { textOf } from "../../machine/texts/wording.ts";
+import type { MissingCopies } from "../../transport/messages.generated.ts";
+import { slicesOf } from "./slices.ts";
+
+export interface SecondCopyView {
+  readonly worker: string;
+  /** `none` while no worker is chosen for the copy. */
+  readonly state: string;
+  /** Why the state is `none`. */
+  readonly reason?: string;
+}
+
+const namedLimit = 10;
+
+/** Returns undefined for a VM that needs no second copy. */
+export function secondCopyView(machine: MachineState, vm: VmRecord): SecondCopyView | undefined {
+  if (!wantsSecondCopy(vm.spec)) return undefined;
+  const nameOf = (node: string): string => machine.workers.get(node)?.name ?? node;
+  const copy = secondCopyOf(machine, vm.uuid);
+  if (copy?.state !== undefined) return { worker: nameOf(copy.node), state: copy.state };
+  const place = placeSecondCopy(machine, vm);
+  const reason =
+    typeof place === "string"
+      ? `${nameOf(place)} has room, but ${nameOf(vm.owner)} has not begun the copy yet`
+      : textOf(place.message, levelOf(machine));
+  return { worker: "", state: "none", reason };
+}
+
+/** A copy in sync grows with the volume. Its row has the size at which it was last filled. */
+export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: CopyRecord): number {
+  const vm = state === "in-sync" ? getVmByUuid(machine, uuid) : undefined;
+  return vm === undefined ? diskMib : usedMib(vm.spec);
+}
+
+/** Finds the VMs whose data would be lost with their worker although they should have a second copy. */
+export async function missingCopies(machine: MachineState): Promise<MissingCopies> {
+  const isMissing = (vm: VmRecord): boolean =>
+    wantsSecondCopy(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && copyInSync(machine, vm) === undefined;
+  const missing: VmRecord[] = [];
+  for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter(isMissing));
+  const first = missing.slice(0, namedLimit).map((vm) => {
+    const { worker, state, reason } = secondCopyView(machine, vm) ?? {};
+    return { vm: vm.spec.name, reason: reason ?? `the copy on ${worker} is ${state}` };
+  });
+  return { count: missing.length, first };
+}
