@@ -4,6 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import { dueRun } from "../../schedule/due-runs.ts";
 import type { BackupJob } from "../../schedule/job.ts";
 import { minuteMs, TimeZone } from "../../schedule/time-zone.ts";
@@ -45,6 +46,7 @@ export class BackupDuty {
   readonly #processes = new Map<string, BackupProcess>();
   /** The minute in which a schedule was found not to be due. The rules of a time zone are slow. */
   readonly #quietMinutes = new WeakMap<ScheduleRecord, number>();
+  readonly #refusals = new GrowingPauses(everyMs, minuteMs);
   #address: string | null = null;
   #nextMs = 0;
   #isSubmitting = false;
@@ -72,7 +74,9 @@ export class BackupDuty {
     this.#nextMs = clock() + everyMs;
     const reports = this.#work(this.#address);
     if (this.#isSubmitting) return;
-    const commands = [...reports, ...(replica.raft.role === "Leader" ? this.#lead() : [])];
+    const commands = [...reports, ...(replica.raft.role === "Leader" ? this.#lead() : [])].filter(
+      (command) => !this.#refusals.isPaused(JSON.stringify(command), clock()),
+    );
     if (commands.length > 0) void this.#submit(commands);
   }
 
@@ -138,7 +142,10 @@ export class BackupDuty {
   async #submit(commands: readonly BackupCommand[]): Promise<void> {
     this.#isSubmitting = true;
     try {
-      for (const command of commands) await promiseOf(this.#session.submit(command, submitTimeoutMs));
+      for (const command of commands) {
+        const reply = await promiseOf(this.#session.submit(command, submitTimeoutMs));
+        if (!reply.ok) this.#refusals.begin(JSON.stringify(command), this.#options.clock());
+      }
     } catch (error) {
       this.#options.log.debug("a step of a backup was not recorded", { error: String(error) });
     } finally {

@@ -5,6 +5,7 @@ import { lookup } from "node:dns/promises";
 import { ownAddresses } from "../../base/loopback-address.ts";
 import { levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { isSameOverlay } from "../../machine/model/network-record.ts";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { NodeId, WorkerOverlay } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { OwnSession } from "../../shell/own-session.ts";
@@ -34,6 +35,7 @@ const pauseMs = 10_000;
 export class LocalOverlay {
   readonly #options: LocalOverlayOptions;
   readonly #session: OwnSession;
+  readonly #refusals = new GrowingPauses(2 * pauseMs, 60 * pauseMs);
   #notBeforeMs = 0;
 
   constructor(options: LocalOverlayOptions) {
@@ -92,9 +94,11 @@ export class LocalOverlay {
   }
 
   async #report(): Promise<void> {
-    const { machine, self: node } = this.#options;
+    const { machine, self: node, clock } = this.#options;
     const overlay = await this.describe();
     if (overlay === undefined || isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
-    await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, submitTimeoutMs));
+    if (this.#refusals.isPaused(node, clock())) return;
+    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, submitTimeoutMs));
+    if (!reply.ok) this.#refusals.begin(node, clock());
   }
 }

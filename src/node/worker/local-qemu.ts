@@ -5,6 +5,7 @@ import { UserError } from "../../base/errors.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import { hostModel, isSameQemu, type WorkerQemu } from "../../machine/model/qemu-record.ts";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -31,6 +32,7 @@ const pauseMs = 5_000;
 export class LocalQemu {
   readonly #options: LocalQemuOptions;
   readonly #session: OwnSession;
+  readonly #refusals = new GrowingPauses(2 * pauseMs, 60 * pauseMs);
   #notBeforeMs = 0;
 
   constructor(options: LocalQemuOptions) {
@@ -70,10 +72,12 @@ export class LocalQemu {
   }
 
   async #report(): Promise<void> {
-    const { machine, self: node } = this.#options;
+    const { machine, self: node, clock } = this.#options;
     const qemu = await this.#options.describe();
     if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
-    await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs));
+    if (this.#refusals.isPaused(node, clock())) return;
+    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs));
+    if (!reply.ok) this.#refusals.begin(node, clock());
   }
 
   #warn(error: unknown): void {

@@ -15,6 +15,7 @@ import { codeOf, fromDisk } from "./disk-error.ts";
  * Reserved disk space, so that a daemon can start on a full disk: a start needs a few pages, which are taken from here.
  */
 const reserveBytes = 4 * 1024 * 1024;
+const reserveName = "reserve";
 
 export interface DirectoryLock {
   release(): Promise<void>;
@@ -61,6 +62,7 @@ export async function touchPrivate(directory: string, path: string): Promise<voi
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const path = join(directory, "lock");
   const pidPath = join(directory, "lock.pid");
+  await releaseReserve(directory);
   await touchPrivate(directory, path);
   const connection = await Connection.open(path, "write", 0).catch((error: unknown) => {
     throw fromDisk(directory, "opening its lock", error);
@@ -90,14 +92,22 @@ async function heldBy(directory: string, pidPath: string): Promise<UserError> {
   });
 }
 
-/** Creates the reserve, or deletes it when the disk is full. Never fails, because a node can run without it. */
-export async function keepReserve(directory: string): Promise<void> {
-  const path = join(directory, "reserve");
+/** Deletes the reserve if the disk is full. Must come before the first write, which is that of the lock. Never fails. */
+async function releaseReserve(directory: string): Promise<void> {
   try {
     const { bavail, bsize } = await statfs(directory);
-    const kept = await exists(path);
-    if (bavail * bsize < reserveBytes) await rm(path, { force: true });
-    else if (!kept && bavail * bsize > 8 * reserveBytes)
+    if (bavail * bsize < reserveBytes) await rm(join(directory, reserveName), { force: true });
+  } catch {
+    // The write that follows reports what is wrong with the disk.
+  }
+}
+
+/** Creates the reserve if the disk has ample room. Never fails, because a node can run without it. */
+export async function keepReserve(directory: string): Promise<void> {
+  const path = join(directory, reserveName);
+  try {
+    const { bavail, bsize } = await statfs(directory);
+    if (bavail * bsize > 8 * reserveBytes && !(await exists(path)))
       await writeFile(path, Buffer.alloc(reserveBytes), { mode: 0o600 });
   } catch {
     await rm(path, { force: true }).catch(() => undefined);

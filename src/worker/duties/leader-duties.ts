@@ -6,12 +6,14 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { validateCommand } from "../../machine/apply.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";
 import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
 import { pendingMigrations } from "../../machine/decisions/migration.ts";
 import { Pace } from "./pace.ts";
-import type { NodeId } from "../../machine/model/records.ts";
+import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { ReservationBook } from "./reservation-book.ts";
 import type { Lapse } from "./reservation-book.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -33,6 +35,9 @@ export interface LeaderDutiesOptions {
   readonly noRoomPauseMs: number;
 }
 
+/** The pauses before a command that the state has refused is submitted again. */
+const refusalPause = { firstMs: 100, lastMs: 300_000 };
+
 export class LeaderDuties {
   readonly #noRoomPauseMs: number;
   readonly #leases: LeaseBook;
@@ -42,6 +47,8 @@ export class LeaderDuties {
    * progress.
    */
   readonly #busyUntilMs = new Map<string, number>();
+  /** By kind and subject, so that a refused move does not delay a failover. */
+  readonly #refusals = new GrowingPauses(refusalPause.firstMs, refusalPause.lastMs);
   #turn = 0;
 
   constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
@@ -87,15 +94,39 @@ export class LeaderDuties {
     for (const [name, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(name);
     const isBusy = (name: string): boolean => this.#busyUntilMs.has(name);
     const isRenewing = (node: NodeId): boolean => this.#leases.isRenewing(machine, node, nowMs);
+    const mustWait = (kind: DutyCommand["kind"]) => (name: string) =>
+      isBusy(name) || this.#refusals.isPaused(`${kind} ${name}`, nowMs);
+    const mustStay = (name: string): boolean => {
+      const vm = machine.vms.get(name);
+      return isBusy(name) || (vm !== undefined && this.#isStillRefused(reassignOf(vm), machine, nowMs));
+    };
     const effects: DutyEffect[] = [];
-    for (const expiry of this.#leases.expiries(machine, nowMs, isBusy)) effects.push(...this.#expire(expiry, "", null));
-    for (const lapse of this.#reservations.lapsed(machine, raft.currentTerm, nowMs, isBusy, isRenewing))
+    for (const expiry of this.#leases.expiries(machine, nowMs, mustWait("lease-expire")))
+      effects.push(...this.#expire(expiry, "", null));
+    for (const lapse of this.#reservations.lapsed(
+      machine,
+      raft.currentTerm,
+      nowMs,
+      mustWait("vm-rollback"),
+      isRenewing,
+    ))
       effects.push(...this.#rollBack(lapse));
-    for (const { spec, uuid, owner, generation } of this.#leases.moves(machine, nowMs, isBusy))
-      effects.push(this.#submit({ kind: "vm-reassign", name: spec.name, uuid, from: owner, generation }));
+    for (const vm of this.#leases.moves(machine, nowMs, mustStay)) effects.push(this.#submit(reassignOf(vm)));
     for (const command of pendingMigrations(machine, this.#turn++))
-      if (!isBusy(subjectOf(command))) effects.push(this.#submit(command));
+      if (!isBusy(subjectOf(command)) && !this.#isStillRefused(command, machine, nowMs))
+        effects.push(this.#submit(command));
     return effects;
+  }
+
+  /** A dry run ends the pause after a refusal as soon as the state would accept the command. */
+  #isStillRefused(command: DutyCommand, machine: MachineState, nowMs: number): boolean {
+    const about = subjectOf(command);
+    if (!this.#refusals.isPaused(`${command.kind} ${about}`, nowMs)) return false;
+    // No command of a duty depends on the time.
+    if (validateCommand(machine, command, 0) === undefined) return false;
+    // Thousands of VMs may wait for room, and each dry run examines all workers.
+    if (command.kind === "vm-reassign") this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
+    return true;
   }
 
   #beginRenewal(
@@ -174,6 +205,7 @@ export class LeaderDuties {
     if (result.kind === "refused")
       return [log("debug", "a command failed and is repeated", { about, error: result.refusal.message })];
     const { reply } = result;
+    if (!reply.ok) this.#refusals.begin(`${command.kind} ${about}`, nowMs);
     if (command.kind === "lease-expire" || command.kind === "vm-rollback") return [];
     if (command.kind !== "vm-reassign") {
       // The state has changed in the meantime, so the leader decides the next step again.
@@ -186,6 +218,10 @@ export class LeaderDuties {
     this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
     return [log("warn", "no worker has room for a VM", { vm, from, code: reply.code, reason: reply.message })];
   }
+}
+
+function reassignOf({ spec, uuid, owner, generation }: VmRecord): DutyCommand {
+  return { kind: "vm-reassign", name: spec.name, uuid, from: owner, generation };
 }
 
 /** Returns the worker or VM of a command. Only one command for each is in progress at a time. */

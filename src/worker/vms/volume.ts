@@ -14,7 +14,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies, copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
-import { log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
+import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
 import type { TracedDiskStep } from "../../trace/event.ts";
@@ -63,7 +63,7 @@ function* reportFormerVolume(worker: Worker, { uuid, spec }: VmRecord): Steps {
 
 export function* report(worker: Worker, command: VolumeCommand): Steps {
   const reply = yield* request(worker, { kind: "submit", command });
-  if (!reply.ok) throw new RequestFailed(reply.message);
+  if (!reply.ok) throw new CommandRefused(reply.message);
 }
 
 /** Starts the work that the state requires: reports about volumes, copies to this worker, and deletions. */

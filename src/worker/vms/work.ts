@@ -20,6 +20,9 @@ export class RequestFailed extends Error {
   override readonly name = "RequestFailed";
 }
 
+/** The state has refused a command. */
+export class CommandRefused extends RequestFailed {}
+
 export function trace(worker: Worker, step: TracedClusterStep): void {
   worker.effects.push({ kind: "trace", step });
 }
@@ -71,9 +74,18 @@ function runNextStep(worker: Worker, work: Work): boolean {
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
     log(worker, "warn", "a step for a VM failed", { vm: work.vm, error: error.message });
-    work.steps = sleep(worker, retryPauseMs);
+    work.steps = error instanceof CommandRefused ? backOff(worker, work.vm ?? "") : sleep(worker, retryPauseMs);
     return work.steps.next().done === true;
   }
+}
+
+/** Waits longer after each refusal. No other work on the VM begins meanwhile, so a change of the VM ends the wait. */
+function* backOff(worker: Worker, name: string): Steps {
+  const pauseMs = worker.refusals.begin(name, worker.nowMs);
+  const changedIndex = (): number | undefined => worker.machine.vms.get(name)?.changedIndex;
+  const before = changedIndex();
+  yield* sleep(worker, retryPauseMs);
+  yield* sleep(worker, pauseMs - retryPauseMs, () => changedIndex() !== before);
 }
 
 /** Sends a request and returns its id, under which the outcome is stored. */

@@ -3,6 +3,7 @@
  * adoption.
  */
 
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { ProcessEnd, Result, VmEffect } from "./event.ts";
@@ -97,6 +98,8 @@ export interface Worker extends StepContext {
   readonly works: Set<Work>;
   /** Names of VMs with work in progress. */
   readonly busy: Set<string>;
+  /** The pauses after works whose command was refused, by the name of their VM. */
+  readonly refusals: GrowingPauses;
   /** Whether the applied state must be compared with what runs. */
   isDue: boolean;
   /** Outcomes of requests by id; null for requests in progress. */
@@ -169,6 +172,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     leaseUntilMs: undefined,
     works: new Set(),
     busy: new Set(),
+    refusals: new GrowingPauses(500, 30_000),
     isDue: false,
     outcomes: new Map(),
     lastRequest: 0,

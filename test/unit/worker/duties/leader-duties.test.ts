@@ -9,7 +9,7 @@ import type {
   PendingRenewal,
   Submission,
 } from "../../../../src/worker/duties/duty-event.ts";
-import { create, MachineLog, worker } from "../../machine/machine-log.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../../machine/machine-log.ts";
 import { effectText } from "../shown.ts";
 
 const policy = {
@@ -200,4 +200,39 @@ test("a leader needs no further entry after the first of its term to end a lease
   pass(0, 30_000, ["a", "c"]);
   expect(submissions).toMatchObject([{ command: { kind: "lease-expire", node: "b" } }]);
   expect(assertOff(30_000, "c")).toEqual([expect.stringContaining("worker c is not off")]);
+});
+
+/** Returns the times at which commands are submitted, while `a` and `c` renew their leases. */
+function submissionTimes(fromMs: number, toMs: number): readonly number[] {
+  const times: number[] = [];
+  for (let now = fromMs; now < toMs; now += 100) {
+    pass(now, now, now % 1_000 === 0 ? ["a", "c"].filter((node) => log.state.leases.has(node)) : []);
+    times.push(...submissions.map(() => now));
+    applyAll(now);
+  }
+  return times;
+}
+
+test("a VM without room is placed after growing pauses, but soon after there is room", () => {
+  log.accept(worker("b", { memoryMib: 4_096 }));
+  log.accept(create("big", { node: "b", memoryMib: 2_048 }));
+  log.accept(report("big", "running", 1, { node: "b" }));
+  log.accept({ kind: "lease-expire", node: "b", epoch: epochOf("b") });
+  expect(submissionTimes(0, 60_000).length).toBeGreaterThan(3);
+  expect(submissionTimes(60_000, 120_000).length).toBeLessThan(3);
+  log.accept(worker("c", { memoryMib: 4_096 }));
+  submissionTimes(120_000, 122_500);
+  expect(log.state.vms.get("big")?.owner).toBe("c");
+});
+
+test("a drain repeats a refused move after growing pauses", () => {
+  log = MachineLog.started(5);
+  for (const node of ["a", "b"]) log.accept(worker(node));
+  log.accept({ kind: "lease-acquire", node: "b", epoch: 0, leaseMs: 1, killBudgetMs: 1 });
+  log.accept(create("db", { node: "b", diskMib: 100, failover: "never" }));
+  log.accept({ kind: "volume-made", name: name("db"), uuid: uuidFor("db"), node: "b", made: true });
+  log.accept(report("db", "running", 1, { node: "b" }));
+  log.accept({ kind: "lease-expire", node: "b", epoch: epochOf("b") });
+  log.accept({ kind: "worker-admin", node: "b", admin: "draining" });
+  expect(submissionTimes(0, 15_000)).toEqual([0, 100, 300, 700, 1_500, 3_100, 6_300, 12_700]);
 });

@@ -139,3 +139,11 @@ test("a VM does not start if the report about its disk is refused", () => {
   run.ask(create("db", { node: "n1", diskMib: 8 }));
   expect(run.succeed("submit", { ok: false, index: 0, code: "CONFLICT", message: "moved" })).not.toContain("launch");
 });
+
+test("a report that is refused is repeated after growing pauses, and soon after a change of its VM", () => {
+  run.results.set("submit", { ok: false, index: 0, code: "CONFLICT", message: "refused" });
+  run.ask(create("db", { node: "n1", diskMib: 8 }));
+  const steps = Array.from({ length: 32 }, (_, at) => (at + 1) * 500);
+  expect(steps.filter(() => run.pass(500).includes("submit volume-made"))).toEqual([500, 1_500, 3_500, 7_500, 15_500]);
+  expect(run.ask({ kind: "vm-restart", name: db, force: false })).toContain("submit volume-made");
+});
