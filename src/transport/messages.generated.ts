@@ -9539,6 +9539,7 @@ export interface WorkerRegisterRequest {
   readonly memoryMib: number;
   readonly diskMib: number | null;
   readonly reset: boolean;
+  readonly keepSizes: boolean;
   readonly node: string;
   readonly labels: readonly string[];
   readonly clearLabels: boolean;
@@ -9550,6 +9551,7 @@ export function writeWorkerRegisterRequest(writer: Writer, message: Init<WorkerR
   if (message.memoryMib) writer.uint(24, message.memoryMib);
   if (message.diskMib !== undefined && message.diskMib !== null) writer.uint(32, message.diskMib);
   if (message.reset) writer.bool(64, message.reset);
+  if (message.keepSizes) writer.bool(72, message.keepSizes);
   if (message.node) writer.string(42, message.node);
   for (const item of message.labels ?? []) writer.string(50, item);
   if (message.clearLabels) writer.bool(56, message.clearLabels);
@@ -9561,6 +9563,7 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
   let memoryMib: number = 0;
   let diskMib: number | null = null;
   let reset: boolean = false;
+  let keepSizes: boolean = false;
   let node: string = "";
   let labels: string[] | undefined;
   let clearLabels: boolean = false;
@@ -9582,6 +9585,9 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
       case 64:
         reset = reader.bool();
         break;
+      case 72:
+        keepSizes = reader.bool();
+        break;
       case 42:
         node = reader.string("node");
         break;
@@ -9596,7 +9602,7 @@ export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRe
     }
   }
   reader.ended(end);
-  return { request, cpus, memoryMib, diskMib, reset, node, labels: labels ?? none, clearLabels };
+  return { request, cpus, memoryMib, diskMib, reset, keepSizes, node, labels: labels ?? none, clearLabels };
 }
 
 export interface WorkerListRequest {

@@ -2,7 +2,8 @@
 
 import { buildText } from "../../system/build-info.ts";
 import { UserError } from "../../base/errors.ts";
-import type { MemberStatus } from "../../transport/messages.generated.ts";
+import { checkLevel } from "../../machine/model/level.ts";
+import type { ClusterStatusResponse, MemberStatus } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { commitIndices } from "./cluster-wait.ts";
 import { formatDuration } from "../flags/duration.ts";
@@ -77,6 +78,17 @@ export function levelRaised(level: number): Answer {
     json: { level },
     text: () => `the cluster is at level ${level}; versions that do not support it are refused`,
   };
+}
+
+/** Adds a note if no member checks the traces, which is so after every upgrade. */
+export function withCheckNote(
+  answer: Answer,
+  { checkOn, level }: Pick<ClusterStatusResponse, "checkOn" | "level">,
+): Answer {
+  if (checkOn) return answer;
+  const when = level < checkLevel ? `from level ${checkLevel} on, ` : "";
+  const note = `the permanent check of the traces is off, and an upgrade does not start it; ${when}\`blixard cluster verify --on\` does`;
+  return { ...answer, notes: [...(answer.notes ?? []), note] };
 }
 
 export function levelHeld(level: number): Answer {

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyNodes } from "../../cli/work/node-survey.ts";
-import { levelHeld, levelRaised, upgradeStatus } from "../../cli/work/upgrade-view.ts";
+import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/work/upgrade-view.ts";
 
 export default class ClusterUpgrade extends DaemonCommand {
   static override summary = "Show the version of each member, and which one to upgrade next.";
@@ -30,8 +30,15 @@ export default class ClusterUpgrade extends DaemonCommand {
     const { flags } = await this.parse(ClusterUpgrade);
     const { finish, hold, without = [] } = flags;
     const daemon = this.daemon(flags);
-    if (!finish && !hold) return this.print(flags, upgradeStatus(await daemon.read(surveyNodes)));
+    const readCluster = () => daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
+    if (!finish && !hold) {
+      const status = upgradeStatus(await daemon.read(surveyNodes));
+      return this.print(flags, withCheckNote(status, await readCluster()));
+    }
     const { level } = await daemon.once((asked, options) => asked.cluster.raiseLevel({ without, hold }, options));
-    return this.print(flags, hold ? levelHeld(level) : levelRaised(level));
+    if (hold) return this.print(flags, levelHeld(level));
+    // The level is raised, so the command must not fail for the sake of a note.
+    const { checkOn } = await readCluster().catch(() => ({ checkOn: true }));
+    return this.print(flags, withCheckNote(levelRaised(level), { checkOn, level }));
   }
 }

@@ -38,7 +38,10 @@ export default class WorkerRegister extends DaemonCommand {
     const { flags } = await this.parse(WorkerRegister);
     const { node, reset, cpus, memory: memoryMib, disk: diskMib, label: labels, "no-labels": clearLabels } = flags;
     const registered = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.worker.register({ request, node, cpus, memoryMib, diskMib, reset, labels, clearLabels }, options),
+      daemon.worker.register(
+        { request, node, cpus, memoryMib, diskMib, keepSizes: true, reset, labels, clearLabels },
+        options,
+      ),
     );
     await this.print(flags, workerRegistered(registered));
   }

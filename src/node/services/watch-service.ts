@@ -27,7 +27,7 @@ export async function* watchKeys(
   const { signal } = context;
   const isInMeta = (): boolean => !keys.isSharded && position === "";
   await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
-  if (isAhead(replica.machine, position)) await parts.requests.linearize(timeoutOf(context));
+  if (isAhead(replica.machine, request.since, position)) await parts.requests.linearize(timeoutOf(context));
   const place = { epoch: parts.epoch(), nodeId: replica.raft.self };
   let cursors = isInMeta() ? undefined : firstCursors(replica.machine, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {

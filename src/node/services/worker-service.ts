@@ -104,22 +104,19 @@ async function register(
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
   const { self, requests, replica } = parts;
-  const { cpus, memoryMib, diskMib, node, labels, clearLabels } = asked;
+  const { node, labels, clearLabels } = asked;
   requireCluster(parts);
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
   const hasQemu = parts.drivers().includes("qemu");
   const [qemu, overlay] = hasQemu ? await Promise.all([parts.qemu.describe(), parts.overlay.describe()]) : [];
-  const has = (asked.reset ? undefined : replica.machine.workers.get(self.id)) ?? machineHas(parts.dataDir);
   const bridges = (await bridgesHere()).filter((bridge) => isDeviceName(bridge) === null);
   const command: Command = {
     kind: "worker-register",
     node: self.id,
     name: parseName(self.name, "node name"),
-    cpus: cpus === 0 ? has.cpus : cpus,
-    memoryMib: memoryMib === 0 ? has.memoryMib : memoryMib,
-    diskMib: diskMib ?? has.diskMib,
+    ...sizesOf(parts, asked),
     drivers: [...parts.drivers()],
     ...(labels.length === 0 && !clearLabels ? {} : { labels }),
     ...(bridges.length === 0 ? {} : { bridges }),
@@ -132,6 +129,17 @@ async function register(
   await parts.overlay.correct();
   const worker = getWorker(replica.machine, self.id);
   return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
+}
+
+/** Programs of earlier releases set neither `keepSizes` nor `reset`, and ask for the size of the machine by a zero. */
+function sizesOf({ replica, self, dataDir }: WorkerServiceParts, asked: WorkerRegisterRequest) {
+  const { cpus, memoryMib, diskMib, keepSizes, reset } = asked;
+  const has = (keepSizes && !reset ? replica.machine.workers.get(self.id) : undefined) ?? machineHas(dataDir);
+  return {
+    cpus: cpus || has.cpus,
+    memoryMib: memoryMib || has.memoryMib,
+    diskMib: keepSizes || reset ? (diskMib ?? has.diskMib) : diskMib || has.diskMib,
+  };
 }
 
 /** Only the daemon of a node knows what its machine offers, so it gets the request. */

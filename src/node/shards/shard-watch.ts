@@ -39,9 +39,11 @@ type Page = TreeAnswer<Extract<TreeQuestion, { kind: "changes" }>>;
 const markerMs = 1_000;
 const markerEntries = 4_096;
 
-/** Returns whether the position names a shard that this node does not know to be open. */
-export function isAhead(meta: MachineState, position: string): boolean {
-  return position !== "" && Math.max(...parsePosition(position).keys()) > layoutOf(meta).count;
+/** Returns whether the index or the position may be of a shard that this node does not know to be open. */
+export function isAhead(meta: MachineState, since: number | null, position: string): boolean {
+  const { count } = layoutOf(meta);
+  if (position !== "") return Math.max(...parsePosition(position).keys()) > count;
+  return since !== null && count < 2 && wantedLayout(meta).count >= 2;
 }
 
 /** Returns where a watch begins. Throws if `since` or `position` cannot say that. */
@@ -49,7 +51,9 @@ export function firstCursors(meta: MachineState, prefix: string, since: number |
   const layout = layoutOf(meta);
   if (position !== "") return cursorsAt(meta, prefix, position);
   if (since === null) return new Map(shardsUnder(prefix, layout).map((shard) => [shard, null]));
-  if (wantedLayout(meta).count > 1 && !isInOneDirectory(prefix, layout.depth)) {
+  // Until the second shard took keys, all of them were in one group, so an index from that time is unambiguous.
+  const dividedAt = getShard(meta, 2)?.indexes?.parted ?? Infinity;
+  if (since > dividedAt && !isInOneDirectory(prefix, layout.depth)) {
     const message = `the keys under ${JSON.stringify(prefix)} are in several shards, and each has its own indexes`;
     throw new UserError("INVALID_ARGUMENT", message, {
       next: "Continue with --position, which every message and `blixard kv ls --json` have. Or watch one directory, with a slash at its end.",

@@ -31,3 +31,10 @@ test("a position that lacks a shard of the prefix, or names one that does not ex
   ])
     expect(() => cursors(prefix!, null, position)).toThrow(/does not fit/);
 });
+
+test("an index from the time when one group had all keys serves for all of them", () => {
+  const [first, second] = [1, 2].map((shard) => getShard(state, shard)!.indexes!.parted) as [number, number];
+  for (const since of [0, first - 1]) expect(cursors("/", since)).toEqual([[0, since]]);
+  for (const since of [first, second]) expect(cursors("/", since)).toEqual([[1, since]]);
+  expect(() => cursors("/", second + 1)).toThrow(/several shards/);
+});
