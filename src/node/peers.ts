@@ -35,7 +35,7 @@ export interface VmHere {
   readonly isGone?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
-  /** Why the guest reaches no other machine through QEMU's user network. Absent: it does, or it has another network. */
+  /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
   readonly guest?: GuestMachine;

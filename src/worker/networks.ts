@@ -4,6 +4,7 @@
  */
 
 import { ipv4Text, rangeOf } from "../base/ip-address.ts";
+import { hasNoProcess } from "../machine/decisions/vm-patch.ts";
 import type { LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
 import { type NetworkRecord, overlayProblem, serviceAddress, workerAddress } from "../machine/model/network-record.ts";
 import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts";
@@ -34,13 +35,19 @@ export function networkPlans(state: MachineState, self: NodeId): readonly Networ
   });
 }
 
-/** Returns the workers in a network: those that have one of its VMs, or all if one of these publishes a port. */
+/**
+ * Returns the workers in a network: those that have one of its VMs, or all if one of these publishes a port. A network
+ * without ports whose VMs are all stopped has none, so that it costs no processes.
+ */
 export function membersOf(
   state: MachineState,
   network: NetworkRecord,
   vms = vmsIn(state, network.name),
 ): readonly NetworkMember[] {
-  const nodes = portsOf(network, vms).length > 0 ? state.workers.keys() : new Set(vms.flatMap(holders));
+  const hasPorts = portsOf(network, vms).length > 0;
+  if (!hasPorts && vms.every((vm) => vm.desired === "stopped" && vm.migration === undefined && hasNoProcess(vm)))
+    return [];
+  const nodes = hasPorts ? state.workers.keys() : new Set(vms.flatMap(holders));
   return [...nodes].sort().flatMap((node) => {
     const worker = state.workers.get(node);
     if (worker === undefined || overlayProblem(worker, network) !== null) return [];

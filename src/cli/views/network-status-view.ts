@@ -24,7 +24,7 @@ export function networkStatusAnswer(
   { workers, findings }: NetworkStatusResponse,
 ): { readonly answer: Answer; readonly exit: number } {
   const problems = findings.filter((found) => !isNote(found));
-  const verdict = workers.length === 0 ? `network ${name} has no VM on a worker` : `network ${name} works`;
+  const verdict = workers.length === 0 ? `network ${name} has no running VM` : `network ${name} works`;
   const answer: Answer = {
     json: {
       ...{ name, isHealthy: problems.length === 0 },

@@ -370,6 +370,7 @@ export { identify as identifyCertificate } from "../../transport/tls/identify.ts
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
+export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";
 export { isFileError, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
 export type { VolumeSnapshot } from "../../vm/volume-snapshots.ts";

@@ -201,6 +201,8 @@ export class LocalNetworks {
     this.#applied = applied;
     await networks.protect(all);
     await networks.keepOnly(all);
+    // Without this table, UDP ports still work at the first address of the machine.
+    this.#log(" replies", await networks.keepReplyTable(all).then(() => "", messageOf));
     await this.#options.keys.follow(all);
     for (const { plan, text } of changed) applied.set(plan.name, { plan, text, ...(await this.#apply(plan)) });
     this.#isClean = all.length === 0 && !(await networks.hasAny());
@@ -235,7 +237,8 @@ export class LocalNetworks {
   /** Logs a problem once. The subject begins with the name of the network, if it concerns only one. */
   #log(subject: string, problem: string): void {
     if ((this.#logged.get(subject) ?? "") === problem || this.#isStopped) return;
-    const network = subject === "" ? {} : { network: subject.split(" ")[0] };
+    const [name = ""] = subject.split(" ");
+    const network = name === "" ? {} : { network: name };
     if (problem === "") this.#logged.delete(subject);
     else this.#logged.set(subject, problem);
     if (problem !== "") this.#options.log.warn("a network does not work as it should", { ...network, error: problem });

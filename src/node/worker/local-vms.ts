@@ -9,6 +9,7 @@ import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
 import { endOfConsole, endReason, probeOf, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
+import { BridgeChecks } from "./bridge-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usingVolume } from "../../worker/vms/second-copy.ts";
 
@@ -28,6 +29,7 @@ type LocalVmsOptions = Pick<ExecutorOptions, "runs" | "drivers" | "networks" | "
 export class LocalVms {
   readonly #options: LocalVmsOptions;
   readonly #report: (event: VmEvent) => void;
+  readonly #bridges: BridgeChecks;
   readonly #handles = new Map<string, VmHandle>();
   /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its volume, or its deletion. */
   readonly #exclusive = new Map<string, Promise<unknown>>();
@@ -38,6 +40,7 @@ export class LocalVms {
   constructor(options: LocalVmsOptions, report: (event: VmEvent) => void) {
     this.#options = options;
     this.#report = report;
+    this.#bridges = new BridgeChecks(options.log);
   }
 
   /** Detaches from the VMs. They continue to run. */
@@ -62,7 +65,7 @@ export class LocalVms {
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     const isRunning = this.#handles.has(uuid);
-    const isolated = isRunning ? runs.isolation(dir) : null;
+    const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
     return {
       hasData: runs.holdsData(dir, vm.spec),
       isUp: isRunning && runs.isUp(dir),
@@ -240,7 +243,10 @@ export class LocalVms {
 
   #watch(handle: VmHandle): void {
     const { name, uuid } = handle.identity;
-    const { runs, log } = this.#options;
+    const { runs, log, machine } = this.#options;
+    const spec = getVmByUuid(machine(), uuid)?.spec;
+    // This begins the check, so that the first status has its result.
+    if (spec !== undefined) this.#bridges.obstacleOf(spec);
     handle.ended.then(
       (exit) => {
         if (this.#handles.get(uuid) !== handle) return;

@@ -1,4 +1,4 @@
-/** The tables of nftables for networks: one in the namespace of each network, and one in that of the machine. */
+/** The tables of nftables for networks: one in the namespace of each network, and two in that of the machine. */
 
 import { createHash } from "node:crypto";
 
@@ -8,6 +8,7 @@ import { probePort } from "./process-messages.ts";
 
 export const networkTable = "bridge blixard";
 export const machineTable = "inet blixard_networks";
+export const replyTable = "ip blixard_replies";
 
 /**
  * Source ports of VXLAN packets. Only root can choose them. Otherwise every program on a worker could send into every
@@ -81,6 +82,33 @@ export function machineRules(plans: readonly NetworkPlan[]): Rules | null {
     ${ports} drop comment "${mark}"
   }
   ${dropPlain("rt") && `chain out { type filter hook output priority filter; policy accept; ${dropPlain("rt")}; }`}`,
+  );
+}
+
+/**
+ * Gives the replies of published UDP ports the source address that the client has asked. For a socket on 0.0.0.0 the
+ * kernel chooses it by the route, and Node.js has no `IP_PKTINFO`. The replies change before connection tracking sees
+ * them. Returns null if there is no such port.
+ */
+export function replyRules(plans: readonly NetworkPlan[]): Rules | null {
+  const numbers = plans
+    .flatMap(({ ports }) => ports)
+    .flatMap(({ protocol, address, port }) => (protocol === "udp" && address === "0.0.0.0" ? port : []));
+  if (numbers.length === 0) return null;
+  const ports = `{ ${[...new Set(numbers)].sort((one, other) => one - other).join(", ")} }`;
+  const replyKey = "ip daddr . udp dport . udp sport";
+  return rulesOf(
+    replyTable,
+    (mark) => `
+  map asked { type ipv4_addr . inet_service . inet_service : ipv4_addr; flags dynamic, timeout; timeout 1m; size 65536; }
+  chain in {
+    type filter hook input priority 100; policy accept;
+    udp dport ${ports} meta pkttype host update @asked { ip saddr . udp sport . udp dport : ip daddr } comment "${mark}"
+  }
+  chain out {
+    type route hook output priority raw; policy accept;
+    udp sport ${ports} ip saddr set ${replyKey} map @asked update @asked { ${replyKey} : ip saddr }
+  }`,
   );
 }
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import { tapPrefix } from "../../machine/model/nic.ts";
 import { Esp } from "./esp.ts";
-import { deletionOf, machineRules, machineTable } from "./filter-rules.ts";
+import { deletionOf, machineRules, machineTable, replyRules, replyTable } from "./filter-rules.ts";
 import { JoinedNetwork } from "./joined-network.ts";
 import { Namespace } from "./namespace.ts";
 import type { ProcessOptions } from "./network-process.ts";
@@ -20,6 +20,8 @@ export class MachineNetworks {
   readonly #joined = new Map<string, JoinedNetwork>();
   /** Whether this directory may have made the table. Other daemons of the machine must not delete it. */
   #mayHaveTable = false;
+  /** An earlier daemon may have left it. */
+  #mayHaveReplyTable = true;
 
   constructor(dataDir: string, options: Omit<ProcessOptions, "onEnd">) {
     this.#directory = join(dataDir, "networks");
@@ -61,10 +63,30 @@ export class MachineNetworks {
     if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
   }
 
-  /** Deletes the table, and the policies and keys of encryption, after the last network. */
+  /** Makes the table for the replies of UDP ports as the plans need it. Must be called as often as `protect`. */
+  async keepReplyTable(plans: readonly NetworkPlan[]): Promise<void> {
+    const rules = replyRules(plans);
+    if (rules === null) {
+      if (this.#mayHaveTable && this.#mayHaveReplyTable) await this.#deleteReplyTable();
+      return;
+    }
+    [this.#mayHaveTable, this.#mayHaveReplyTable] = [true, true];
+    // The whole table would list every client.
+    const listed = await runTool(["nft", "list", "chain", ...replyTable.split(" "), "in"]).catch(() => "");
+    if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
+  }
+
+  async #deleteReplyTable(): Promise<void> {
+    this.#mayHaveReplyTable = false;
+    // A kernel that lacks this kind of table has none to delete.
+    await runTool(["nft", "-f", "-"], deletionOf(replyTable)).catch(() => undefined);
+  }
+
+  /** Deletes the tables, and the policies and keys of encryption, after the last network. */
   async unprotect(): Promise<void> {
     if (!this.#mayHaveTable) return;
     await runTool(["nft", "-f", "-"], deletionOf(machineTable));
+    await this.#deleteReplyTable();
     // Most machines have none.
     await new Esp().clear().catch(() => undefined);
     this.#mayHaveTable = false;

@@ -7,7 +7,12 @@ import type { Socket } from "node:net";
 import { isResponseTo, type Question } from "./dns.ts";
 import type { OpenSockets } from "./machine-sockets.ts";
 
-const answerMs = 2_000;
+/** After this time without an answer, the next name server is asked, too. */
+const nextAfterMs = 2_000;
+/** Resolvers of guests give up after this time, too. */
+const answerMs = 10_000;
+/** SERVFAIL, NOTIMP and REFUSED say that this server cannot answer; another one may (RFC 1035, section 7.2). */
+const serverFailures: readonly number[] = [2, 4, 5];
 const pendingLimit = 2_048;
 /** Each connection to a name server takes a process. They are needed only for answers that are too long for UDP. */
 const connectionLimit = 2;
@@ -16,7 +21,12 @@ interface Pending {
   readonly resolver: string;
   readonly query: Buffer;
   readonly question: Question;
-  readonly settle: (answer: Buffer | null) => void;
+  readonly settle: (answer: Buffer) => void;
+}
+
+interface Answer {
+  readonly resolver: string;
+  readonly message: Buffer;
 }
 
 export class NameForwarder {
@@ -50,33 +60,55 @@ export class NameForwarder {
     );
   }
 
-  /** Returns the answer of the first name server that gives one, or null. */
+  /** Returns the first answer of a name server that can give one; else the failure that one has sent, or null. */
   async ask(query: Buffer, question: Question, byTcp: boolean): Promise<Buffer | null> {
-    for (const resolver of this.#resolvers) {
-      const answer = await this.#askByUdp(resolver, query, question);
-      if (answer === null) continue;
-      if (this.#resolvers.includes(resolver)) this.#resolvers = [...new Set([resolver, ...this.#resolvers])];
-      const isTruncated = (answer.readUInt8(2) & 2) !== 0;
-      return byTcp && isTruncated ? this.#askByTcp(resolver, query) : answer;
-    }
-    return null;
+    const answer = await this.#askInTurn(query, question);
+    if (answer === null || isFailure(answer.message)) return answer?.message ?? null;
+    const { resolver, message } = answer;
+    if (this.#resolvers.includes(resolver)) this.#resolvers = [...new Set([resolver, ...this.#resolvers])];
+    const isTruncated = (message.readUInt8(2) & 2) !== 0;
+    return byTcp && isTruncated ? this.#askByTcp(resolver, query) : message;
   }
 
-  #askByUdp(resolver: string, query: Buffer, question: Question): Promise<Buffer | null> {
-    const socket = this.#sockets.get(anyAddressFor(resolver));
-    if (socket === undefined || this.#pending.size >= pendingLimit) return Promise.resolve(null);
+  /** Asks the next server when one fails or is slow. The answer of a slow one still counts. */
+  #askInTurn(query: Buffer, question: Question): Promise<Answer | null> {
+    const resolvers = this.#resolvers.filter((resolver) => this.#sockets.has(anyAddressFor(resolver)));
+    const open = new Set<number>();
+    let failed: Answer | null = null;
+    let next: NodeJS.Timeout | undefined;
+    return new Promise((resolve) => {
+      const end = (answer: Answer | null): void => {
+        for (const timer of [next, late]) clearTimeout(timer);
+        for (const id of open) this.#pending.delete(id);
+        resolve(answer);
+      };
+      const askNext = (): void => {
+        clearTimeout(next);
+        const resolver = this.#pending.size < pendingLimit ? resolvers.shift() : undefined;
+        if (resolver === undefined) return open.size === 0 ? end(failed) : undefined;
+        const id = this.#send(resolver, query, question, (received) => {
+          open.delete(id);
+          this.#pending.delete(id);
+          const answer = { resolver, message: withId(received, query.readUInt16BE(0)) };
+          if (!isFailure(received)) return end(answer);
+          failed = answer;
+          askNext();
+        });
+        open.add(id);
+        next = setTimeout(askNext, nextAfterMs);
+      };
+      const late = setTimeout(() => end(failed), answerMs);
+      askNext();
+    });
+  }
+
+  /** Returns the id with which the query is pending. */
+  #send(resolver: string, query: Buffer, question: Question, settle: Pending["settle"]): number {
     let id = randomInt(0x10000);
     while (this.#pending.has(id)) id = randomInt(0x10000);
-    return new Promise((resolve) => {
-      const settle = (answer: Buffer | null): void => {
-        clearTimeout(late);
-        this.#pending.delete(id);
-        resolve(answer === null ? null : withId(answer, query.readUInt16BE(0)));
-      };
-      const late = setTimeout(settle, answerMs, null);
-      this.#pending.set(id, { resolver, query, question, settle });
-      socket.send(withId(query, id), this.#port, resolver);
-    });
+    this.#pending.set(id, { resolver, query, question, settle });
+    this.#sockets.get(anyAddressFor(resolver))?.send(withId(query, id), this.#port, resolver);
+    return id;
   }
 
   #receive(message: Buffer, from: string): void {
@@ -120,6 +152,10 @@ export function onMessages(socket: Socket, receive: (message: Buffer) => void): 
       held = held.subarray(end);
     }
   });
+}
+
+function isFailure(answer: Buffer): boolean {
+  return serverFailures.includes(answer.readUInt8(3) & 15);
 }
 
 function anyAddressFor(resolver: string): string {

@@ -67,3 +67,15 @@ test("the network of the next start is ready before that start", () => {
   log.accept({ kind: "vm-set", name: name("db"), settings: { nics: [{ network: "back" }] } });
   expect(overview()[0]).toBe("back: ; db | lan: ; db");
 });
+
+test("a network without ports is on no worker while all its VMs are stopped", () => {
+  log.accept(create("db", { driver: "qemu", node: "n1", nics: [{ network: "lan" }], start: false }));
+  expect(overview()).toEqual(["", "", "", ""]);
+  log.accept({ kind: "vm-start", name: name("db") });
+  expect(overview()[0]).toBe("lan: ; db");
+  log.accept({ kind: "vm-stop", name: name("db"), force: false });
+  expect(overview()[0]).toBe("lan: ; db");
+  const exit = { how: "host-stop", code: 0, signal: null } as const;
+  log.accept(report("db", "stopped", log.state.vms.get("db")!.generation, { exit }));
+  expect(overview()[0]).toBe("");
+});

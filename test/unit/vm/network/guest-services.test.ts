@@ -18,8 +18,8 @@ const sockets: { close(): unknown }[] = [];
 const forwarded: string[] = [];
 let services: GuestServices;
 
-async function bound(port = 0): Promise<Datagrams> {
-  const socket = createSocket("udp4").bind(port, "127.0.0.1");
+async function bound(port = 0, address = "127.0.0.1"): Promise<Datagrams> {
+  const socket = createSocket("udp4").bind(port, address);
   sockets.push(socket);
   await once(socket, "listening");
   return socket;
@@ -109,6 +109,35 @@ test("other names go to the first name server of the machine that answers, by TC
   expect(await services.resolve(short, web, false)).toEqual(upstreamAnswer(short, 9));
   expect(await services.resolve(long, web, false)).toEqual(upstreamAnswer(long, 9, true));
   expect(await services.resolve(long, web, true)).toEqual(upstreamAnswer(long, 10));
+});
+
+/** Returns a forwarder to name servers that answer with these codes. At null, a server is silent until the last is asked. */
+async function forwarderTo(...codes: readonly (number | null)[]): Promise<NameForwarder> {
+  const port = Number((await freeAddress()).split(":")[1]);
+  const resolvers = codes.map((_, at) => `127.0.0.${at + 1}`);
+  const held: (() => void)[] = [];
+  for (const [at, code] of codes.entries()) {
+    const server = await bound(port, resolvers[at]);
+    server.on("message", (query, from) => {
+      const answer = upstreamAnswer(query, at).fill(0x80 | (code ?? 0), 3, 4);
+      held.push(() => server.send(answer, from.port, from.address));
+      if (code !== null) for (const send of held.splice(0).reverse()) send();
+    });
+  }
+  const forwarder = new NameForwarder(open, port);
+  await forwarder.set(resolvers);
+  return forwarder;
+}
+
+test.each([
+  ["the first refuses, and the second fails", [5, 2, 0], { server: 2, code: 0 }],
+  ["the first says that the name does not exist", [3, 0], { server: 0, code: 3 }],
+  ["all refuse", [5, 5], { server: 1, code: 5 }],
+  ["the first is slow, and the second refuses", [null, 5], { server: 0, code: 0 }],
+])("the answer of the name servers, if %s", async (_, codes, expected) => {
+  const query = queryFor("example.test");
+  const answer = (await (await forwarderTo(...codes)).ask(query, questionOf(query)!, false))!;
+  expect({ server: answer.at(-1), code: answer[3]! & 15 }).toEqual(expected);
 });
 
 const changes = fc.array(fc.tuple(fc.nat(40), fc.integer({ min: 0, max: 255 })), { maxLength: 4 });
