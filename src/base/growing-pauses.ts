@@ -1,8 +1,5 @@
 /** Exponential backoff for commands that are refused: each refusal is an entry of the log. */
 
-/** A refusal doubles the pause if it comes at most this long after its end, or as long as the pause was. */
-const repeatWithinMs = 5_000;
-
 interface Pause {
   readonly ms: number;
   readonly untilMs: number;
@@ -11,11 +8,14 @@ interface Pause {
 export class GrowingPauses {
   readonly #firstMs: number;
   readonly #lastMs: number;
+  readonly #memoryMs: number;
   /** By the key of the command. */
   readonly #pauses = new Map<string, Pause>();
   #cleanAtMs = 0;
 
-  constructor(firstMs: number, lastMs: number) {
+  /** A refusal doubles the former pause unless that ended more than `memoryMs` ago. */
+  constructor(firstMs: number, lastMs: number, memoryMs = lastMs) {
+    this.#memoryMs = memoryMs;
     this.#firstMs = firstMs;
     this.#lastMs = lastMs;
   }
@@ -24,7 +24,8 @@ export class GrowingPauses {
   begin(key: string, nowMs: number): number {
     this.#clean(nowMs);
     const former = this.#pauses.get(key);
-    const ms = former === undefined || isOld(former, nowMs) ? this.#firstMs : Math.min(2 * former.ms, this.#lastMs);
+    const ms =
+      former === undefined || this.#isOld(former, nowMs) ? this.#firstMs : Math.min(2 * former.ms, this.#lastMs);
     this.#pauses.set(key, { ms, untilMs: nowMs + ms });
     return ms;
   }
@@ -36,10 +37,10 @@ export class GrowingPauses {
   #clean(nowMs: number): void {
     if (nowMs < this.#cleanAtMs) return;
     this.#cleanAtMs = nowMs + this.#lastMs;
-    for (const [key, pause] of this.#pauses) if (isOld(pause, nowMs)) this.#pauses.delete(key);
+    for (const [key, pause] of this.#pauses) if (this.#isOld(pause, nowMs)) this.#pauses.delete(key);
   }
-}
 
-function isOld({ ms, untilMs }: Pause, nowMs: number): boolean {
-  return nowMs > untilMs + Math.max(ms, repeatWithinMs);
+  #isOld({ untilMs }: Pause, nowMs: number): boolean {
+    return nowMs > untilMs + this.#memoryMs;
+  }
 }

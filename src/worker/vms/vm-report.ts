@@ -4,7 +4,7 @@ import type { AddressReport, Command, Reply } from "../../machine/model/commands
 import { levelOf } from "../../machine/model/level.ts";
 import { ownEnd } from "../../machine/model/own-end.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
-import { log, request, trace } from "./work.ts";
+import { backOffIfRepeated, log, request, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
 type VmReport = Extract<Command, { kind: "vm-report" }>;
@@ -75,6 +75,7 @@ export function* submitReport(worker: Worker, command: VmReport | HealthReport |
     ...{ vm: command.name, said },
     ...{ code: reply.code, reason: reply.message },
   });
+  yield* backOffIfRepeated(worker, command);
 }
 
 function saidIn(report: VmReport | HealthReport | AddressReport): string {

@@ -79,13 +79,25 @@ function runNextStep(worker: Worker, work: Work): boolean {
   }
 }
 
-/** Waits longer after each refusal. No other work on the VM begins meanwhile, so a change of the VM ends the wait. */
+/** Waits longer after each refusal of a command about this VM. */
 function* backOff(worker: Worker, name: string): Steps {
   const pauseMs = worker.refusals.begin(name, worker.nowMs);
+  const hasChanged = changeTest(worker, name);
+  yield* sleep(worker, retryPauseMs);
+  yield* sleep(worker, pauseMs - retryPauseMs, hasChanged);
+}
+
+/** The first refusal of a report needs no pause: the VM has changed, and the worker decides again. */
+export function* backOffIfRepeated(worker: Worker, report: { readonly name: string }): Steps {
+  const pauseMs = worker.refusals.begin(JSON.stringify(report), worker.nowMs);
+  yield* sleep(worker, pauseMs - retryPauseMs, changeTest(worker, report.name));
+}
+
+/** No other work on a VM begins during a pause, so a change of the VM must end it. */
+function changeTest(worker: Worker, name: string): () => boolean {
   const changedIndex = (): number | undefined => worker.machine.vms.get(name)?.changedIndex;
   const before = changedIndex();
-  yield* sleep(worker, retryPauseMs);
-  yield* sleep(worker, pauseMs - retryPauseMs, () => changedIndex() !== before);
+  return () => changedIndex() !== before;
 }
 
 /** Sends a request and returns its id, under which the outcome is stored. */

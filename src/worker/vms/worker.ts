@@ -98,7 +98,7 @@ export interface Worker extends StepContext {
   readonly works: Set<Work>;
   /** Names of VMs with work in progress. */
   readonly busy: Set<string>;
-  /** The pauses after works whose command was refused, by the name of their VM. */
+  /** The pauses after refused commands: by the name of the VM, or by the text of a report. */
   readonly refusals: GrowingPauses;
   /** Whether the applied state must be compared with what runs. */
   isDue: boolean;
@@ -172,7 +172,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     leaseUntilMs: undefined,
     works: new Set(),
     busy: new Set(),
-    refusals: new GrowingPauses(500, 30_000),
+    refusals: new GrowingPauses(500, 30_000, 5_000),
     isDue: false,
     outcomes: new Map(),
     lastRequest: 0,

@@ -1,6 +1,7 @@
 /** The duties of the leader for workers, as scenarios of events and effects (rows W4 to W9). */
 
 import { beforeEach, expect, test } from "vitest";
+import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { LeaderDuties } from "../../../../src/worker/duties/leader-duties.ts";
 import type {
   CommandAnswer,
@@ -214,6 +215,7 @@ function submissionTimes(fromMs: number, toMs: number): readonly number[] {
 }
 
 test("a VM without room is placed after growing pauses, but soon after there is room", () => {
+  duties = new LeaderDuties({ policy: { ...policy, movesPerMinute: 120 }, noRoomPauseMs: 2_000 });
   log.accept(worker("b", { memoryMib: 4_096 }));
   log.accept(create("big", { node: "b", memoryMib: 2_048 }));
   log.accept(report("big", "running", 1, { node: "b" }));
@@ -225,13 +227,15 @@ test("a VM without room is placed after growing pauses, but soon after there is 
   expect(log.state.vms.get("big")?.owner).toBe("c");
 });
 
-test("a drain repeats a refused move after growing pauses", () => {
+test("after a recovery, a drain repeats a refused move after growing pauses", () => {
   log = MachineLog.started(5);
-  for (const node of ["a", "b"]) log.accept(worker(node));
+  for (const node of ["a", "b"]) log.accept(worker(node, { drivers: ["qemu"] }));
   log.accept({ kind: "lease-acquire", node: "b", epoch: 0, leaseMs: 1, killBudgetMs: 1 });
-  log.accept(create("db", { node: "b", diskMib: 100, failover: "never" }));
+  log.accept(create("db", { node: "b", driver: "qemu", diskMib: 100, replicas: 2 }));
   log.accept({ kind: "volume-made", name: name("db"), uuid: uuidFor("db"), node: "b", made: true });
   log.accept(report("db", "running", 1, { node: "b" }));
+  const members = ["a", "b"].map((id) => ({ id, name: id, address: id, role: "voter" }));
+  applyRecovery(log.state, { index: (log.index += 1), timeMs: 0 }, 2, members as never, members[0] as never);
   log.accept({ kind: "lease-expire", node: "b", epoch: epochOf("b") });
   log.accept({ kind: "worker-admin", node: "b", admin: "draining" });
   expect(submissionTimes(0, 15_000)).toEqual([0, 100, 300, 700, 1_500, 3_100, 6_300, 12_700]);

@@ -140,10 +140,26 @@ test("a VM does not start if the report about its disk is refused", () => {
   expect(run.succeed("submit", { ok: false, index: 0, code: "CONFLICT", message: "moved" })).not.toContain("launch");
 });
 
-test("a report that is refused is repeated after growing pauses, and soon after a change of its VM", () => {
-  run.results.set("submit", { ok: false, index: 0, code: "CONFLICT", message: "refused" });
-  run.ask(create("db", { node: "n1", diskMib: 8 }));
-  const steps = Array.from({ length: 32 }, (_, at) => (at + 1) * 500);
-  expect(steps.filter(() => run.pass(500).includes("submit volume-made"))).toEqual([500, 1_500, 3_500, 7_500, 15_500]);
-  expect(run.ask({ kind: "vm-restart", name: db, force: false })).toContain("submit volume-made");
+const refused = { ok: false, index: 0, code: "CONFLICT", message: "refused" } as const;
+
+/** Returns the times within 16 s at which a line begins like this. */
+function timesOf(beginning: string): readonly number[] {
+  const times = Array.from({ length: 32 }, (_, at) => (at + 1) * 500);
+  return times.filter(() => run.pass(500).some((line) => line.startsWith(beginning)));
+}
+
+test("a refused report about a copy is repeated after growing pauses", () => {
+  run.results.set("copy-volume", { kind: "complete" });
+  run.results.set("submit", refused);
+  moveHere();
+  expect(timesOf("submit volume-copied")).toEqual([500, 1_500, 3_500, 7_500, 15_500]);
+});
+
+test("a refused report about a VM is repeated after growing pauses, which a change of the VM ends", () => {
+  run.ask(create("db", { node: "n1" }));
+  run.results.set("submit", refused);
+  run.ask({ kind: "vm-stop", name: db, force: false });
+  expect(timesOf("submit vm-report").length).toBeLessThan(8);
+  run.results.delete("submit");
+  expect(run.ask({ kind: "vm-start", name: db })).toContain("launch");
 });
