@@ -2,8 +2,7 @@
 
 import { buildText } from "../../system/build-info.ts";
 import { UserError } from "../../base/errors.ts";
-import { checkLevel } from "../../machine/model/level.ts";
-import type { ClusterStatusResponse, MemberStatus } from "../../transport/messages.generated.ts";
+import type { MemberStatus } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { commitIndices } from "./cluster-wait.ts";
 import { formatDuration } from "../flags/duration.ts";
@@ -81,13 +80,9 @@ export function levelRaised(level: number): Answer {
 }
 
 /** Adds a note if no member checks the traces, which is so after every upgrade. */
-export function withCheckNote(
-  answer: Answer,
-  { checkOn, level }: Pick<ClusterStatusResponse, "checkOn" | "level">,
-): Answer {
+export function withCheckNote(answer: Answer, checkOn: boolean): Answer {
   if (checkOn) return answer;
-  const when = level < checkLevel ? `from level ${checkLevel} on, ` : "";
-  const note = `the permanent check of the traces is off, and an upgrade does not start it; ${when}\`blixard cluster verify --on\` does`;
+  const note = "the permanent check of the traces is off; after the upgrade, `blixard cluster verify --on` starts it";
   return { ...answer, notes: [...(answer.notes ?? []), note] };
 }
 

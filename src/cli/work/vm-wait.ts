@@ -94,8 +94,8 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
 }
 
 /**
- * Waits until a workload has its new worker, and runs there if it ran before. Throws if it stays. `change` is the answer
- * to the request for the move.
+ * Waits until a workload has its new worker, and runs there if it ran before. Throws if it stays. `change` is the
+ * answer to the request for the move.
  */
 export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
   const isMoving = ({ vm }: VmResponse): boolean =>

@@ -30,15 +30,16 @@ export default class ClusterUpgrade extends DaemonCommand {
     const { flags } = await this.parse(ClusterUpgrade);
     const { finish, hold, without = [] } = flags;
     const daemon = this.daemon(flags);
-    const readCluster = () => daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
+    const isCheckOn = () =>
+      daemon.read(async (asked, options) => (await asked.cluster.clusterStatus({}, options)).checkOn);
     if (!finish && !hold) {
       const status = upgradeStatus(await daemon.read(surveyNodes));
-      return this.print(flags, withCheckNote(status, await readCluster()));
+      return this.print(flags, withCheckNote(status, await isCheckOn()));
     }
     const { level } = await daemon.once((asked, options) => asked.cluster.raiseLevel({ without, hold }, options));
     if (hold) return this.print(flags, levelHeld(level));
     // The level is raised, so the command must not fail for the sake of a note.
-    const { checkOn } = await readCluster().catch(() => ({ checkOn: true }));
-    return this.print(flags, withCheckNote(levelRaised(level), { checkOn, level }));
+    const checkOn = await isCheckOn().catch(() => true);
+    return this.print(flags, withCheckNote(levelRaised(level), checkOn));
   }
 }

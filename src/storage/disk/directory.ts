@@ -92,7 +92,7 @@ async function heldBy(directory: string, pidPath: string): Promise<UserError> {
   });
 }
 
-/** Deletes the reserve if the disk is full. Must come before the first write, which is that of the lock. Never fails. */
+/** Deletes the reserve if the disk is full. Must precede the first write, that of the lock. Never fails. */
 async function releaseReserve(directory: string): Promise<void> {
   try {
     const { bavail, bsize } = await statfs(directory);
