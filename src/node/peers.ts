@@ -32,11 +32,13 @@ export interface VmHere {
   readonly hasData?: boolean;
   /** The process runs, and the guest has reported that it is up. Absent: not known. */
   readonly isUp?: boolean;
+  /** The worker has neither a process of the VM nor a lease, so the state may still say that the VM runs. */
+  readonly isGone?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
   /** Set if this will probably not pass by itself. */
   readonly diskFault?: DiskFault;
-  /** Why the guest reaches no other machine through QEMU's user network. Absent: it does, or it has another network. */
+  /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
   readonly guest?: GuestMachine;

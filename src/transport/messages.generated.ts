@@ -4542,26 +4542,32 @@ export function readRaiseLevelResponse(reader: Reader, end: number): RaiseLevelR
 
 export interface ClusterStatusRequest {
   readonly read: Read | null;
+  readonly withCopies: boolean;
 }
 
 export function writeClusterStatusRequest(writer: Writer, message: Init<ClusterStatusRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.withCopies) writer.bool(160, message.withCopies);
 }
 
 export function readClusterStatusRequest(reader: Reader, end: number): ClusterStatusRequest {
   let read: Read | null = null;
+  let withCopies: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         read = reader.nested(readRead);
         break;
+      case 160:
+        withCopies = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read };
+  return { read, withCopies };
 }
 
 export interface ClusterStatusResponse {
@@ -4576,6 +4582,7 @@ export interface ClusterStatusResponse {
   readonly checkOn: boolean;
   readonly tree: TreeSize | null;
   readonly sharding: Sharding | null;
+  readonly missingCopies: MissingCopies | null;
 }
 
 export function writeClusterStatusResponse(writer: Writer, message: Init<ClusterStatusResponse>): void {
@@ -4590,6 +4597,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   if (message.checkOn) writer.bool(72, message.checkOn);
   if (message.tree !== undefined && message.tree !== null) writer.nested(82, writeTreeSize, message.tree);
   if (message.sharding !== undefined && message.sharding !== null) writer.nested(90, writeSharding, message.sharding);
+  if (message.missingCopies !== undefined && message.missingCopies !== null) writer.nested(162, writeMissingCopies, message.missingCopies);
 }
 
 export function readClusterStatusResponse(reader: Reader, end: number): ClusterStatusResponse {
@@ -4604,6 +4612,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let checkOn: boolean = false;
   let tree: TreeSize | null = null;
   let sharding: Sharding | null = null;
+  let missingCopies: MissingCopies | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4640,12 +4649,75 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 90:
         sharding = reader.nested(readSharding);
         break;
+      case 162:
+        missingCopies = reader.nested(readMissingCopies);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree, sharding };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, tree, sharding, missingCopies };
+}
+
+export interface MissingCopies {
+  readonly count: number;
+  readonly first: readonly MissingCopy[];
+}
+
+export function writeMissingCopies(writer: Writer, message: Init<MissingCopies>): void {
+  if (message.count) writer.uint(8, message.count);
+  for (const item of message.first ?? []) writer.nested(18, writeMissingCopy, item);
+}
+
+export function readMissingCopies(reader: Reader, end: number): MissingCopies {
+  let count: number = 0;
+  let first: MissingCopy[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        count = reader.uint();
+        break;
+      case 18:
+        (first ??= []).push(reader.nested(readMissingCopy));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { count, first: first ?? none };
+}
+
+export interface MissingCopy {
+  readonly vm: string;
+  readonly reason: string;
+}
+
+export function writeMissingCopy(writer: Writer, message: Init<MissingCopy>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.reason) writer.string(18, message.reason);
+}
+
+export function readMissingCopy(reader: Reader, end: number): MissingCopy {
+  let vm: string = "";
+  let reason: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        reason = reader.string("reason");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, reason };
 }
 
 export interface TraceRequest {
@@ -9517,8 +9589,8 @@ export function readWorkerRemoveRequest(reader: Reader, end: number): WorkerRemo
 
 export interface WorkerRegisterRequest {
   readonly request: RequestId | null;
-  readonly cpus: number;
-  readonly memoryMib: number;
+  readonly cpus: number | null;
+  readonly memoryMib: number | null;
   readonly diskMib: number | null;
   readonly reset: boolean;
   readonly node: string;
@@ -9528,8 +9600,8 @@ export interface WorkerRegisterRequest {
 
 export function writeWorkerRegisterRequest(writer: Writer, message: Init<WorkerRegisterRequest>): void {
   if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
-  if (message.cpus) writer.uint(16, message.cpus);
-  if (message.memoryMib) writer.uint(24, message.memoryMib);
+  if (message.cpus !== undefined && message.cpus !== null) writer.uint(16, message.cpus);
+  if (message.memoryMib !== undefined && message.memoryMib !== null) writer.uint(24, message.memoryMib);
   if (message.diskMib !== undefined && message.diskMib !== null) writer.uint(32, message.diskMib);
   if (message.reset) writer.bool(64, message.reset);
   if (message.node) writer.string(42, message.node);
@@ -9539,8 +9611,8 @@ export function writeWorkerRegisterRequest(writer: Writer, message: Init<WorkerR
 
 export function readWorkerRegisterRequest(reader: Reader, end: number): WorkerRegisterRequest {
   let request: RequestId | null = null;
-  let cpus: number = 0;
-  let memoryMib: number = 0;
+  let cpus: number | null = null;
+  let memoryMib: number | null = null;
   let diskMib: number | null = null;
   let reset: boolean = false;
   let node: string = "";

@@ -1,11 +1,11 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { GroupStatus, Sharding } from "../../transport/messages.generated.ts";
+import type { GroupStatus, MissingCopies, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { type ReachedNode, surveyNodes } from "./node-survey.ts";
+import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
 import {
   isShard,
   nameIn,
@@ -29,22 +29,31 @@ export interface ClusterSurvey {
   /** How many members should vote. 0: all. */
   readonly wantedVoters: number;
   readonly sharding?: Sharding | null;
+  /** Only in a survey `withCopies`. */
+  readonly missingCopies?: MissingCopies | null;
 }
 
-export async function surveyCluster(asked: Connection, options: CallOptions): Promise<ClusterSurvey> {
-  const nodes = await surveyNodes(asked, options);
+export async function surveyCluster(
+  asked: Connection,
+  options: CallOptions,
+  { withCopies = false, ...how }: SurveyOptions & { readonly withCopies?: boolean } = {},
+): Promise<ClusterSurvey> {
+  const nodes = await surveyNodes(asked, options, how);
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
-  const { wantedVoters, sharding } = await asked.cluster.clusterStatus({}, options);
-  return { nodes, wantedVoters, sharding };
+  const { wantedVoters, sharding, missingCopies } = await asked.cluster.clusterStatus({ withCopies }, options);
+  return { nodes, wantedVoters, sharding, missingCopies };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */
 export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
   // The members must apply what was committed at the first check, because under load new entries always follow.
   let targets: ReadonlyMap<string, number> | undefined;
+  // A member that hangs must not delay the first checks, and a slow one must get its time in the later ones.
+  let mostMs = quickSurveyMs;
   return daemon.wait(async (asked, options) => {
-    const survey = await surveyCluster(asked, options);
+    const survey = await surveyCluster(asked, options, { mostMs });
+    if (survey.nodes.some(({ isLate }) => isLate)) mostMs *= 2;
     targets ??= commitIndices(survey.nodes);
     return checkGoals(survey, goals, targets);
   }, goalText(goals));

@@ -115,6 +115,11 @@ export class LocalExecutor {
     return this.#vms.handleOf(uuid);
   }
 
+  /** Returns whether a VM certainly has no process here, and cannot get one before this worker has a lease again. */
+  isGone(uuid: string): boolean {
+    return this.#vms.handleOf(uuid) === undefined && this.leased.known() && !this.#options.mayRun();
+  }
+
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
@@ -127,6 +132,7 @@ export class LocalExecutor {
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
+      ...(this.isGone(uuid) ? { isGone: true } : {}),
     };
   }
 

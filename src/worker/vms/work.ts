@@ -20,6 +20,9 @@ export class RequestFailed extends Error {
   override readonly name = "RequestFailed";
 }
 
+/** The state has refused a command. */
+export class CommandRefused extends RequestFailed {}
+
 export function trace(worker: Worker, step: TracedClusterStep): void {
   worker.effects.push({ kind: "trace", step });
 }
@@ -71,9 +74,30 @@ function runNextStep(worker: Worker, work: Work): boolean {
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
     log(worker, "warn", "a step for a VM failed", { vm: work.vm, error: error.message });
-    work.steps = sleep(worker, retryPauseMs);
+    work.steps = error instanceof CommandRefused ? backOff(worker, work.vm ?? "") : sleep(worker, retryPauseMs);
     return work.steps.next().done === true;
   }
+}
+
+/** Waits longer after each refusal of a command about this VM. */
+function* backOff(worker: Worker, name: string): Steps {
+  const pauseMs = worker.refusals.begin(name, worker.nowMs);
+  const hasChanged = changeTest(worker, name);
+  yield* sleep(worker, retryPauseMs);
+  yield* sleep(worker, pauseMs - retryPauseMs, hasChanged);
+}
+
+/** The first refusal of a report needs no pause: the VM has changed, and the worker decides again. */
+export function* backOffIfRepeated(worker: Worker, report: { readonly name: string }): Steps {
+  const pauseMs = worker.refusals.begin(JSON.stringify(report), worker.nowMs);
+  yield* sleep(worker, pauseMs - retryPauseMs, changeTest(worker, report.name));
+}
+
+/** No other work on a VM begins during a pause, so a change of the VM must end it. */
+function changeTest(worker: Worker, name: string): () => boolean {
+  const changedIndex = (): number | undefined => worker.machine.vms.get(name)?.changedIndex;
+  const before = changedIndex();
+  return () => changedIndex() !== before;
 }
 
 /** Sends a request and returns its id, under which the outcome is stored. */

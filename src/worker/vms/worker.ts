@@ -3,6 +3,7 @@
  * adoption.
  */
 
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -104,6 +105,8 @@ export interface Worker extends StepContext {
   readonly works: Set<Work>;
   /** Names of VMs with work in progress. */
   readonly busy: Set<string>;
+  /** The pauses after refused commands: by the name of the VM, or by the text of a report. */
+  readonly refusals: GrowingPauses;
   /** Whether the applied state must be compared with what runs. */
   isDue: boolean;
   /** Outcomes of requests by id; null for requests in progress. */
@@ -178,6 +181,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     leaseUntilMs: undefined,
     works: new Set(),
     busy: new Set(),
+    refusals: new GrowingPauses(500, 30_000, 5_000),
     isDue: false,
     outcomes: new Map(),
     lastRequest: 0,
