@@ -3,7 +3,7 @@
  * a guest. The published ports are on loopback.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
@@ -11,7 +11,7 @@ import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
 import type { NetworkPlan } from "../../../src/machine/model/network-plan.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
@@ -41,7 +41,6 @@ describe.skipIf(reason !== null)("the network process", () => {
   let [parent, directory, port, resetPort] = ["", "", 0, 0];
   let plan: NetworkPlan;
   let network: JoinedNetwork;
-  let guest: ChildProcess | undefined;
   let dismissGuard = (): void => undefined;
 
   async function open(version: string): Promise<JoinedNetwork> {
@@ -61,7 +60,16 @@ describe.skipIf(reason !== null)("the network process", () => {
       network.process.connect(guestAddress, to, signal),
     )(waitMs);
 
-  beforeAll(async () => {
+  /** Starts the server that stands for a guest. The returned function lets it listen. */
+  async function startGuest(): Promise<() => Promise<unknown>> {
+    const program = `process.stdin.once("data", () => { ${guestProgram} }); console.log()`;
+    const guest = spawn("nsenter", ["-n", "-t", String(network.pid), process.execPath, "-e", program], { cwd: parent });
+    await once(guest.stdout, "data");
+    return () => (guest.stdin.write("listen"), once(guest.stdout, "data"));
+  }
+  const startListeningGuest = async (): Promise<unknown> => (await startGuest())();
+
+  beforeEach(async () => {
     parent = realpathSync(mkdtempSync(join(tmpdir(), "blixard-network-")));
     directory = join(parent, "7");
     dismissGuard = guardProcessesIn(parent);
@@ -72,7 +80,7 @@ describe.skipIf(reason !== null)("the network process", () => {
     network = await open("1");
   });
 
-  afterAll(async () => {
+  afterEach(async () => {
     await network.close();
     await endProcessesIn(parent);
     rmSync(parent, { recursive: true, force: true });
@@ -80,25 +88,11 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("lets a client wait for a guest that does not listen yet, which a health check does not", async () => {
-    guest = spawn(
-      "nsenter",
-      [
-        "-n",
-        "-t",
-        String(network.pid),
-        process.execPath,
-        "-e",
-        `process.stdin.once("data", () => { ${guestProgram} }); console.log()`,
-      ],
-      {
-        cwd: parent,
-      },
-    );
-    await once(guest.stdout!, "data");
+    const listen = await startGuest();
     const early = client();
     await once(early, "connect");
     expect(await health({ kind: "tcp", port: 7 })).toContain("ECONNREFUSED");
-    guest.stdin!.write("listen");
+    await listen();
     expect(await echoOf(early, "early")).toBe("early");
     early.destroy();
     expect(await health({ kind: "tcp", port: 7 })).toBeNull();
@@ -106,6 +100,7 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("passes on all bytes after the client has ended, and a reset as a reset", async () => {
+    await startListeningGuest();
     const sent = Buffer.alloc(8 << 20, "0123456");
     expect((await buffer(client().end(sent))).equals(sent)).toBe(true);
     const broken = client(resetPort);
@@ -114,6 +109,7 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("gives each client of a UDP port its own answers", async () => {
+    await startListeningGuest();
     const answers = ["one", "two"].map(async (text) => {
       const socket = createSocket("udp4");
       socket.send(text, port, "127.0.0.1");
@@ -123,6 +119,7 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("stays for another daemon, and is replaced for another version after its last connection", async () => {
+    await startListeningGuest();
     const [former] = programs();
     const held = client();
     expect(await echoOf(held, "before")).toBe("before");
@@ -145,9 +142,6 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("ends with its network", async () => {
-    await network.close();
-    directory = join(parent, "8");
-    network = await open("2");
     await Namespace.remove(directory);
     await eventually(() => processesIn(directory).length === 0, waitMs, "all processes end");
     await expect(buffer(client())).rejects.toMatchObject({ code: "ECONNREFUSED" });

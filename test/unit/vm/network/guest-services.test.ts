@@ -5,7 +5,7 @@ import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { fc, test as property } from "@fast-check/vitest";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 
 import { questionOf } from "../../../../src/vm/network/dns.ts";
 import { GuestServices } from "../../../../src/vm/network/guest-services.ts";
@@ -79,6 +79,8 @@ beforeAll(async () => {
     ],
   });
 });
+
+beforeEach(() => void forwarded.splice(0));
 
 afterAll(() => sockets.forEach((socket) => socket.close()));
 

@@ -19,8 +19,8 @@ import type { Verdict } from "../../../src/verify/verdict.ts";
 import { write } from "../../conformance/make-samples.ts";
 import { type Files, type Line, load, renumber, sizeOf } from "../../conformance/sample-files.ts";
 import { samplePath } from "../../samples/sample-path.ts";
-import { blixard } from "../cli/captured.ts";
-import { writeSlowly } from "./follow/running-nodes.ts";
+import { blixard } from "../../unit/cli/captured.ts";
+import { writeSlowly } from "../../unit/verify/follow/running-nodes.ts";
 
 const specDirectory = ownSpecDirectory();
 const sample = samplePath("accepted/shards");

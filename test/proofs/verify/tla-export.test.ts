@@ -10,7 +10,7 @@ import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { type ExportedGroup, exportTla, type TlaExportOptions } from "../../../src/verify/tla-export.ts";
 import { recordText } from "../../../src/verify/tla-export-text.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
-import { RingTrace } from "./ring-trace.ts";
+import { RingTrace } from "../../unit/verify/ring-trace.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-export-"));

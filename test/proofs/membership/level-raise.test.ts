@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { startDaemon, type Daemon, type DaemonOptions } from "../../../../src/node/daemon.ts";
-import { unfence } from "../../../../src/node/host/offline.ts";
-import { openSqliteStorage } from "../../../../src/storage/sqlite.ts";
-import { connectClient, type Connection } from "../../../../src/transport/client.ts";
+import { startDaemon, type Daemon, type DaemonOptions } from "../../../src/node/daemon.ts";
+import { unfence } from "../../../src/node/host/offline.ts";
+import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
+import { connectClient, type Connection } from "../../../src/transport/client.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();

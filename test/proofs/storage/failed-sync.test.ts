@@ -7,11 +7,11 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { type DiskFiles, readDiskFiles, writeDiskFiles } from "../../../src/sim/disk/disk-files.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { canTrace } from "./can-trace.ts";
-import { type Ended, storeInALoop } from "./child.ts";
-import { lastWriteIn } from "./last-write.ts";
-import { loopWrite } from "./loop-write.ts";
-import { diskAfter, powerCuts, tracer } from "./power-cut.ts";
+import { canTrace } from "../../unit/storage/can-trace.ts";
+import { type Ended, storeInALoop } from "../../unit/storage/child.ts";
+import { lastWriteIn } from "../../unit/storage/last-write.ts";
+import { loopWrite } from "../../unit/storage/loop-write.ts";
+import { diskAfter, powerCuts, tracer } from "../../unit/storage/power-cut.ts";
 
 let root = "";
 beforeEach(() => {
