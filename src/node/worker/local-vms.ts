@@ -131,9 +131,7 @@ export class LocalVms {
     request: Extract<
       LocalRequest,
       {
-        kind:
-          | ("await-guest" | "ask-guest" | "pause" | "resume" | "stop" | "probe" | "find-addresses")
-          | "fit-disks";
+        kind: ("await-guest" | "ask-guest" | "pause" | "resume" | "stop" | "probe" | "find-addresses") | "fit-disks";
       }
     >,
     handle: VmHandle,

@@ -99,7 +99,8 @@ export function addProcess(
  */
 export function renewLease(worker: Worker, untilMs: number): void {
   worker.leaseUntilMs = Math.max(worker.leaseUntilMs ?? 0, untilMs);
-  for (const leased of [...worker.processes.values(), ...worker.launching]) workBeside(worker, renewProcess(worker, leased));
+  for (const leased of [...worker.processes.values(), ...worker.launching])
+    workBeside(worker, renewProcess(worker, leased));
   worker.isDue = true;
 }
 

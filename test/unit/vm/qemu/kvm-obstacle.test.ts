@@ -20,9 +20,12 @@ function obstacleOf(cpuinfo: string, device: string) {
   return findKvmObstacle(join(directory, "cpuinfo"), device);
 }
 
-test.each(["vmx", "svm hypervisor"])("nothing is in the way with the flags %s and a device that opens", async (flags) => {
-  expect(await obstacleOf(`flags\t: fpu ${flags}`, opens)).toBeNull();
-});
+test.each(["vmx", "svm hypervisor"])(
+  "nothing is in the way with the flags %s and a device that opens",
+  async (flags) => {
+    expect(await obstacleOf(`flags\t: fpu ${flags}`, opens)).toBeNull();
+  },
+);
 
 test.each([
   ["no-x86", "Features\t: fp asimd", opens, "no x86 processor", "x86-64"],

@@ -1,0 +1,71 @@
+/** Guests under real KVM change their worker: by a live migration, and by a failover (rows W6, D5, T4). */
+
+import { expect, test } from "vitest";
+import { KvmMachine, missingForKvmMachine } from "../system/kvm-machine.ts";
+import { succeeded } from "../system/program.ts";
+import { useRun } from "../system/run.ts";
+
+const run = useRun();
+const patient = ["--timeout", "10m"];
+const write = (text: string): string => `printf ${text} >/dev/vda && sync`;
+const describeGuest = "cat /proc/sys/kernel/random/boot_id /proc/uptime; dmesg | grep -c 'Hypervisor detected: KVM'";
+
+/** Runs `first` in the guest, then reads the beginning of its disk, without the cache of the guest. */
+async function guestState(machine: KvmMachine, vm: string, first = "true") {
+  const read = "echo 3 >/proc/sys/vm/drop_caches; head -c 8 /dev/vda; echo";
+  const output = await machine.inGuest(vm, `${first}; ${read}; ${describeGuest}`);
+  const [disk, boot, uptime = "", kvm] = output.split("\n");
+  return { disk, boot, uptime: Number.parseFloat(uptime), hasKvm: kvm === "1" };
+}
+
+async function checkLiveMigration(machine: KvmMachine): Promise<void> {
+  await machine.cli("n1", ["vm", "create", "web", "--disk", "16", "--node", "n1", "--wait", ...patient]);
+  const before = await guestState(machine, "web", write("migrated"));
+  expect(before).toMatchObject({ disk: "migrated", hasKvm: true });
+
+  await machine.cli("n1", ["vm", "migrate", "web", "--to", "n2", "--live", "--wait", ...patient]);
+  expect(await machine.json("n1", ["vm", "status", "web"])).toMatchObject({ ownerName: "n2", observed: "running" });
+  const after = await guestState(machine, "web");
+  expect(after).toMatchObject({ disk: "migrated", boot: before.boot, hasKvm: true });
+  expect(after.uptime).toBeGreaterThan(before.uptime);
+  await machine.cli("n1", ["vm", "delete", "web", "--yes", ...patient]);
+}
+
+async function checkFailover(machine: KvmMachine): Promise<void> {
+  const create = ["vm", "create", "db", "--disk", "16", "--replicas", "2", "--node", "n2", "--wait", ...patient];
+  await machine.cli("n1", create);
+  const before = await guestState(machine, "db", write("survived"));
+  const { secondCopy, pid } = await machine.json("n1", ["vm", "status", "db"]);
+  expect(secondCopy).toMatchObject({ worker: "n1", state: "in-sync" });
+  await machine.shell(`grep -q accel=kvm /proc/${pid}/cmdline`);
+
+  await machine.endNode("n2", "KILL");
+  // The guest must have ended with its lease when the VM starts on the other worker.
+  await machine.shell(`until grep -qs '"LaunchVm".*"db"' /run/n1/traces/*.jsonl; do sleep 1; done`);
+  await machine.shell(`! grep -qs . /proc/${pid}/cmdline`);
+  await machine.cli("n1", ["vm", "wait", "db", ...patient]);
+  expect(await machine.json("n1", ["vm", "status", "db"])).toMatchObject({ ownerName: "n1", observed: "running" });
+  const after = await guestState(machine, "db");
+  expect(after).toMatchObject({ disk: "survived", hasKvm: true });
+  expect(after.boot).not.toBe(before.boot);
+}
+
+test(
+  "one guest under KVM moves live, and one fails over to its second copy",
+  { timeout: 3_600_000 },
+  async ({ skip }) => {
+    const missing = missingForKvmMachine("qemu-nbd");
+    if (missing !== null) skip(missing);
+    const machine = await KvmMachine.boot(run);
+    for (const name of ["n1", "n2"] as const) await machine.startNode(name);
+    await machine.cli("n1", ["cluster", "init"]);
+    const { token } = await machine.json("n1", ["cluster", "token", "n2"]);
+    // n2 does not vote, so the cluster keeps its quorum without a third daemon.
+    await machine.cli("n2", ["cluster", "join", machine.addressOf("n1"), "--token", token, "--learner", ...patient]);
+    for (const name of ["n1", "n2"] as const) await machine.cli(name, ["worker", "register", ...patient]);
+
+    await checkLiveMigration(machine);
+    await checkFailover(machine);
+    expect(succeeded(await machine.verifyTraces()).stdout).toMatch(/^Accepted: /);
+  },
+);
