@@ -267,7 +267,7 @@ export interface VmDriver {
     waits?: boolean,
     linkedSince?: number,
   ): Promise<VmHandle>;
-  /** Extends the lease of a VM whose `start` is in progress, which may take longer than a lease. Otherwise does nothing. */
+  /** Extends the lease of a VM whose `start` is in progress, if there is one. A start may take longer than a lease. */
   renewStart(uuid: string, untilMs: number): Promise<void>;
   /** Creates the volume of a VM, with the content of its image, and syncs it. An existing volume is not changed. */
   makeVolume(spec: VmSpec, dir: RunDir): Promise<void>;

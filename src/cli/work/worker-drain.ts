@@ -70,7 +70,7 @@ export function awaitDrained(daemon: DaemonSession, node: string): Promise<Worke
       const { workers } = await asked.worker.list({ read: { consistent: true } }, options);
       const worker = workers.find((one) => one.nodeId === node || one.name === node);
       if (worker === undefined) return { done: false, state: `worker ${node} is unknown` };
-      if (worker.admin === "drained") return { done: true, value: { index: 0, worker } };
+      if (worker.admin === "drained") return { done: true, value: { index: 0, worker, withoutKvm: null } };
       if (worker.admin === "active") return { done: false, state: `worker ${worker.name} was made active again` };
       const reasons = worker.staying.map(({ reason }) => `; ${reason}`).join("");
       return {

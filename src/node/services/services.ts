@@ -13,7 +13,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { RunDir, VmHandle } from "../../vm/driver.ts";
+import type { KvmObstacle, RunDir, VmHandle } from "../../vm/driver.ts";
 import { clusterService } from "./cluster-service.ts";
 import { kvService } from "./kv-service.ts";
 import { imageService } from "./image-service.ts";
@@ -84,6 +84,7 @@ export interface DaemonParts extends BackupParts {
   readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
+  readonly withoutKvm: KvmObstacle | null;
 }
 
 export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
