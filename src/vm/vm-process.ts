@@ -165,17 +165,20 @@ function workingDirectory(pid: number): string | null {
 }
 
 /**
- * During `exec`, a process has neither arguments nor environment for a moment. This limits the wait, which is longer on
- * a busy machine.
+ * During `exec`, a process has neither arguments nor environment for a moment. This limits the wait. A process that
+ * sleeps is not in `exec`; one that waits for a processor or a disk may stay there for seconds on a busy machine.
  */
-const execMs = 200;
+const execMs = { sleeping: 200, busy: 3_000 } as const;
 
 /** Returns the uuid of a process, or null. Blocks for a moment if the process is in `exec`. */
 function claimedUuid(pid: number): string | null {
-  const end = performance.now() + execMs;
+  const beganMs = performance.now();
   for (;;) {
+    // Before the reading: this process may be delayed after it, while the other one completes its `exec`.
+    const waitedMs = performance.now() - beganMs;
+    const isBusy = ["R", "D"].includes(processState(pid)?.state ?? "");
     const { uuid, isBlank } = claim(pid);
-    if (uuid !== null || !isBlank || performance.now() >= end) return uuid;
+    if (uuid !== null || !isBlank || waitedMs >= execMs[isBusy ? "busy" : "sleeping"]) return uuid;
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
   }
 }
