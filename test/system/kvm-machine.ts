@@ -11,7 +11,7 @@ import { type Json, type Outcome, parseJson, programFile, programUnderTest } fro
 import { missingForQemu } from "./qemu-here.ts";
 import type { Run } from "./run.ts";
 
-/** The limit for each step. It is only for steps that hang: the slowest one takes a minute on an idle host. */
+/** The limit for each step. It is only for steps that hang: a live migration takes minutes. */
 const stepMs = 900_000;
 
 /** By the clock of the machine, which is about ten times slower than that of the host. */
