@@ -26,6 +26,19 @@ export function batchesBefore(meta: MachineState, { id, operations }: BatchRecor
   });
 }
 
+/** Returns the keys that a committed batch changes: all but those that are absent both before and after it. */
+export function changedKeysOf({ operations, outcome }: BatchRecord): readonly string[] {
+  if (outcome?.is !== "committed") return [];
+  const [existed, exists] = [new Map<string, boolean>(), new Map<string, boolean>()];
+  for (const [at, { key, kind }] of operations.entries()) {
+    const item = outcome.items[at];
+    const version = item !== undefined && "version" in item ? item.version : 0;
+    if (!existed.has(key)) existed.set(key, version > (kind === "kv-delete" ? 0 : 1));
+    exists.set(key, kind !== "kv-delete");
+  }
+  return [...exists].flatMap(([key, isThere]) => (isThere || existed.get(key) === true ? [key] : []));
+}
+
 /** Returns the command that tells one shard the outcome of a decided batch. */
 export function finishOf(meta: MachineState, { id, outcome }: BatchRecord, { operations }: BatchPart): Finish {
   const pending = pendingBatches(meta).filter((other) => other < id);

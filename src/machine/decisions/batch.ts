@@ -164,6 +164,11 @@ function decideFinish(state: MachineState, share: ShareRecord, command: Step<"ba
   );
 }
 
+/** Returns false if `batch-end` has never dropped an outcome to make room. */
+export function mayHaveDroppedOutcomes({ outcomes }: MachineState): boolean {
+  return outcomes.size >= mostBatches || outcomes.bytes > mostKeptBytes - largestBatch;
+}
+
 /** The batch is kept for a while: for its client, and for a shard that is recovered. */
 function decideEnd(meta: MachineState, { id, groups }: Step<"batch-end">): Decision {
   const key = batchKey(id);

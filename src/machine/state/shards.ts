@@ -84,7 +84,9 @@ export function ownsKey(state: MachineState, key: string): boolean {
   return share === undefined || shardOf(key, share) === share.shard;
 }
 
+export type FinishedBatches = Pick<ShareRecord, "batchesUpTo" | "pending">;
+
 /** Returns whether the group has finished this batch, or has nothing to do with it any more. */
-export function isOver({ batchesUpTo, pending }: ShareRecord, id: number): boolean {
+export function isOver({ batchesUpTo, pending }: FinishedBatches, id: number): boolean {
   return id <= batchesUpTo && !pending.includes(id);
 }

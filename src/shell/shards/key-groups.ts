@@ -16,6 +16,7 @@ import type { Group } from "./local-groups.ts";
 import { mergedListing, type Listed } from "./merged-listing.ts";
 import { mayPass, type ShardCalls } from "./shard-calls.ts";
 import type { Listing, TreeAnswer, TreeQuestion } from "./tree-questions.ts";
+import { wholePages } from "./whole-listing.ts";
 
 /** A reply, and the name of the group that gave it. */
 export interface GroupReply {
@@ -34,6 +35,7 @@ interface Write {
 
 const retryMs = 20;
 const indexWithinMs = 250;
+const mostAskedKeys = 1_000;
 /** Size of the keys and values in one answer between daemons. As JSON text they may be six times as large. */
 const forwardedBytes = 512 * 1024;
 
@@ -151,19 +153,32 @@ export class KeyGroups {
     );
   }
 
-  /** Over several shards, the part of each shard is exact, but they are not of the same moment. */
+  /** Over several shards, the parts are not of the same moment. A consistent page has each batch whole or not at all. */
   list(listing: Listing, timeoutMs: number): Task<Listed> {
-    return this.persist(timeoutMs, (leftMs) => this.#list(listing, leftMs));
+    let attempts = 0;
+    // A batch may delete all keys that a shard has returned, so each attempt asks for more.
+    const limit = (): number => Math.max(listing.limit, Math.min(listing.limit * 4 ** attempts++, mostAskedKeys));
+    return this.persist(timeoutMs, (leftMs) => this.#list(listing, limit(), leftMs));
   }
 
-  *#list(listing: Listing, leftMs: number): Task<Listed> {
+  *#list(listing: Listing, limit: number, leftMs: number): Task<Listed> {
     const { calls } = this;
     const layout = this.#layoutOf(this.#machine);
-    const pages = shardsUnder(listing.prefix, layout).map(function* (shard) {
-      const bytes = calls.local(shard) === undefined ? Math.min(listing.bytes, forwardedBytes) : listing.bytes;
-      return { shard, ...(yield* calls.attempt(shard, { kind: "list", ...listing, bytes, layout }, leftMs)) };
-    });
-    return mergedListing(yield* all(pages), listing);
+    const shards = shardsUnder(listing.prefix, layout);
+    const asked = { kind: "list", ...listing, limit: shards.length > 1 ? limit : listing.limit, layout } as const;
+    const read = all(
+      shards.map(function* (shard) {
+        const bytes = calls.local(shard) === undefined ? Math.min(listing.bytes, forwardedBytes) : listing.bytes;
+        return { shard, ...(yield* calls.attempt(shard, { ...asked, bytes }, leftMs)) };
+      }),
+    );
+    if (shards.length === 1 || listing.read?.consistent !== true) return mergedListing(yield* read, listing);
+    const whole = { meta: this.#meta, calls, listing, deadline: this.#clock() + leftMs };
+    const page = mergedListing(yield* wholePages(whole, read), listing);
+    // A client continues after the last key of a page.
+    if (page.more && page.records.length === 0)
+      throw new UserError("CHANGE_PENDING", "the first keys were deleted during the listing");
+    return page;
   }
 
   /** Repeats an attempt while its errors may pass. */

@@ -4,14 +4,21 @@ import { pageOf, type KvPage } from "../../machine/state/query.ts";
 import type { Freshness } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { positionText } from "./position.ts";
+import type { GroupPage } from "./tree-questions.ts";
 
 type Page = KvPage & { readonly freshness: Init<Freshness> };
 
 /** `position`: where a watch continues the listing; empty without shards. */
 export type Listed = Page & { readonly position: string };
 
+export interface ShardPage extends GroupPage {
+  readonly shard: number;
+  /** For a page that has more: the last key that it covers, if that is not its last record. */
+  readonly end?: string | undefined;
+}
+
 export function mergedListing(
-  pages: readonly (Page & { readonly shard: number })[],
+  pages: readonly ShardPage[],
   { limit, bytes }: { readonly limit: number; readonly bytes: number },
 ): Listed {
   const indexOf = ({ freshness }: Page): number => freshness.appliedIndex ?? 0;
@@ -19,7 +26,7 @@ export function mergedListing(
   const [first, second] = pages;
   if (first !== undefined && second === undefined) return { ...first, position: first.shard === 0 ? "" : position };
   // Beyond the end of a page that has more, keys of its shard would be missing.
-  const [end] = pages.flatMap(({ records, more }) => (more ? (records.at(-1)?.key ?? []) : [])).sort();
+  const [end] = pages.flatMap((page) => (page.more ? (page.end ?? page.records.at(-1)?.key ?? []) : [])).sort();
   const all = pages.flatMap(({ records }) => records.filter(({ key }) => end === undefined || key <= end));
   const { records, more } = pageOf(
     all.sort((one, other) => (one.key < other.key ? -1 : 1)),

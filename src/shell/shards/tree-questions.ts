@@ -10,7 +10,7 @@ import type { ShareRecord } from "../../machine/model/shard-record.ts";
 import type { HistoryPage } from "../../machine/state/history.ts";
 import { kvGet, kvList, type KvPage } from "../../machine/state/query.ts";
 import { findReply } from "../../machine/state/session.ts";
-import { ownsKey, shareOf } from "../../machine/state/shards.ts";
+import { ownsKey, shareOf, type FinishedBatches } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -30,6 +30,12 @@ export interface Listing extends Reading {
   readonly bytes: number;
 }
 
+export interface GroupPage extends KvPage {
+  readonly freshness: Init<Freshness>;
+  /** Absent in a cluster without shards, and in the answers of older daemons. */
+  readonly finished?: FinishedBatches | undefined;
+}
+
 /** For each kind: what is asked, and the answer. */
 interface Questions {
   submit: [{ readonly envelope: Envelope }, Reply];
@@ -37,7 +43,7 @@ interface Questions {
   reply: [{ readonly envelope: Envelope }, Reply | null];
   get: [Reading & { readonly key: string }, { readonly freshness: Init<Freshness>; readonly item: KvRecord | null }];
   /** The keys that the group has under `layout`. */
-  list: [Listing & { readonly layout: Layout }, KvPage & { readonly freshness: Init<Freshness> }];
+  list: [Listing & { readonly layout: Layout }, GroupPage];
   /** Waits up to `waitMs` for a change. `after` null: from the applied index on. */
   changes: [
     { readonly prefix: string; readonly after: number | null; readonly waitMs: number; readonly isFirst: boolean },
@@ -182,7 +188,13 @@ function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: nu
   // The group may still have keys that it has given away.
   const isOwn = share === undefined || isNarrow ? undefined : (key: string) => shardOf(key, layout) === share.shard;
   const { records, more } = kvList(machine, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
-  return { freshness: freshnessOf(group.replica, consistent, group.clock), records: records.map(plain), more };
+  const finished = share && { batchesUpTo: share.batchesUpTo, pending: share.pending };
+  return {
+    freshness: freshnessOf(group.replica, consistent, group.clock),
+    records: records.map(plain),
+    more,
+    finished,
+  };
 }
 
 function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadline: number) {

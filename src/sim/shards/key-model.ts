@@ -15,7 +15,16 @@ import { getShard, isOver, layoutOf, openGroupOf, ownsKey, shareOf } from "../..
 import { emptyState, type MachineState } from "../../machine/state/state.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { recordProblem } from "../world/world.ts";
-import { isSameState, KeyTree, refusal, resultOf, stateText, type KeyState, type Result } from "./key-tree.ts";
+import {
+  isSameState,
+  KeyTree,
+  refusal,
+  resultOf,
+  stateText,
+  type ChangeOrigin,
+  type KeyState,
+  type Result,
+} from "./key-tree.ts";
 import type { ShardWorld } from "./shard-world.ts";
 
 export interface KeyRequest {
@@ -131,18 +140,18 @@ export class KeyModel {
     if (foreign !== undefined && lost.has(group)) return;
     if (foreign !== undefined) return this.#problem(`OneHome: ${group} decided about ${foreign.key}`);
     shardStats.writes += 1;
-    this.#takeEffect(request, resultOf(reply));
+    this.#takeEffect(request, resultOf(reply), { entry: { group, index: reply.index } });
     this.#checkKeys(group, request.operations, "NothingLost");
   }
 
-  #takeEffect(request: KeyRequest, result: Result, batch?: number): void {
+  #takeEffect(request: KeyRequest, result: Result, origin: ChangeOrigin): void {
     const expected = this.tree.resultOf(request.operations);
     if (request.effect !== undefined && !request.isInDoubt)
       this.#problem(`AppliedOnce: ${nameOf(request)} was decided again after "${request.effect}"`);
     else if (result !== expected)
       this.#problem(`AllOrNothing: ${nameOf(request)} had the result "${result}" instead of "${expected}"`);
     request.effect = result;
-    if (result !== refusal) this.tree.write(request.operations, batch);
+    if (result !== refusal) this.tree.write(request.operations, { ...origin, write: { name: nameOf(request) } });
   }
 
   /** The group must have the keys as the tree does, as far as it would let anybody read them. */
@@ -194,7 +203,7 @@ export class KeyModel {
       const before = this.tree.changesOf(key).findLast(({ batch }) => batch !== undefined)?.batch ?? 0;
       if (before > id) this.#problem(`AllOrNothing: a recovery would write ${key} by batch ${before} after ${id}`);
     }
-    this.#takeEffect(request, resultOf({ ok: true, index: 0, value: outcome }), id);
+    this.#takeEffect(request, resultOf({ ok: true, index: 0, value: outcome }), { batch: id });
   }
 
   /** Nobody releases a lock of this batch any more, so no shard may still grant one. */

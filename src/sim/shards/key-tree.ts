@@ -11,7 +11,13 @@ export interface KeyState {
 export interface KeyChange extends KeyState {
   /** The id of the batch over several shards that wrote it. */
   readonly batch?: number;
+  /** The request that wrote it. All its changes have the same object. */
+  readonly write?: { readonly name: string };
+  /** The entry that wrote it, if one group had all keys of the request. */
+  readonly entry?: { readonly group: string; readonly index: number };
 }
+
+export type ChangeOrigin = Omit<KeyChange, keyof KeyState>;
 
 const absent: KeyState = { value: null, version: 0 };
 
@@ -61,12 +67,12 @@ export class KeyTree {
     return `versions ${operations.map(({ kind, key }) => this.get(key).version + Number(kind !== "kv-delete")).join()}`;
   }
 
-  write(operations: readonly KvOperation[], batch?: number): void {
+  write(operations: readonly KvOperation[], origin: ChangeOrigin): void {
     for (const operation of operations) {
       const { key } = operation;
       const state =
         operation.kind === "kv-delete" ? absent : { value: operation.value, version: this.get(key).version + 1 };
-      this.changesOf(key).push(batch === undefined ? state : { ...state, batch });
+      this.changesOf(key).push({ ...state, ...origin });
     }
   }
 }

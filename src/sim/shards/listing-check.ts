@@ -1,27 +1,72 @@
 /** Compares a page of a consistent listing with the one tree of keys. */
 
-import { parsePosition } from "../../shell/shards/position.ts";
+import { groupName, shardName } from "../../machine/model/shard-layout.ts";
 import type { Listed } from "../../shell/shards/merged-listing.ts";
+import { parsePosition } from "../../shell/shards/position.ts";
 import type { Listing } from "../../shell/shards/tree-questions.ts";
 import { recordProblem } from "../world/world.ts";
+import { isSameState, type KeyChange, type KeyState } from "./key-tree.ts";
 import type { ShardWorld } from "./shard-world.ts";
 
+/** The changes of a key since the listing began that the page certainly has, and those that it certainly lacks. */
+interface Shown {
+  readonly key: string;
+  readonly has: readonly KeyChange[];
+  readonly lacks: readonly KeyChange[];
+}
+
 /** Call it before the listing is sent. Returns the check of its page. */
-export function beginListing(world: ShardWorld, { prefix, after, limit }: Listing): (page: Listed) => void {
-  const { model } = world;
-  const keys = [...model.tree.keys].filter((key) => key.startsWith(prefix) && key > after);
-  const reads = keys.map((key) => ({ key, check: model.beginRead(key) }));
-  return ({ records, more, position }) => {
-    const found = new Map(records.map((record) => [record.key, record]));
-    const last = records.at(-1)?.key;
-    if (records.length > limit || (more && last === undefined))
-      return recordProblem(world, `Pages: a page for ${limit} keys has ${records.length}, and more: ${more}`);
-    if (records.some(({ key }, at) => key <= (records[at - 1]?.key ?? after)))
-      return recordProblem(world, `Pages: the keys of a page are not in order: ${[...found.keys()].join(" ")}`);
-    for (const { key, check } of reads)
-      if (!more || key <= (last ?? "")) check(found.get(key) ?? { value: null, version: 0 });
-    const reached = position === "" ? Infinity : Math.max(...parsePosition(position).values());
-    const later = records.find(({ changedIndex }) => changedIndex > reached);
-    if (later !== undefined) recordProblem(world, `Pages: a watch from ${position} would repeat ${later.key}`);
+export function beginListing(world: ShardWorld, listing: Listing): (page: Listed) => void {
+  const { model, shardStats } = world;
+  const { recoveries } = shardStats;
+  const reads = [...model.tree.keys]
+    .filter((key) => key.startsWith(listing.prefix) && key > listing.after)
+    .map((key) => ({ key, check: model.beginRead(key), first: model.tree.changesOf(key).length - 1 }));
+  return (page) => {
+    const malformed = formProblem(page, listing);
+    if (malformed !== undefined) return recordProblem(world, malformed);
+    const found = new Map<string, KeyState>(page.records.map((record) => [record.key, record]));
+    const last = page.records.at(-1)?.key ?? "";
+    const shown = reads.flatMap(({ key, check, first }): readonly Shown[] => {
+      if (page.more && key > last) return [];
+      const seen = found.get(key) ?? { value: null, version: 0 };
+      check(seen);
+      const changes = model.tree.changesOf(key).slice(first);
+      // A key may have been absent several times.
+      const fits = changes.map((change) => isSameState(change, seen));
+      return [{ key, has: changes.slice(0, fits.indexOf(true) + 1), lacks: changes.slice(fits.lastIndexOf(true) + 1) }];
+    });
+    // A recovery takes writes back.
+    const problem = shardStats.recoveries === recoveries ? (halfOf(shown) ?? positionProblem(page, shown)) : undefined;
+    if (problem !== undefined) recordProblem(world, problem);
   };
+}
+
+function formProblem({ records, more }: Listed, { after, limit }: Listing): string | undefined {
+  if (records.length > limit || (more && records.length === 0))
+    return `Pages: a page for ${limit} keys has ${records.length}, and more: ${more}`;
+  const misplaced = records.find(({ key }, at) => key <= (records[at - 1]?.key ?? after));
+  return misplaced && `Pages: ${misplaced.key} is not in order`;
+}
+
+function halfOf(shown: readonly Shown[]): string | undefined {
+  const visible = new Map(shown.flatMap(({ key, has }) => has.map(({ write }) => [write, key] as const)));
+  for (const { key, lacks } of shown)
+    for (const { write } of lacks)
+      if (write !== undefined && visible.has(write))
+        return `NobodySeesHalf: a listing has ${write.name} at ${visible.get(write)}, but not at ${key}`;
+  return undefined;
+}
+
+/** A watch from the position must miss no change. It may repeat only batches over several shards. */
+function positionProblem({ position }: Listed, shown: readonly Shown[]): string | undefined {
+  if (position === "") return undefined;
+  const indexes = new Map([...parsePosition(position)].map(([shard, index]) => [shardName(shard), index]));
+  const beyond = ({ entry }: KeyChange): number =>
+    entry === undefined ? NaN : entry.index - (indexes.get(groupName(entry.group)) ?? NaN);
+  for (const { key, has, lacks } of shown) {
+    if (lacks.some((change) => beyond(change) <= 0)) return `Pages: a watch from ${position} misses a change of ${key}`;
+    if (has.some((change) => beyond(change) > 0)) return `Pages: a watch from ${position} repeats a change of ${key}`;
+  }
+  return undefined;
 }

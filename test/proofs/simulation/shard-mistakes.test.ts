@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import type * as Simulator from "../../../src/sim/simulate-shards.ts";
 import { bundled } from "./planted-sources.ts";
-import { mistakeRun, shardMistakes } from "./shard-mistakes.ts";
+import { listingMistakes, mistakeRun, shardMistakes } from "./shard-mistakes.ts";
 
 /** The known seed is the first. After a change of the code, a later one may be needed. */
 const mostSeeds = 30;
@@ -13,7 +13,9 @@ test("each file that daemon and simulator share for shards has a mistake", () =>
   const files = readdirSync(new URL("../../../src/shell/shards", import.meta.url)).map(
     (name) => `shell/shards/${name}`,
   );
-  expect(Object.values(shardMistakes).map(({ file }) => file)).toEqual(expect.arrayContaining(files));
+  expect(Object.values({ ...shardMistakes, ...listingMistakes }).map(({ file }) => file)).toEqual(
+    expect.arrayContaining(files),
+  );
 });
 
 test.each(Object.entries(shardMistakes))(

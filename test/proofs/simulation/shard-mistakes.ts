@@ -237,3 +237,28 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["Pages"],
   },
 };
+
+export const pagesAsRead: SourceMistake = {
+  file: "shell/shards/key-groups.ts",
+  right: "yield* wholePages(whole, read)",
+  wrong: "yield* read",
+  caughtBy: ["NobodySeesHalf"],
+};
+
+const inListing = (right: string, wrong: string, ...caughtBy: readonly string[]): SourceMistake => ({
+  ...{ file: "shell/shards/whole-listing.ts", right, wrong, caughtBy },
+});
+
+/** `listing-race.ts` finds these. */
+export const listingMistakes: Readonly<Record<string, SourceMistake>> = {
+  "pages are merged as they were read": pagesAsRead,
+  "a listing does not ask for the latest decisions": inListing(
+    "!pages.every(",
+    "false && !pages.every(",
+    "NobodySeesHalf",
+  ),
+  "a listing ignores batches that began before it": inListing("[...undecided, ", "[", "NobodySeesHalf"),
+  "a page gets later batches, too": inListing("index <= lastLock || ", "true || ", "NobodySeesHalf"),
+  "a page lacks the writes before a lock": inListing("index <= lastLock || ", "", "NobodySeesHalf"),
+  "a position passes a change that the page lacks": inListing("if (!hasGap) applied", "applied", "Pages"),
+};
