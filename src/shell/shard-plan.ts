@@ -50,7 +50,10 @@ const votersWanted = ({ meta }: ClusterView): number => wantedLayout(meta).voter
 function planAgain(view: ClusterView, now: ShardRecord): ShardCommand | null {
   const isLost = (id: NodeId): boolean => !available(view).includes(id) || view.silentMs(id) >= waitsForNodeMs;
   const needed = now.source === undefined && now.founder !== null ? [now.founder, ...now.voters] : now.voters;
-  return now.voters.length === 0 || needed.some(isLost) ? plan(view, now.shard, now) : null;
+  // A recovery of the parent may have chosen other voters than the plan knew.
+  const parent = now.source === undefined ? getShard(view.meta, parentOf(now.shard)) : undefined;
+  const lacksKeys = parent?.founder === null && !parent.voters.includes(now.founder ?? "");
+  return now.voters.length === 0 || needed.some(isLost) || lacksKeys ? plan(view, now.shard, now) : null;
 }
 
 /** The founder must have the keys: as a voter of the parent, or as the survivor that a recovery has chosen. */

@@ -5,7 +5,7 @@ import { UserError } from "../../base/errors.ts";
 import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
 import { foundingRows, shareOfChild, shareOfRecovered } from "../../machine/shard-rows.ts";
-import { getShard, hasGiven, listShards, shareOf, wantedLayout } from "../../machine/state/shards.ts";
+import { getShard, hasGiven, listShards, openGroupOf, shareOf, wantedLayout } from "../../machine/state/shards.ts";
 import { StateLoader, type MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
@@ -75,10 +75,13 @@ export class Founder {
   /** Call it periodically, and when `meta` has changed. */
   maintain(): void {
     const { self, groups } = this.#parts;
-    const record = listShards(groups.meta.replica.machine).find(
-      ({ founder, voters, group }) =>
-        founder === self && voters.length > 0 && (group === null || groups.isUnfounded(group)),
-    );
+    const { machine } = groups.meta.replica;
+    // A plan may arrive after the recovery of the parent has begun, and this node may have to found that first.
+    const hasOrigin = ({ shard, source }: ShardRecord): boolean =>
+      source !== undefined || openGroupOf(machine, parentOf(shard)) !== null;
+    const record = listShards(machine)
+      .filter(({ founder, voters }) => founder === self && voters.length > 0)
+      .find((one) => hasOrigin(one) && (one.group === null || groups.isUnfounded(one.group)));
     if (!this.#isBusy && !this.#isStopped && record !== undefined) spawn(this.#attempt(record));
   }
 

@@ -227,3 +227,28 @@ test("a batch that was written before a split keeps its reply, also if no shard 
   scene.waitFor(() => "value" in again);
   expect(again.value).toEqual(reply);
 });
+
+test.each(["the survivor", "a node without the keys"])(
+  "the plan of a shard arrives after the recovery of its parent has begun, and names %s as founder",
+  (who) => {
+    const scene = new Scene();
+    const { world, cluster } = scene;
+    const [survivor] = scene.votersOf(1);
+    const { id: founder } = who === "the survivor" ? survivor! : scene.votersOf(2)[0]!;
+    const voters = scene.votersOf(2).map(({ id }) => id);
+    scene.pass(500);
+    let atFirstPlan: unknown;
+    world.onCommit = ({ command }) => {
+      if (command.kind === "shard-plan") atFirstPlan ??= listShards(world.model.meta);
+      if (command.kind !== "shard-recover") return;
+      world.scheduler.after(0, () => {
+        cluster.submit({ kind: "shards-set", count: 3 });
+        cluster.submit({ kind: "shard-plan", shard: 3, since: 0, founder, voters, learners: [], preferred: null });
+      });
+    };
+    cluster.loseShard(1, survivor!, 0);
+    scene.waitFor(() => layoutOf(world.model.meta).count === 3);
+    expect(atFirstPlan).toMatchObject([{ voters: [] }, {}, { founder }]);
+    expect(scene.await(scene.read(a))).toMatchObject({ value: "old" });
+  },
+);
