@@ -86,14 +86,14 @@ export class ShardCluster {
   }
 
   /** Repeats work at the leader of `meta` until it gives a result. */
-  #repeat<Value>(work: (leader: ShardNode) => Task<Value | undefined>, done = (_: Value): void => {}): void {
+  #repeat<Value>(work: (leader: ShardNode) => Task<Value | undefined>, done?: (result: Value) => void): void {
     const { world } = this;
     let isOver = false;
     const end = (result: Value | undefined): void => {
       if (isOver || result === undefined) return;
       isOver = true;
       this.#openCommands -= 1;
-      done(result);
+      done?.(result);
     };
     const attempt = (): void => {
       if (isOver) return;

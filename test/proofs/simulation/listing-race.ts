@@ -75,7 +75,8 @@ export function listingRace(seed: number, ms: number): Race {
       const [after, limit] = [chance.happens(0.2) ? chance.pick(mixed) : "", chance.pick([1_000, 1_000, 5, 1])];
       if ((yield* client.list("/some", after, limit)) === null) starved += 1;
     });
-  while (running > 0 && scheduler.nowMs < endMs + 10_000) scheduler.runUntil(scheduler.nowMs + 50);
+  const goesOn = (): boolean => running > 0 && scheduler.nowMs < endMs + 10_000;
+  while (goesOn()) scheduler.runUntil(scheduler.nowMs + 50);
   const { committed: batches, listings } = world.shardStats;
   return { problems: world.problems, history, batches, listings, starved: starved + running };
 }

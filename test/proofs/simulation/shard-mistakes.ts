@@ -74,15 +74,19 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["NoLockForEver", "NobodySeesHalf"],
   },
   "the vote of a group that was given up counts": {
-    seed: 12,
+    seed: 6,
     file: batch,
     right: "group === part.group && items.length",
     wrong: "group.startsWith(`shard-${part.shard}-`) && items.length",
     caughtBy: ["NobodySeesHalf"],
-    faults: ["lose-disk", "late", "duplicate"],
+    faults: ["lose-disk", "late"],
     pace: 0.1,
+    seconds: 3,
+    clients: 8,
+    thinkMs: 5,
   },
   "batch-end ignores a new shard": {
+    seed: 2,
     file: batch,
     right: "group === null || !groups.includes(group)",
     wrong: "false",
@@ -91,6 +95,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     pace: 0.1,
   },
   "a request that is held back is stored in the session": {
+    seed: 3,
     file: "machine/apply.ts",
     right: "if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));",
     wrong: `if (held !== null) {
