@@ -1,6 +1,6 @@
 /**
- * Keys that each batch sets to one value behave like a single key, and a listing of them like a read of it. So the check
- * of linearizability finds half of a batch: it is a value that nobody has written.
+ * Keys that each batch sets to one value behave like a single key, and a listing of them like a read of it. So the
+ * check of linearizability finds half of a batch: it is a value that nobody has written.
  */
 
 import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";

@@ -153,7 +153,7 @@ export class KeyGroups {
     );
   }
 
-  /** Over several shards, the parts are not of the same moment. A consistent page has each batch whole or not at all. */
+  /** Shards answer at different moments. A consistent page has each batch whole or not at all. */
   list(listing: Listing, timeoutMs: number): Task<Listed> {
     let attempts = 0;
     // A batch may delete all keys that a shard has returned, so each attempt asks for more.
