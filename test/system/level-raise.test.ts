@@ -24,9 +24,21 @@ const newer = (raiseAfter: string): LaunchOptions => ({
   environment: { BLIXARD_RAISE_LEVEL_AFTER: raiseAfter },
 });
 
+/**
+ * On a busy machine, another member may answer too late or wait for an election, which are reasons to refuse. Other
+ * refusals fail the test.
+ */
+async function stopSafely(node: TestNode): Promise<void> {
+  const stop = async () => {
+    const outcome = await node.cli(["node", "stop", "--safely"]);
+    return !(outcome.status === 6 && /does not answer|has no contact with the leader/.test(outcome.stderr)) && outcome;
+  };
+  succeeded(await eventually(stop, 90_000, `the other members answer ${node.name}`));
+}
+
 async function upgrade(nodes: readonly TestNode[], launchOptions: LaunchOptions): Promise<void> {
   for (const node of nodes) {
-    if (node.isUp) succeeded(await node.cli(["node", "stop", "--safely"]));
+    if (node.isUp) await stopSafely(node);
     await within(node.ended, 60_000, `${node.name} has stopped`);
     node.launchOptions = launchOptions;
     await node.start();
