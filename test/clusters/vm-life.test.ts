@@ -45,8 +45,9 @@ test("a VM is created, shown equally by every node, stopped, started again and d
     const { vms } = await node.json(["vm", "list"]);
     expect(vms).toMatchObject([{ name: "web", observed: "running", ownerId: vm.ownerId, uuid }]);
     // The status lacks the process id if the worker answers late.
-    const status = expect.poll(() => node.json(["vm", "status", "web"]), { timeout: 90_000 });
-    await status.toMatchObject({ pid, uuid, placement: { node: vm.ownerId } });
+    await expect
+      .poll(() => node.json(["vm", "status", "web"]), { timeout: 90_000 })
+      .toMatchObject({ pid, uuid, placement: { node: vm.ownerId } });
     expect(succeeded(await node.cli(["vm", "logs", "web", "--tail", "5"])).stdout).toMatch(
       /blixard-guest: ready .*host=web/,
     );
