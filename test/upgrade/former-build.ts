@@ -18,6 +18,9 @@ export const level1Commit = "dafe35a";
 /** The last program of level 4. */
 export const level4Commit = "d64cba69";
 
+/** The last program of level 5. */
+export const level5Commit = "5e49073e";
+
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
 export type FormerBuild =
   | { readonly directory: string; readonly missing?: undefined }
@@ -113,7 +116,7 @@ function run(program: string, args: readonly string[], cwd: string): void {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  for (const commit of [level1Commit, level4Commit]) {
+  for (const commit of [level1Commit, level4Commit, level5Commit]) {
     const { missing } = await formerBuild(commit);
     if (missing === undefined) continue;
     console.error(missing);
