@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { checkedShardRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
 import { shardFaultKinds } from "../../../src/sim/shards/shard-faults.ts";
-import { addedShardStats, batchesIn, noShardStats } from "../../../src/sim/shards/shard-world.ts";
+import { addedShardStats, batchesIn } from "../../../src/sim/shards/shard-world.ts";
 import type * as Simulator from "../../../src/sim/simulate-shards.ts";
 import { simulateShards } from "../../../src/sim/simulate-shards.ts";
 import { bundled } from "./planted-sources.ts";
@@ -15,7 +15,13 @@ test(
   "some thousand batches are all or nothing, while shards split, move, fail and are recovered",
   async () => {
     const simulator = await bundled<typeof Simulator>("src/sim/simulate-shards.ts");
-    let [total, crashes] = [noShardStats(), 0];
+    // Each new leader of `meta` waits anew for the votes, so under all faults a batch is rarely aborted.
+    const losses = simulator.simulateShards({
+      ...{ seed: 5, nodes: 4, seconds: 3, clients: 8, thinkMs: 5, pace: 0.1, hasTraces: false },
+      faults: ["lose-disk", "late"],
+    });
+    expect(losses.problems).toEqual([]);
+    let [total, crashes] = [losses.shards, 0];
     for (let seed = 1; batchesIn(total) < 2_000 || Object.values(total).includes(0); seed += 1) {
       expect(seed, `every kind of event happens: ${JSON.stringify(total)}`).toBeLessThan(20);
       const run = simulator.simulateShards({ seed, nodes: 4, seconds: 15, faults: shardFaultKinds, hasTraces: false });
@@ -31,7 +37,7 @@ test(
 test(
   "the specification allows the traces, and the same seed gives the same run",
   async () => {
-    const options = { seed: 2, nodes: 4, seconds: 5, clients: 4, pace: 0.5, faults: shardFaultKinds };
+    const options = { seed: 6, nodes: 4, seconds: 5, clients: 4, pace: 0.5, faults: shardFaultKinds };
     const run = await checkedShardRun(options, { specDirectory, storage: "memory" });
     expect(failureOf(run) === undefined ? "" : findingsText(run)).toBe("");
     expect(run.verdict?.kind).toBe("accepted");
