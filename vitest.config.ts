@@ -1,5 +1,9 @@
+import { readdirSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
 import { BaseSequencer, type Reporter, type TestSpecification } from "vitest/node";
 import { defineConfig } from "vitest/config";
+import { ProofCache } from "./test/proofs/cache/proof-cache.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
@@ -7,6 +11,7 @@ const isolated = [
   "test/unit/trace/writer-disk.test.ts",
   "test/unit/transport/socket-owner-errors.test.ts",
   "test/unit/importers/disk-image-full.test.ts",
+  "test/unit/vm/qemu/disk-errors.test.ts",
   "test/unit/vm/qemu/qemu-hold.test.ts",
   "test/unit/node/host/v8-flags.test.ts",
 ];
@@ -63,6 +68,20 @@ const withDaemons = {
   hookTimeout: 420_000,
 };
 
+/** Only `npm run test:proofs` without further arguments uses the cache. */
+function openProofCache(): ProofCache | null {
+  const { BLIXARD_PROOF_CACHE: chosen, XDG_CACHE_HOME: caches } = process.env;
+  if (process.argv.slice(2).join(" ") !== "run --project=proofs" || chosen === "off") return null;
+  const files = readdirSync(join(import.meta.dirname, "test/proofs"), { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".test.ts"))
+    .map((path) => `test/proofs/${path}`);
+  return new ProofCache(import.meta.dirname, files, join(caches || join(homedir(), ".cache"), "blixard/proofs"));
+}
+
+// Vitest evaluates this file once for each project.
+const shared = globalThis as { proofCache?: ProofCache | null };
+const proofCache = (shared.proofCache ??= openProofCache());
+
 /**
  * The name of a project begins with that of its tier. Projects run in this order. A process that several files share
  * ends if the next file belongs to another project, and loading the program again takes seconds.
@@ -72,7 +91,10 @@ const projects = [
   { name: "quick-isolated", include: isolated, ...computing, isolate: true },
   { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing },
   { name: "system", include: tiers.system.files, ...withDaemons },
-  { name: "proofs", include: tiers.proofs.files, ...computing, maxWorkers: 2, sequence: { groupOrder: 1 } },
+  {
+    ...{ name: "proofs", include: tiers.proofs.files, exclude: [...(proofCache?.known.keys() ?? [])], ...computing },
+    ...{ maxWorkers: 2, sequence: { groupOrder: 1 } },
+  },
   {
     ...{ name: "slow", include: slowTests.files, ...withDaemons },
     ...{ hookTimeout: 1_200_000, maxWorkers: 1, sequence: { groupOrder: 2 } },
@@ -111,7 +133,7 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     environment: "node",
     // Tests that pass print nothing. Failed tests print where their data is.
-    reporters: ["default", otherTiers],
+    reporters: ["default", otherTiers, ...(proofCache === null ? [] : [proofCache])],
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,

@@ -338,6 +338,9 @@ describe("files", () => {
       const isRun = (name: string) => (star ? name.startsWith(project!) : name === project);
       return found.filter(({ projectName }) => isRun(projectName)).map(({ file }) => file);
     });
+    // A mock in a shared process would reach other files, or miss modules that these have loaded.
+    const mocking = found.filter(({ file }) => /^vi\.mock\(/m.test(readFileSync(file, "utf8")));
+    expect(mocking.filter(({ projectName }) => !projectName.endsWith("-isolated"))).toEqual([]);
     const everywhere = ["src", "test", "bench", "bin"].flatMap((folder) => filesBelow(join(root, folder), ""));
     expect(listed.sort()).toEqual(everywhere.filter((path) => /\.(?:test|spec)\.[cm]?[jt]sx?$/.test(path)).sort());
   });

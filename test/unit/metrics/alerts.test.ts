@@ -100,7 +100,8 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     series: { 'blixard_cluster_vms_without_copy{instance="a"}': "2x80" },
     at: "16m",
     labels: {},
-    summary: "2 VMs would not survive the loss of their machine: their second copy is not in sync.",
+    summary:
+      "2 VMs would not survive the loss of their machine: their second copy is not in sync, or its worker could not start them.",
   },
   BlixardBackupFailed: {
     series: {

@@ -5,9 +5,9 @@
 
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { verifyTraces } from "../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
-import { samplePath } from "../samples/sample-path.ts";
+import { verifyTraces } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
 /** The content of `verdict.json` in a sample. For a rejected one, it has everything that the verdict must name. */
 interface Expected {

@@ -6,12 +6,12 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { UserError } from "../../../../src/base/errors.ts";
-import { startDaemon, type Daemon } from "../../../../src/node/daemon.ts";
-import { newestLevel as level } from "../../../../src/machine/model/level.ts";
-import { connectClient, type Connection } from "../../../../src/transport/client.ts";
-import { certifyOwnKey, uriOf } from "../../../../src/transport/tls/certificate.ts";
-import { missingProgram } from "../../../optional-programs.ts";
+import { UserError } from "../../../src/base/errors.ts";
+import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
+import { newestLevel as level } from "../../../src/machine/model/level.ts";
+import { connectClient, type Connection } from "../../../src/transport/client.ts";
+import { certifyOwnKey, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { missingProgram } from "../../optional-programs.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();

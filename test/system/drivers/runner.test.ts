@@ -1,4 +1,4 @@
-import { describeDriverContract } from "./driver-contract.ts";
+import { describeDriverContract } from "../../conformance/vm/driver-contract.ts";
 
 // A runner reports only its exit code, which is 0 both for a guest that powers off by itself and for one that was asked
 // to.

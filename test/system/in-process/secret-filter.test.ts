@@ -10,7 +10,7 @@ import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
 import { type Connection, connectClient } from "../../../src/transport/client.ts";
 import * as messages from "../../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../../src/transport/wire.ts";
-import { blixard } from "../cli/captured.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 
 const secret = "s3cr3t";
 const argv = ["sleep", "600"];

@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
-import { blixard } from "../cli/captured.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const good = samplePath("accepted/leader-killed");

@@ -13,9 +13,9 @@ import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import { hashOfKey } from "../../../src/transport/tls/certificate.ts";
 import { createUserKeys, securityOfUser } from "../../../src/transport/tls/user-security.ts";
 import { protoPath } from "../../../src/transport/wire.ts";
-import { type RawClient, rawClient, requestFields } from "./http2/raw-client.ts";
-import { clusterId, errorOf, until } from "./loopback.ts";
-import { createAuthority, keysOf } from "./tls/test-keys.ts";
+import { type RawClient, rawClient, requestFields } from "../../unit/transport/http2/raw-client.ts";
+import { clusterId, errorOf, until } from "../../unit/transport/loopback.ts";
+import { createAuthority, keysOf } from "../../unit/transport/tls/test-keys.ts";
 import type { Security } from "../../../src/transport/security.ts";
 
 const callers = {

@@ -20,9 +20,9 @@ import { probeOf } from "../../../src/vm/health-probe.ts";
 import { JoinedNetwork } from "../../../src/vm/network/joined-network.ts";
 import { Namespace } from "../../../src/vm/network/namespace.ts";
 import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
-import { eventually } from "../../system/eventually.ts";
-import { freeAddress } from "../../system/free-port.ts";
-import { endProcessesIn, guardProcessesIn, processesIn } from "../../system/own-processes.ts";
+import { eventually } from "../eventually.ts";
+import { freeAddress } from "../free-port.ts";
+import { endProcessesIn, guardProcessesIn, processesIn } from "../own-processes.ts";
 import { lonePlan } from "../../unit/vm/network/plan.ts";
 
 const reason = await overlayObstacle();

@@ -2,14 +2,14 @@ import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { latestCheckpoint, writeCheckpoint } from "../../../../src/verify/checkpoint.ts";
-import { Continuation } from "../../../../src/verify/continuation.ts";
-import { ownSpecDirectory } from "../../../../src/verify/load-specification.ts";
-import { type Followed, type FollowOptions, followTraces } from "../../../../src/verify/follow/follow.ts";
-import { sizeOf } from "../../../conformance/sample-files.ts";
-import { blixard } from "../../cli/captured.ts";
-import { writeSlowly } from "./running-nodes.ts";
-import { samplePath } from "../../../samples/sample-path.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
+import { Continuation } from "../../../src/verify/continuation.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { type Followed, type FollowOptions, followTraces } from "../../../src/verify/follow/follow.ts";
+import { sizeOf } from "../../conformance/sample-files.ts";
+import { blixard } from "../../unit/cli/captured.ts";
+import { writeSlowly } from "../../unit/verify/follow/running-nodes.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
 const sample = samplePath("accepted/leader-killed");
 const { steps } = sizeOf(sample);

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { type Daemon, startDaemon } from "../../../../src/node/daemon.ts";
-import { blixard } from "../captured.ts";
+import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 
 async function run({ address }: Daemon, ...argv: readonly string[]): Promise<string> {
   const { exit, stdout, stderr } = await blixard(...argv, "--addr", address, "--timeout", "60s");

@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { startDaemon } from "../../../src/node/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { latestCheckpoint } from "../../../src/verify/checkpoint.ts";
-import { eventually } from "../../system/eventually.ts";
-import { blixard } from "../cli/captured.ts";
+import { eventually } from "../eventually.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 
 test("the daemon shows its check, names the traces, and records a violation in them", async () => {
   const directory = mkdtempSync(join(tmpdir(), "blixard-cluster-traces-"));

@@ -16,11 +16,11 @@ import { prepareFolder } from "../../../src/backup/share-check.ts";
 import { VmArchive } from "../../../src/backup/vm-archive.ts";
 import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
 import { BackupProcess } from "../../../src/node/worker/backup-process.ts";
-import { eventually } from "../../system/eventually.ts";
+import { eventually } from "../eventually.ts";
 import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-server.ts";
-import { spec } from "../machine/machine-log.ts";
-import { refusal, StrictS3 } from "./strict-s3.ts";
-import { blixard } from "../cli/captured.ts";
+import { spec } from "../../unit/machine/machine-log.ts";
+import { refusal, StrictS3 } from "../../unit/backup/strict-s3.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 
 const mib = 2 ** 20;
 const withoutS3 = missingS3Server();

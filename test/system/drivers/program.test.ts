@@ -11,7 +11,7 @@ import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
 import { readWatchdog } from "../../../src/vm/watchdog.ts";
-import { Fixture, type TestVm, until } from "./fixture.ts";
+import { Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 const patienceMs = 30_000;
 const fixture = new Fixture("process");

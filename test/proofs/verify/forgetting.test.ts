@@ -5,7 +5,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
-import { LongTrace } from "./long-trace.ts";
+import { LongTrace } from "../../unit/verify/long-trace.ts";
 
 /** More than twice the remembered amount, in few lines. */
 const entriesPerWrite = 50;

@@ -2,11 +2,11 @@
 
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DaemonSession } from "../../../../src/cli/session/daemon-session.ts";
-import { UserError } from "../../../../src/base/errors.ts";
-import { connectClient } from "../../../../src/transport/client.ts";
-import { startedDaemon } from "../../node/started-daemon.ts";
-import { blixard } from "../captured.ts";
+import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { UserError } from "../../../src/base/errors.ts";
+import { connectClient } from "../../../src/transport/client.ts";
+import { startedDaemon } from "../../unit/node/started-daemon.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 
 const newId = () => ({ request: { client: randomUUID(), sequence: 1, acknowledged: 1 } });
 /** So many sessions a group keeps. */

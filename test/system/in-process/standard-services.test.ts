@@ -6,8 +6,8 @@ import { loadFileDescriptorSetFromBuffer, loadSync } from "@grpc/proto-loader";
 import { expect, onTestFinished, test } from "vitest";
 import { vmMethods } from "../../../src/transport/messages.generated.ts";
 import { encode, protoPath } from "../../../src/transport/wire.ts";
-import { handlersOf, startServer, until } from "./loopback.ts";
-import { type Reflected, askHealth, reflect, watchHealth } from "./standard-clients.ts";
+import { handlersOf, startServer, until } from "../../unit/transport/loopback.ts";
+import { type Reflected, askHealth, reflect, watchHealth } from "../../unit/transport/standard-clients.ts";
 
 // Services have methods; messages and enumerations have descriptors.
 const names = Object.entries(loadSync(protoPath)).flatMap(([name, type]) =>
