@@ -90,7 +90,8 @@ const projects = [
   { name: "quick-clusters", include: clusterTests, ...withDaemons },
   { name: "quick-isolated", include: isolated, ...computing, isolate: true },
   { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing },
-  { name: "system", include: tiers.system.files, ...withDaemons },
+  // With more files at once, idle daemons and needless elections take the processors from the tests.
+  { name: "system", include: tiers.system.files, ...withDaemons, maxWorkers: 3, sequence: { groupOrder: 3 } },
   {
     ...{ name: "proofs", include: tiers.proofs.files, exclude: [...(proofCache?.known.keys() ?? [])], ...computing },
     ...{ maxWorkers: 2, sequence: { groupOrder: 1 } },
@@ -128,12 +129,24 @@ const otherTiers: Reporter = {
   },
 };
 
+/** Prints the cause of a failure at once. The details come at the end, which an interrupted run does not reach. */
+const earlyFailures: Reporter = {
+  onTestCaseResult(test) {
+    const { state, errors = [] } = test.result();
+    if (state !== "failed") return;
+    const causes = errors.map(
+      ({ message, stack = "" }) => `${message.slice(0, 2_000)}\n${/^ +at .*\/test\/.*/m.exec(stack)?.[0] ?? ""}`,
+    );
+    process.stdout.write(`FAILED ${test.module.relativeModuleId} > ${test.fullName}\n${causes.join("\n")}\n`);
+  },
+};
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     environment: "node",
     // Tests that pass print nothing. Failed tests print where their data is.
-    reporters: ["default", otherTiers, ...(proofCache === null ? [] : [proofCache])],
+    reporters: ["default", earlyFailures, otherTiers, ...(proofCache === null ? [] : [proofCache])],
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,

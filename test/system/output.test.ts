@@ -1,7 +1,6 @@
 /** The output of commands: valid JSON, tables for people, and the duration (rows O1 to O3; the limit for `vm list`). */
 
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { registry } from "../../src/program/registry.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
@@ -97,27 +96,11 @@ test("`vm list` takes less than 15 times the start of Node.js", async () => {
   expect(list).toBeLessThan(Math.max(750, bare * 15));
 });
 
-/** Returns the processor time that a process has used. */
-function processorMs(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * 10;
-}
-
-test("the start of a daemon takes less than 9 times the processor time of the start of Node.js", async () => {
-  const node = await (await cluster.make("alone")).start();
-  const bare = await best(5, async () =>
-    Number(
-      spawnSync(process.execPath, ["-p", "const { user, system } = process.cpuUsage(); (user + system) / 1000"], {
-        encoding: "utf8",
-      }).stdout,
-    ),
-  );
-  const daemon = await best(5, async () => {
-    await node.stop();
-    await node.start();
-    return processorMs(node.pid);
-  });
-  process.stdout.write(`a start takes ${daemon} ms of a processor, node -e 0 ${bare.toFixed(0)} ms\n`);
-  // Without the bundle and its code cache, and with a new guest image at each start, the factor would be 12.
-  expect(daemon).toBeLessThan(bare * 9);
+// `npm run bench:start` measures what the cache saves.
+test("a daemon starts from its bundle, and V8 accepts the code cache", async () => {
+  const node = await cluster.make("alone");
+  const probe = new URL("code-cache-probe.mjs", import.meta.url).href;
+  node.launchOptions = { environment: { NODE_OPTIONS: `--import=${probe}` } };
+  await node.start();
+  expect(node.log).toContain("daemon.cjs: code cache accepted");
 });

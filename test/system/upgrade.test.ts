@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { type openSession } from "../../src/transport/session.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
-import { type Cluster, patientLeases } from "./cluster.ts";
+import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { isAlive } from "./own-processes.ts";
 import { succeeded } from "./program.ts";
@@ -42,7 +42,7 @@ beforeAll(async () => {
   ({ openSession: openFormerSession } = (await import(join(former, "dist/transport/session.js"))) as {
     openSession: typeof openSession;
   });
-  cluster = await run.cluster(3, { ...patientLeases, program: former });
+  cluster = await run.cluster(3, { ...steadyVms, program: former });
   await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
   const [n1, n2, n3] = cluster.nodes;
   await Promise.all([
@@ -89,7 +89,7 @@ async function replaceProgram(node: TestNode, program: string | undefined, isKil
   await written();
   await (isKilled ? node.kill9() : node.stop());
   await written();
-  node.launchOptions = program === undefined ? patientLeases : { ...patientLeases, program };
+  node.launchOptions = program === undefined ? steadyVms : { ...steadyVms, program };
   await node.start();
   await written();
   if (steps % 3 === 1) await killLeader();
