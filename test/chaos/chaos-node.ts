@@ -155,11 +155,12 @@ export class ChaosNode extends TestNode {
   }
 }
 
+/** strace may hang when the daemon exits meanwhile. It then keeps the daemon a zombie, whose end nobody learns. */
 async function detached(tracer: ChildProcess): Promise<void> {
-  if (tracer.exitCode !== null || tracer.signalCode !== null) return;
-  const { pid } = tracer;
-  if (pid !== undefined) killIfThere(pid, "SIGINT");
-  await eventually(() => tracer.exitCode !== null || tracer.signalCode !== null, 10_000, "the tracer lets go");
+  const hasEnded = (): boolean => tracer.exitCode !== null || tracer.signalCode !== null;
+  tracer.kill("SIGINT");
+  await eventually(hasEnded, 10_000, "the tracer lets go").catch(() => tracer.kill("SIGKILL"));
+  await eventually(hasEnded, 60_000, "the tracer has ended");
 }
 
 /** Waits for a fixed time, because a fault has a duration. */

@@ -17,7 +17,8 @@ import { useRun } from "./run.ts";
 const run = useRun();
 const { directory: former = "", missing } = await formerBuild();
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
-const crossed = test.skipIf(missing !== undefined).concurrent;
+// One after the other: former commands give each member one second to answer, which an overloaded machine exceeds.
+const isSkipped = missing !== undefined;
 
 const formerCommands =
   former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
@@ -63,7 +64,7 @@ const idsIn = (commands: object): readonly string[] =>
     .filter((id) => !withoutDaemon.includes(id))
     .sort();
 
-crossed(`commands of the first release work with present daemons${reason}`, async () => {
+test.skipIf(isSkipped)(`commands of the first release work with present daemons${reason}`, async () => {
   // These commands need no daemon either. They refuse backups and traces of a cluster at a later level.
   const refusing = ["cluster:restore", "trace:show"];
   const answers = await answersOf("former-commands", { commands: former, without: [...withoutDaemon, ...refusing] });
@@ -71,13 +72,13 @@ crossed(`commands of the first release work with present daemons${reason}`, asyn
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-crossed(`present commands work with daemons of the first release${reason}`, async () => {
+test.skipIf(isSkipped)(`present commands work with daemons of the first release${reason}`, async () => {
   const answers = await answersOf("former-daemons", { daemons: former });
   expect(idsIn(answers)).toEqual(idsIn(registry).filter((id) => !withKeys.includes(id)));
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-crossed(`the recorded answers are those of the first release${reason}`, async () => {
+test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, async () => {
   const answers = await answersOf("former-both", { commands: former, daemons: former, without: ["demo"] });
   if (!existsSync(formerAnswersFile)) {
     const lines = Object.entries(answers).map(([id, fields]) => `${JSON.stringify(id)}: ${JSON.stringify(fields)}`);
@@ -87,18 +88,21 @@ crossed(`the recorded answers are those of the first release${reason}`, async ()
   expect(differences(answers, JSON.parse(readCompressed(formerAnswersFile)) as Answers)).toEqual([]);
 });
 
-crossed(`answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`, async () => {
-  const { directory: last = "" } = await formerBuild(level4Commit);
-  const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;
-  const without = [...withoutDaemon, ...Object.keys(registry).filter((id) => !Object.hasOwn(known, id))];
-  // Its commands refuse backups and traces of a cluster at a later level, and its daemons report their own level.
-  const refusing = ["cluster:restore", "cluster:upgrade", "trace:show"];
-  const before = await answersOf("last-both", {
-    commands: last,
-    daemons: last,
-    without: [...without, "cluster:upgrade"],
-  });
-  const mixed = await answersOf("last-commands", { commands: last, without: [...without, ...refusing] });
-  const present = await answersOf("present-both", { without });
-  expect([...differences(before, mixed), ...differences(before, present)]).toEqual([]);
-});
+test.skipIf(isSkipped)(
+  `answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`,
+  async () => {
+    const { directory: last = "" } = await formerBuild(level4Commit);
+    const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;
+    const without = [...withoutDaemon, ...Object.keys(registry).filter((id) => !Object.hasOwn(known, id))];
+    // Its commands refuse backups and traces of a cluster at a later level, and its daemons report their own level.
+    const refusing = ["cluster:restore", "cluster:upgrade", "trace:show"];
+    const before = await answersOf("last-both", {
+      commands: last,
+      daemons: last,
+      without: [...without, "cluster:upgrade"],
+    });
+    const mixed = await answersOf("last-commands", { commands: last, without: [...without, ...refusing] });
+    const present = await answersOf("present-both", { without });
+    expect([...differences(before, mixed), ...differences(before, present)]).toEqual([]);
+  },
+);
