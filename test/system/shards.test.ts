@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect } from "vitest";
 import { shardOf } from "../../src/machine/model/shard-layout.ts";
+import { parsePosition } from "../../src/shell/shards/position.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -170,10 +171,13 @@ step("a watch of all keys follows two splits by its position, and listings stay 
   }
   expect(sum([...versions.values()])).toBe(sum(counts.flat()) + 2);
 
-  const byIndex = node.ask(async ({ kv }) => {
-    for await (const message of kv.watch({ prefix: "/", since: freshness!.appliedIndex })) return message;
-  });
-  await expect(byIndex).rejects.toMatchObject({
+  const watchSince = (since: number) =>
+    node.ask(async ({ kv }) => {
+      for await (const message of kv.watch({ prefix: "/", since })) return message;
+    });
+  // An index from before the split is unambiguous, and a later one is not.
+  await expect(watchSince(freshness!.appliedIndex)).resolves.toBeDefined();
+  await expect(watchSince(Math.max(...parsePosition(position).values()))).rejects.toMatchObject({
     code: "INVALID_ARGUMENT",
     message: expect.stringContaining("several shards"),
   });
