@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startDaemon } from "../../../src/node/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { latestCheckpoint } from "../../../src/verify/checkpoint.ts";
-import { eventually } from "../eventually.ts";
+import { atThisPace, eventually } from "../eventually.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 
 test("the daemon shows its check, names the traces, and records a violation in them", async () => {
@@ -30,7 +30,9 @@ test("the daemon shows its check, names the traces, and records a violation in t
     "the status contains the state of the check",
   );
   const checkpoints = ["--checkpoint", join(directory, "checked"), "--checkpoint-every", "500ms"];
-  const checked = await blixard("verify", "--follow", "--addr", daemon.address, "--timeout", "8s", ...checkpoints);
+  // The check runs until its time is over, and must load the specification in it.
+  const time = ["--timeout", `${Math.ceil(Math.min(60_000, 2 * atThisPace(4_000)))}ms`];
+  const checked = await blixard("verify", "--follow", "--addr", daemon.address, ...time, ...checkpoints);
   expect(checked).toMatchObject({ exit: 0, stdout: expect.stringContaining("steps of 1 node and 1 group") });
   const { hash } = latestCheckpoint(join(directory, "checked"))!;
   const recorded = await blixard("trace", "checkpoint", "--addr", daemon.address);
@@ -44,7 +46,7 @@ test("the daemon shows its check, names the traces, and records a violation in t
     const text = readFileSync(join(copy, file), "utf8");
     writeFileSync(join(copy, file), text.replace(/"commitIndex":\d+/, '"commitIndex":9999'));
   }
-  const found = await blixard("verify", "--follow", copy, "--addr", daemon.address, "--timeout", "10s");
+  const found = await blixard("verify", "--follow", copy, "--addr", daemon.address, "--timeout", "2m");
   expect(found).toMatchObject({ exit: 8, stderr: expect.stringContaining("reported to the cluster") });
   const events = await blixard("events", "--kind", "trace", "--addr", daemon.address);
   expect(events.stdout).toMatch(/trace \w+ violation {2}node /);
