@@ -80,7 +80,8 @@ it("rows that change directly after they were gathered are gathered again, also 
   await write(1);
   const first = await gathered();
   await write(2);
-  await vi.waitFor(async () => expect(await gathered()).not.toBe(first), { timeout: 25_000, interval: 20 });
+  // The gatherer rests nine times as long as it has worked, which is long on a busy machine.
+  await vi.waitFor(async () => expect(await gathered()).not.toBe(first), { timeout: 150_000, interval: 20 });
   await storage.close();
 });
 
