@@ -90,7 +90,7 @@ test.for([
   expect(Math.floor(clock.now() / 60_000)).toBe(minutes);
 });
 
-test("a lock is told from a missing right", async () => {
+test("a lock differs from a missing right", async () => {
   const { store, failOnce } = await start();
   failOnce("delete", () => refusal(403, "AccessDenied", "Access Denied because object protected by object lock."));
   expect(await store.remove(path)).toBe("locked");

@@ -55,7 +55,7 @@ test("a late request moves nothing after an exclusion or another request of a us
   expect(run.log.refuse(late)).toMatch(/^CONFLICT/);
 });
 
-test("below the level, and without a copy, the user is told what to do", () => {
+test("below the level, and without a copy, the status says what to do", () => {
   const older = running(rescueLevel - 1);
   expect(older.run.handle(failure)).toEqual([]);
   expect(older.advice("failed")).toContain("`blixard vm migrate db` restarts it from its second copy on n2");
