@@ -1,20 +1,19 @@
 /** If the trace of a node is lost, the traces of the others can still be checked (`verify --lost`). */
 
 import { readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
 import { describe, expect, test } from "vitest";
 import { openRun } from "../../../src/trace/merge.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
+import { samplePath } from "../../samples/sample-path.ts";
 
-const traces = resolve(import.meta.dirname, "../../../traces");
 const specDirectory = ownSpecDirectory();
 
 /** Checks a sample without the lines of `name` after the given share of them. */
 function withoutRest(sample: string, name: string, share: number, lost: readonly string[]): Promise<Verdict> {
-  const { nodes, lines } = openRun(findRuns([join(traces, sample)])[0]!, {
+  const { nodes, lines } = openRun(findRuns([samplePath(sample)])[0]!, {
     schema: true,
     allowTorn: false,
     warn: () => {},
@@ -27,7 +26,7 @@ function withoutRest(sample: string, name: string, share: number, lost: readonly
   return checkRun(() => ({ nodes: withLines, lines: left }), { specDirectory, lost });
 }
 
-describe.each(readdirSync(join(traces, "accepted")))("%s", (sample) => {
+describe.each(readdirSync(samplePath("accepted")))("%s", (sample) => {
   const names = ["n1", "n2", "n3"].filter((name) => name !== "n3" || sample !== "networks"); // it has two nodes
   test.each(names)("the others are accepted without the end of the trace of %s", async (name) => {
     for (const share of [0.5, 0.8]) {
