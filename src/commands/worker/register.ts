@@ -1,6 +1,7 @@
 import { Flags } from "@oclif/core";
 import { labelFlag, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
 import { parseWholeNumber } from "../../cli/flags/name.ts";
 import { diskBounds, memoryBounds, parseMebibytes } from "../../cli/flags/size.ts";
 import { workerRegistered } from "../../cli/views/worker-view.ts";
@@ -37,8 +38,11 @@ export default class WorkerRegister extends DaemonCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(WorkerRegister);
     const { node, reset, cpus, memory: memoryMib, disk: diskMib, label: labels, "no-labels": clearLabels } = flags;
-    const registered = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.worker.register({ request, node, cpus, memoryMib, diskMib, reset, labels, clearLabels }, options),
+    const registered = await this.daemon(flags).write(
+      (daemon, request, options) =>
+        daemon.worker.register({ request, node, cpus, memoryMib, diskMib, reset, labels, clearLabels }, options),
+      // The daemon examines its QEMU first, which may take half a minute on a busy machine.
+      { defaultMs: defaultWaitMs },
     );
     await this.print(flags, workerRegistered(registered));
   }
