@@ -133,13 +133,21 @@ const otherTiers: Reporter = {
 const earlyFailures: Reporter = {
   onTestCaseResult(test) {
     const { state, errors = [] } = test.result();
-    if (state !== "failed") return;
-    const causes = errors.map(
-      ({ message, stack = "" }) => `${message.slice(0, 2_000)}\n${/^ +at .*\/test\/.*/m.exec(stack)?.[0] ?? ""}`,
-    );
-    process.stdout.write(`FAILED ${test.module.relativeModuleId} > ${test.fullName}\n${causes.join("\n")}\n`);
+    if (state === "failed") printFailure(`${test.module.relativeModuleId} > ${test.fullName}`, errors);
+  },
+  // Errors of hooks and imports.
+  onTestModuleEnd(module) {
+    const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
+    if (errors.length > 0) printFailure(module.relativeModuleId, errors);
   },
 };
+
+function printFailure(place: string, errors: readonly { readonly message: string; readonly stack?: string }[]): void {
+  const causes = errors.map(
+    ({ message, stack = "" }) => `${message.slice(0, 2_000)}\n${/^ +at .*\/test\/.*/m.exec(stack)?.[0] ?? ""}`,
+  );
+  process.stdout.write(`FAILED ${place}\n${causes.join("\n")}\n`);
+}
 
 export default defineConfig({
   test: {
