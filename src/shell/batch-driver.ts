@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
+import { GrowingPauses } from "../base/growing-pauses.ts";
 import { batchesBefore, finishOf, getBatch } from "../machine/batch-steps.ts";
 import { batchKey } from "../machine/model/batch-record.ts";
 import type { BatchRecord, BatchVote, Reply, SpanningCommand } from "../machine/model/commands.ts";
@@ -40,9 +41,15 @@ interface Progress {
 /** A part changes when its shard is recovered or gives keys away. */
 const partKey = ({ group, places }: BatchPart): string => `${group}/${places.length}`;
 
+function refusalKey(group: string, command: SpanningCommand): string {
+  return `${group} ${command.kind} ${"id" in command ? command.id : ""}`;
+}
+
 export class BatchDriver {
   readonly #ports: BatchPorts;
   readonly #driven = new Set<number>();
+  /** A lock is often refused for a moment, and writers wait for it, so the first pauses are very short. */
+  readonly #refusals = new GrowingPauses(1, voteWithinMs);
 
   constructor(ports: BatchPorts) {
     this.#ports = ports;
@@ -108,13 +115,15 @@ export class BatchDriver {
     commandFor: (part: BatchPart) => SpanningCommand,
     note: (part: BatchPart, group: string, reply: Extract<Reply, { ok: true }>) => void,
   ): Task<boolean> {
-    const open = parts.flatMap((part) => (part.group === null ? [] : [{ part, group: part.group }]));
-    const replies = yield* resultsOf(
-      open.map(({ part, group }) => this.#ports.submit(group, commandFor(part), attemptMs)),
-    );
+    const { submit, clock } = this.#ports;
+    const open = parts
+      .flatMap((part) => (part.group === null ? [] : [{ part, group: part.group, command: commandFor(part) }]))
+      .filter(({ group, command }) => !this.#refusals.isPaused(refusalKey(group, command), clock()));
+    const replies = yield* resultsOf(open.map(({ group, command }) => submit(group, command, attemptMs)));
     let accepted = 0;
-    for (const [at, { part, group }] of open.entries()) {
+    for (const [at, { part, group, command }] of open.entries()) {
       const reply = replies[at];
+      if (reply?.ok === false) this.#refusals.begin(refusalKey(group, command), clock());
       if (reply?.ok !== true) continue;
       note(part, group, reply);
       accepted += 1;
@@ -123,8 +132,13 @@ export class BatchDriver {
   }
 
   *#record(command: SpanningCommand): Task<boolean> {
+    const { submit, clock } = this.#ports;
+    const key = refusalKey("meta", command);
+    if (this.#refusals.isPaused(key, clock())) return false;
     try {
-      return (yield* wait(this.#ports.submit("meta", command, attemptMs))).ok;
+      const { ok } = yield* wait(submit("meta", command, attemptMs));
+      if (!ok) this.#refusals.begin(key, clock());
+      return ok;
     } catch (error) {
       if (error instanceof UserError) return false;
       throw error;

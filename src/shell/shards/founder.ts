@@ -19,6 +19,7 @@ import type { Pending, ShellLog } from "../ports.ts";
 import { spawn, tried, wait, type Task } from "../task.ts";
 import type { Groups } from "./local-groups.ts";
 import type { ShardCalls } from "./shard-calls.ts";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 
 export interface FounderParts {
   readonly self: string;
@@ -54,6 +55,8 @@ const pageRows = 4_000;
 
 export class Founder {
   readonly #parts: FounderParts;
+  /** By the parent, which refuses while a batch has locked keys. Writers wait, so the first pauses are very short. */
+  readonly #refusals = new GrowingPauses(1, stepWithinMs);
   #isBusy = false;
   #isStopped = false;
   #group: GroupId | null = null;
@@ -122,8 +125,10 @@ export class Founder {
     const { groups, calls, newId } = this.#parts;
     const layout = { count: shard, depth: wantedLayout(groups.meta.replica.machine).depth };
     const parent = calls.local(parentOf(shard));
-    if (parent === undefined) return null;
-    yield* tried(new OwnSession(parent.requests, newId()).submit({ kind: "shard-part", ...layout }, stepWithinMs));
+    if (parent === undefined || this.#refusals.isPaused(parent.id, parent.clock())) return null;
+    const session = new OwnSession(parent.requests, newId());
+    const reply = yield* tried(session.submit({ kind: "shard-part", ...layout }, stepWithinMs));
+    if (reply?.ok === false) this.#refusals.begin(parent.id, parent.clock());
     const { machine } = parent.replica;
     if (!hasGiven(machine, shard)) return null;
     const { index: lastIndex, term: lastTerm } = parent.replica.appliedState();

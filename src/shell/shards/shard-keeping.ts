@@ -1,5 +1,7 @@
 /** On the leader of a shard: gives it the members and settings that `meta` wants, opens it, and deletes moved keys. */
 
+import { UserError } from "../../base/errors.ts";
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import { missedFinishes } from "../../machine/batch-steps.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
@@ -29,6 +31,8 @@ export class ShardKeeping {
   readonly #parts: ShardKeepingParts;
   readonly #busy = new WeakSet<Group>();
   readonly #sessions = new WeakMap<Group, OwnSession>();
+  /** By the receiver and kind of a command, and its shard. Other fields may differ in each attempt. */
+  readonly #refusals = new GrowingPauses(50, 30_000);
 
   constructor(parts: ShardKeepingParts) {
     this.#parts = parts;
@@ -119,6 +123,12 @@ export class ShardKeeping {
   *#submit(group: Group, command: Command): Task<void> {
     const session = this.#sessions.get(group) ?? new OwnSession(group.requests, this.#parts.newId());
     this.#sessions.set(group, session);
-    yield* session.execute(command, stepWithinMs);
+    const { clock } = this.#parts;
+    const key = `${group.id} ${command.kind} ${"shard" in command ? command.shard : ""}`;
+    if (this.#refusals.isPaused(key, clock())) throw new UserError("CONFLICT", `${command.kind} was refused recently`);
+    const reply = yield* session.submit(command, stepWithinMs);
+    if (reply.ok) return;
+    this.#refusals.begin(key, clock());
+    throw new UserError(reply.code, reply.message);
   }
 }

@@ -1,5 +1,6 @@
 /** On the leader of `meta`: submits what `shard-plan.ts` chooses. */
 
+import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardCommand } from "../../machine/model/shard-record.ts";
@@ -21,6 +22,8 @@ export class ShardPlanning {
   readonly #log: ShellLog;
   readonly #newId: () => string;
   readonly #vacatedMs = new Map<NodeId, number>();
+  /** By the text of the command. */
+  readonly #refusals = new GrowingPauses(50, 30_000);
   #isBusy = false;
 
   constructor(meta: Group, log: ShellLog, newId: () => string) {
@@ -29,7 +32,7 @@ export class ShardPlanning {
     this.#newId = newId;
   }
 
-  /** Runs periodically. A command that fails is planned again. */
+  /** Runs periodically. A command that fails is planned again, after a growing pause if it was refused. */
   maintain(): void {
     const { replica } = this.#meta;
     const { raft, machine } = replica;
@@ -39,15 +42,20 @@ export class ShardPlanning {
     const silentMs = (id: NodeId): number => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs);
     const command =
       nextShardCommand({ meta: machine, configuration, leader: raft.self, silentMs }) ?? this.#endRetiring();
-    if (command !== null) spawn(this.#submit(command));
+    if (command === null || this.#refusals.isPaused(JSON.stringify(command), this.#meta.clock())) return;
+    spawn(this.#submit(command));
   }
 
   *#submit(command: ShardCommand): Task<void> {
     this.#isBusy = true;
     const about = { command: command.kind, ...("shard" in command ? { group: shardName(command.shard) } : {}) };
     try {
-      yield* new OwnSession(this.#meta.requests, this.#newId()).execute(command, submitWithinMs);
-      this.#log.info("shards planned", about);
+      const reply = yield* new OwnSession(this.#meta.requests, this.#newId()).submit(command, submitWithinMs);
+      if (reply.ok) this.#log.info("shards planned", about);
+      else {
+        const pauseMs = this.#refusals.begin(JSON.stringify(command), this.#meta.clock());
+        this.#log.debug("shards not planned yet", { ...about, error: reply.message, pauseMs });
+      }
     } catch (error) {
       this.#log.debug("shards not planned yet", { ...about, error: String(error) });
     }
