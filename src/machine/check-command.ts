@@ -58,6 +58,7 @@ import { projectShapes } from "./model/project-record.ts";
 import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
 import { shardShapes } from "./model/shard-record.ts";
 import { batchShapes } from "./check-batch.ts";
+import { isWorkerSnapshots } from "./model/snapshot-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -227,7 +228,13 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       { labels: isLabels("key"), bridges: isSetOf(isDeviceName), qemu: isWorkerQemu, overlay: isWorkerOverlay },
     ),
   ],
-  ["worker-report", shape({ kind: isKind, node: isIdentifier }, { qemu: isWorkerQemu, overlay: isWorkerOverlay })],
+  [
+    "worker-report",
+    shape(
+      { kind: isKind, node: isIdentifier },
+      { qemu: isWorkerQemu, overlay: isWorkerOverlay, snapshots: isWorkerSnapshots },
+    ),
+  ],
   ["volume-made", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier, made: isBoolean })],
   [
     "volume-copied",

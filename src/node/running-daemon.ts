@@ -130,6 +130,7 @@ export class RunningDaemon implements Daemon {
       traceKeeping.maintain();
       checkDuty.maintain();
       this.#parts.backupDuty.maintain();
+      executor.snapshotDuty.maintain();
       qemu.maintain();
       overlay.maintain();
       networks.maintain();

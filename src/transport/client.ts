@@ -108,6 +108,8 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   vmMethods.logs,
   vmMethods.plan,
   vmMethods.listVolumes,
+  vmMethods.listLocalSnapshots,
+  vmMethods.readLocalSnapshot,
   vmMethods.feed, // a repeated part is ignored
   vmMethods.holdDisk,
   vmMethods.readHeldDisk,

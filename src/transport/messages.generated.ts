@@ -8017,18 +8017,21 @@ export interface SnapshotListResponse {
   readonly nodeId: string;
   readonly nodeName: string;
   readonly snapshots: readonly SnapshotView[];
+  readonly unreachable: readonly UnreachableWorker[];
 }
 
 export function writeSnapshotListResponse(writer: Writer, message: Init<SnapshotListResponse>): void {
   if (message.nodeId) writer.string(10, message.nodeId);
   if (message.nodeName) writer.string(18, message.nodeName);
   for (const item of message.snapshots ?? []) writer.nested(26, writeSnapshotView, item);
+  for (const item of message.unreachable ?? []) writer.nested(34, writeUnreachableWorker, item);
 }
 
 export function readSnapshotListResponse(reader: Reader, end: number): SnapshotListResponse {
   let nodeId: string = "";
   let nodeName: string = "";
   let snapshots: SnapshotView[] | undefined;
+  let unreachable: UnreachableWorker[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -8041,12 +8044,57 @@ export function readSnapshotListResponse(reader: Reader, end: number): SnapshotL
       case 26:
         (snapshots ??= []).push(reader.nested(readSnapshotView));
         break;
+      case 34:
+        (unreachable ??= []).push(reader.nested(readUnreachableWorker));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, nodeName, snapshots: snapshots ?? none };
+  return { nodeId, nodeName, snapshots: snapshots ?? none, unreachable: unreachable ?? none };
+}
+
+export interface UnreachableWorker {
+  readonly nodeId: string;
+  readonly nodeName: string;
+  readonly reason: string;
+  readonly snapshots: readonly string[];
+}
+
+export function writeUnreachableWorker(writer: Writer, message: Init<UnreachableWorker>): void {
+  if (message.nodeId) writer.string(10, message.nodeId);
+  if (message.nodeName) writer.string(18, message.nodeName);
+  if (message.reason) writer.string(26, message.reason);
+  for (const item of message.snapshots ?? []) writer.string(34, item);
+}
+
+export function readUnreachableWorker(reader: Reader, end: number): UnreachableWorker {
+  let nodeId: string = "";
+  let nodeName: string = "";
+  let reason: string = "";
+  let snapshots: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        nodeId = reader.string("node_id");
+        break;
+      case 18:
+        nodeName = reader.string("node_name");
+        break;
+      case 26:
+        reason = reader.string("reason");
+        break;
+      case 34:
+        (snapshots ??= []).push(reader.string("snapshots"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { nodeId, nodeName, reason, snapshots: snapshots ?? none };
 }
 
 export interface SnapshotView {
@@ -8054,6 +8102,8 @@ export interface SnapshotView {
   readonly createdMs: number;
   readonly bytes: number;
   readonly usedBytes: number;
+  readonly nodeId: string;
+  readonly nodeName: string;
 }
 
 export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): void {
@@ -8061,6 +8111,8 @@ export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): 
   if (message.createdMs) writer.uint(16, message.createdMs);
   if (message.bytes) writer.uint(24, message.bytes);
   if (message.usedBytes) writer.uint(32, message.usedBytes);
+  if (message.nodeId) writer.string(42, message.nodeId);
+  if (message.nodeName) writer.string(50, message.nodeName);
 }
 
 export function readSnapshotView(reader: Reader, end: number): SnapshotView {
@@ -8068,6 +8120,8 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
   let createdMs: number = 0;
   let bytes: number = 0;
   let usedBytes: number = 0;
+  let nodeId: string = "";
+  let nodeName: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -8083,12 +8137,79 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
       case 32:
         usedBytes = reader.uint();
         break;
+      case 42:
+        nodeId = reader.string("node_id");
+        break;
+      case 50:
+        nodeName = reader.string("node_name");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { snapshot, createdMs, bytes, usedBytes };
+  return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName };
+}
+
+export interface LocalSnapshotRequest {
+  readonly uuid: string;
+  readonly snapshot: string;
+  readonly createdMs: number;
+  readonly first: number;
+  readonly hashes: Buffer;
+}
+
+export function writeLocalSnapshotRequest(writer: Writer, message: Init<LocalSnapshotRequest>): void {
+  if (message.uuid) writer.string(10, message.uuid);
+  if (message.snapshot) writer.string(18, message.snapshot);
+  if (message.createdMs) writer.uint(24, message.createdMs);
+  if (message.first) writer.uint(32, message.first);
+  if (message.hashes !== undefined && message.hashes.length > 0) writer.bytes(42, message.hashes);
+}
+
+export function readLocalSnapshotRequest(reader: Reader, end: number): LocalSnapshotRequest {
+  let uuid: string = "";
+  let snapshot: string = "";
+  let createdMs: number = 0;
+  let first: number = 0;
+  let hashes: Buffer = noBytes;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        uuid = reader.string("uuid");
+        break;
+      case 18:
+        snapshot = reader.string("snapshot");
+        break;
+      case 24:
+        createdMs = reader.uint();
+        break;
+      case 32:
+        first = reader.uint();
+        break;
+      case 42:
+        hashes = reader.bytes();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { uuid, snapshot, createdMs, first, hashes };
+}
+
+export type LocalSnapshotDeleted = Readonly<Record<string, never>>;
+
+export function writeLocalSnapshotDeleted(_writer: Writer, _message: Init<LocalSnapshotDeleted>): void {
+}
+
+export function readLocalSnapshotDeleted(reader: Reader, end: number): LocalSnapshotDeleted {
+  while (reader.at < end) {
+    reader.unknown(reader.uint());
+  }
+  reader.ended(end);
+  return {};
 }
 
 export interface SnapshotRequest {
@@ -9761,6 +9882,9 @@ export interface WorkerView {
   readonly bridges: readonly string[];
   readonly qemu: WorkerQemu | null;
   readonly staying: readonly StayingWorkload[];
+  readonly snapshotCount: number;
+  readonly snapshotMib: number;
+  readonly leftSnapshots: readonly LeftSnapshot[];
 }
 
 export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void {
@@ -9781,6 +9905,9 @@ export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void
   for (const item of message.bridges ?? []) writer.string(242, item);
   if (message.qemu !== undefined && message.qemu !== null) writer.nested(250, writeWorkerQemu, message.qemu);
   for (const item of message.staying ?? []) writer.nested(258, writeStayingWorkload, item);
+  if (message.snapshotCount) writer.uint(320, message.snapshotCount);
+  if (message.snapshotMib) writer.uint(328, message.snapshotMib);
+  for (const item of message.leftSnapshots ?? []) writer.nested(338, writeLeftSnapshot, item);
 }
 
 export function readWorkerView(reader: Reader, end: number): WorkerView {
@@ -9801,6 +9928,9 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
   let bridges: string[] | undefined;
   let qemu: WorkerQemu | null = null;
   let staying: StayingWorkload[] | undefined;
+  let snapshotCount: number = 0;
+  let snapshotMib: number = 0;
+  let leftSnapshots: LeftSnapshot[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9855,12 +9985,57 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
       case 258:
         (staying ??= []).push(reader.nested(readStayingWorkload));
         break;
+      case 320:
+        snapshotCount = reader.uint();
+        break;
+      case 328:
+        snapshotMib = reader.uint();
+        break;
+      case 338:
+        (leftSnapshots ??= []).push(reader.nested(readLeftSnapshot));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none, qemu, staying: staying ?? none };
+  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none, qemu, staying: staying ?? none, snapshotCount, snapshotMib, leftSnapshots: leftSnapshots ?? none };
+}
+
+export interface LeftSnapshot {
+  readonly vm: string;
+  readonly snapshot: string;
+  readonly obstacle: string;
+}
+
+export function writeLeftSnapshot(writer: Writer, message: Init<LeftSnapshot>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.snapshot) writer.string(18, message.snapshot);
+  if (message.obstacle) writer.string(26, message.obstacle);
+}
+
+export function readLeftSnapshot(reader: Reader, end: number): LeftSnapshot {
+  let vm: string = "";
+  let snapshot: string = "";
+  let obstacle: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        snapshot = reader.string("snapshot");
+        break;
+      case 26:
+        obstacle = reader.string("obstacle");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, snapshot, obstacle };
 }
 
 export interface WorkerQemu {
@@ -11082,6 +11257,27 @@ export const vmMethods = {
     [false, true] as const,
     [writeSnapshotRequest, readSnapshotRequest],
     [writeSnapshotProgress, readSnapshotProgress],
+  ),
+  listLocalSnapshots: method(
+    "/blixard.v1.Vm/ListLocalSnapshots",
+    ["node"],
+    [false, false] as const,
+    [writeLocalSnapshotRequest, readLocalSnapshotRequest],
+    [writeSnapshotListResponse, readSnapshotListResponse],
+  ),
+  readLocalSnapshot: method(
+    "/blixard.v1.Vm/ReadLocalSnapshot",
+    ["node"],
+    [false, true] as const,
+    [writeLocalSnapshotRequest, readLocalSnapshotRequest],
+    [writeVmDiskPiece, readVmDiskPiece],
+  ),
+  deleteLocalSnapshot: method(
+    "/blixard.v1.Vm/DeleteLocalSnapshot",
+    ["node"],
+    [false, false] as const,
+    [writeLocalSnapshotRequest, readLocalSnapshotRequest],
+    [writeLocalSnapshotDeleted, readLocalSnapshotDeleted],
   ),
   holdDisk: method(
     "/blixard.v1.Vm/HoldDisk",

@@ -3,21 +3,34 @@
  * volume. They share blocks if the file system can do this; otherwise they contain all data, but no holes.
  *
  *     snapshots/NAME.raw          complete: synced, then renamed
- *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the volume
+ *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the volume or a snapshot
  */
 
-import { link, mkdir, readdir, rename, rm, stat } from "node:fs/promises";
+import { link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
-import { freeAt, isDiskFull, isFileError, sparedBytes, unwritable } from "./volume-transfer.ts";
+import {
+  freeAt,
+  isDiskFull,
+  isFileError,
+  readSection,
+  type ReceiveOptions,
+  receiveVolume,
+  type SectionRequest,
+  sparedBytes,
+  unwritable,
+  type VolumePiece,
+} from "./volume-transfer.ts";
 import { volumePath } from "./volume-file.ts";
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
 
 const ending = ".raw";
+/** Leaves room for a number in a name of 63 characters. */
+const numberedNameLength = 56;
 
 export interface VolumeSnapshot {
   readonly name: string;
@@ -27,18 +40,30 @@ export interface VolumeSnapshot {
   readonly usedBytes: number;
 }
 
+/** A snapshot that another worker sends. */
+export interface SnapshotSource extends Omit<VolumeSnapshot, "name">, Pick<ReceiveOptions, "ask"> {}
+
+/** A snapshot keeps its time when it moves, so the time identifies it. */
+export function isSameSnapshot(one: Omit<VolumeSnapshot, "name">, other: Omit<VolumeSnapshot, "name">): boolean {
+  return one.createdMs === other.createdMs && one.bytes === other.bytes;
+}
+
 const folderOf = (dir: RunDir): string => join(dir.path, "snapshots");
 const pathOf = (dir: RunDir, name: string): string => join(folderOf(dir), name + ending);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
   const names = await readdir(folderOf(dir)).catch(() => []);
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
-  return Promise.all(
+  const snapshots = await Promise.all(
     found.sort().map(async (name) => {
-      const { mtimeMs: createdMs, size: bytes, blocks } = await stat(pathOf(dir, name));
-      return { name, createdMs, bytes, usedBytes: blocks * 512 };
+      const file = await stat(pathOf(dir, name)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== "ENOENT") throw error; // it was deleted meanwhile
+      });
+      if (file === undefined) return [];
+      return [{ name, createdMs: Math.floor(file.mtimeMs), bytes: file.size, usedBytes: file.blocks * 512 }];
     }),
   );
+  return snapshots.flat();
 }
 
 /** Copies a held volume to the snapshot `name`. If `signal` aborts the copy, nothing of it remains. */
@@ -76,6 +101,77 @@ export async function revertVolume(
   } finally {
     await source.release();
   }
+  await replaceVolume(dir, copy, former);
+}
+
+/** Like `revertVolume`, for a snapshot of another worker. Only the chunks that differ from the volume are sent. */
+export async function revertVolumeFrom(
+  dir: RunDir,
+  source: SnapshotSource,
+  former: string,
+  onBytes: OnBytes,
+): Promise<void> {
+  await refuseExisting(dir, former);
+  const onProgress: ReceiveOptions["onProgress"] = ({ bytes, total }) => onBytes(bytes, total);
+  await replaceVolume(dir, await receiveCopy(dir, source, { older: volumePath(dir), onProgress }), former);
+}
+
+/**
+ * Stores a snapshot of another worker, and returns its name. If another snapshot has the name, a number is appended.
+ * If an earlier attempt has stored the snapshot, nothing is copied.
+ */
+export async function receiveSnapshot(dir: RunDir, wanted: string, source: SnapshotSource): Promise<string> {
+  const here = new Map((await listSnapshots(dir)).map((one) => [one.name, one]));
+  const isTaken = (name: string): boolean => !isSameSnapshot(here.get(name) ?? source, source);
+  let name = wanted;
+  for (let number = 2; isTaken(name); number += 1) name = `${wanted.slice(0, numberedNameLength)}-${number}`;
+  if (!here.has(name)) {
+    const copy = await receiveCopy(dir, source, {});
+    const file = await open(copy, "r+");
+    // The middle of the millisecond, so that no rounding changes it.
+    const seconds = (source.createdMs + 0.5) / 1_000;
+    try {
+      await file.utimes(seconds, seconds);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(copy, pathOf(dir, name));
+  }
+  for (const folder of [folderOf(dir), dir.path]) await syncDirectory(folder);
+  return name;
+}
+
+/** Returns the path of a complete and durable copy. If this fails, nothing of it remains. */
+async function receiveCopy(
+  dir: RunDir,
+  { ask, usedBytes }: SnapshotSource,
+  options: Pick<ReceiveOptions, "older" | "onProgress">,
+): Promise<string> {
+  await makeFolder(dir);
+  await removeRemains(dir);
+  if ((await freeAt(folderOf(dir))) < sparedBytes + usedBytes) throw diskFull();
+  const path = join(folderOf(dir), "received.copy");
+  try {
+    await receiveVolume({ ...options, path, ask });
+    return path;
+  } catch (error) {
+    await rm(`${path}.part`, { force: true });
+    throw error;
+  }
+}
+
+/** Sends a section of the snapshot that has this name and time. */
+export async function* readSnapshot(
+  dir: RunDir,
+  name: string,
+  createdMs: number,
+  section: SectionRequest,
+): AsyncGenerator<VolumePiece> {
+  yield* readSection(await existing(dir, name, createdMs), section);
+}
+
+async function replaceVolume(dir: RunDir, copy: string, former: string): Promise<void> {
   await link(volumePath(dir), pathOf(dir, former)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error; // the volume was lost
   });
@@ -84,8 +180,9 @@ export async function revertVolume(
   await syncDirectory(dir.path);
 }
 
-export async function removeSnapshot(dir: RunDir, name: string): Promise<void> {
-  await rm(await existing(dir, name));
+/** With `createdMs`, a snapshot of another time is not deleted. */
+export async function removeSnapshot(dir: RunDir, name: string, createdMs?: number): Promise<void> {
+  await rm(await existing(dir, name, createdMs));
   await syncDirectory(folderOf(dir));
 }
 
@@ -103,8 +200,9 @@ async function removeRemains(dir: RunDir): Promise<void> {
     await rm(join(folderOf(dir), file), { force: true });
 }
 
-async function existing(dir: RunDir, name: string): Promise<string> {
-  if ((await listSnapshots(dir)).some((snapshot) => snapshot.name === name)) return pathOf(dir, name);
+async function existing(dir: RunDir, name: string, createdMs?: number): Promise<string> {
+  const found = (await listSnapshots(dir)).find((snapshot) => snapshot.name === name);
+  if (found !== undefined && (createdMs ?? found.createdMs) === found.createdMs) return pathOf(dir, name);
   throw new UserError("NOT_FOUND", `there is no snapshot ${name} on this worker`, {
     next: "See `blixard snapshot list`.",
   });

@@ -142,7 +142,9 @@ export interface WorkloadPage {
   readonly disks: readonly (readonly [string, string])[];
   readonly secondCopy: State | null;
   readonly copyWorker: string;
-  readonly snapshots: readonly { readonly name: string; readonly createdMs: number }[];
+  /** `worker` is empty for a snapshot on the worker of the VM. */
+  readonly snapshots: readonly { readonly name: string; readonly createdMs: number; readonly worker: string }[];
+  readonly snapshotWarnings: readonly string[];
   readonly settings: readonly (readonly [string, string])[];
   /** The values of the dialog that changes it, by flag. */
   readonly form: Readonly<Record<string, string>>;

@@ -273,7 +273,11 @@ async function volumeCalls({ row, name, client: { vm } }: Round): Promise<void> 
   await row("Vm.ExtendDisk", () => vm.extendDisk({ name, uuid }));
   await row("Vm.LinkCopy", () => refused(vm.linkCopy({ step: "check", uuid, link: "none" }), "NOT_FOUND"));
   await row("Vm.ChangeSnapshot", () => all(vm.changeSnapshot({ name, snapshot: "first", action: "create" })));
-  await row("Vm.ListSnapshots", () => vm.listSnapshots({ name }));
+  const { snapshots } = await row("Vm.ListSnapshots", () => vm.listSnapshots({ name }));
+  const first = { uuid, snapshot: "first", createdMs: snapshots[0]?.createdMs ?? 0 };
+  await row("Vm.ListLocalSnapshots", () => vm.listLocalSnapshots({ uuid }));
+  await row("Vm.ReadLocalSnapshot", () => all(vm.readLocalSnapshot({ ...first, hashes: Buffer.alloc(32) })));
+  await row("Vm.DeleteLocalSnapshot", () => vm.deleteLocalSnapshot(first));
 }
 
 /** Only VMs of QEMU have several disks. Without QEMU there is no such VM, and the calls are refused. */

@@ -1,6 +1,6 @@
 /** Snapshots of VMs as answers. */
 
-import type { SnapshotListResponse, SnapshotView } from "../../transport/messages.generated.ts";
+import type { SnapshotListResponse, SnapshotView, UnreachableWorker } from "../../transport/messages.generated.ts";
 import { formatBytes } from "../flags/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
@@ -13,16 +13,28 @@ export const snapshotListing: Listing<SnapshotView> = {
     created: { cell: ({ createdMs }) => new Date(createdMs).toISOString() },
     size: { cell: ({ bytes }) => formatBytes(bytes), sortBy: ({ bytes }) => bytes, right: true },
     used: { cell: ({ usedBytes }) => formatBytes(usedBytes), sortBy: ({ usedBytes }) => usedBytes, right: true },
+    worker: { cell: ({ nodeName }) => nodeName },
   },
-  usual: () => ["snapshot", "created", "size", "used"],
-  filters: ["snapshot"],
+  usual: () => ["snapshot", "created", "size", "used", "worker"],
+  filters: ["snapshot", "worker"],
 };
 
-export function snapshotList({ nodeId, nodeName, snapshots }: SnapshotListResponse, choice: Choice = {}): Answer {
+export function snapshotList(response: SnapshotListResponse, choice: Choice = {}): Answer {
+  const { nodeId, nodeName, unreachable } = response;
+  // A daemon of an earlier release lists only the snapshots on the worker of the VM.
+  const snapshots = response.snapshots.map((one) => (one.nodeId === "" ? { ...one, nodeId, nodeName } : one));
   const shown = chosenRows(snapshotListing, snapshots, choice);
+  const none = snapshots.length === 0 ? "the VM has no snapshot" : "no snapshot matches the filters";
   return {
-    json: { nodeId, nodeName, snapshots: shown },
-    notes: shown.length === 0 ? [`worker ${nodeName} has no such snapshot`] : [],
+    json: { nodeId, nodeName, snapshots: shown, unreachable },
+    notes: shown.length === 0 && unreachable.length === 0 ? [none] : unreachable.map(unreachableNote),
     text: (paint) => renderListing(snapshotListing, shown, choice, paint),
   };
+}
+
+/** Says that the list lacks the snapshots of a worker. */
+export function unreachableNote({ nodeName, snapshots }: UnreachableWorker): string {
+  return snapshots.length === 0
+    ? `the list may be incomplete: worker ${nodeName} does not answer`
+    : `the list is incomplete: worker ${nodeName} does not answer, and stores ${snapshots.join(", ")}`;
 }

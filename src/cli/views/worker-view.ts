@@ -101,8 +101,16 @@ export function workerChanged(node: string, what: string, { worker, index }: Wor
   return { json: { worker, index }, notes, text: () => `worker ${worker?.name ?? node} ${what}` };
 }
 
-function stayingNotes({ name, staying }: WorkerView): readonly string[] {
-  return staying.map(({ reason }) => `the drain of ${name} waits: ${reason}`);
+function stayingNotes(worker: WorkerView): readonly string[] {
+  const waits = worker.staying.map(({ reason }) => `the drain of ${worker.name} waits: ${reason}`);
+  return [...waits, ...stayingSnapshots(worker)];
+}
+
+/** Returns a sentence for each snapshot that a drain leaves behind. */
+export function stayingSnapshots({ name, admin, leftSnapshots }: WorkerView): readonly string[] {
+  return leftSnapshots
+    .filter(({ obstacle }) => admin !== "active" && obstacle !== "")
+    .map(({ vm, snapshot, obstacle }) => `snapshot ${snapshot} of VM ${vm} stays on ${name}: ${obstacle}`);
 }
 
 function healthText({ health, silentMs }: WorkerView): string {
@@ -120,13 +128,19 @@ function fieldsOf(worker: WorkerView): readonly (readonly [string, string | numb
     ["cpus", `${worker.freeCpus} of ${worker.cpus} free`],
     ["memory", share(worker.freeMemoryMib, worker.memoryMib)],
     ["disk", share(worker.freeDiskMib, worker.diskMib)],
+    ...snapshotFields(worker),
     ["drivers", worker.drivers.join(", ")],
     ...qemuFields(worker),
     ["labels", worker.labels.join(", ") || "none"],
     ["bridges", worker.bridges.join(", ") || "none"],
     ["vms", worker.vms],
     ...worker.staying.map(({ reason }) => ["drain waits", reason] as const),
+    ...stayingSnapshots(worker).map((sentence) => ["left behind", sentence] as const),
   ];
+}
+
+function snapshotFields({ snapshotCount, snapshotMib }: WorkerView): readonly (readonly [string, string])[] {
+  return snapshotCount === 0 ? [] : [["snapshots", `${snapshotCount}, which take ${formatMebibytes(snapshotMib)}`]];
 }
 
 function qemuFields({ qemu }: WorkerView): readonly (readonly [string, string])[] {

@@ -3,6 +3,7 @@ import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { prepareExit } from "../../cli/work/shard-exit.ts";
 import { removed } from "../../cli/views/membership-view.ts";
+import { lossByRemoval, withLosses } from "../../cli/work/snapshot-loss.ts";
 
 export default class ClusterRemove extends DaemonCommand {
   static override summary = "Remove a node from the cluster. It can be offline.";
@@ -15,15 +16,16 @@ export default class ClusterRemove extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterRemove);
     const { node } = args;
+    const notes = await lossByRemoval(this.daemon(flags), [node]);
     await confirmAtTerminal(
       flags,
       node,
-      `Node ${node} leaves the cluster for good; to come back it needs an empty data directory.`,
+      withLosses(`Node ${node} leaves the cluster for good; to come back it needs an empty data directory.`, notes),
     );
     const answer = await this.daemon(flags).once(
       (daemon, options) => daemon.cluster.removeMember({ node }, options),
       await prepareExit(this.daemon(flags), [node]),
     );
-    await this.print(flags, removed(node, answer));
+    await this.print(flags, { ...removed(node, answer), notes });
   }
 }

@@ -3,6 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { prepareExit } from "../../cli/work/shard-exit.ts";
 import { replaced } from "../../cli/views/membership-view.ts";
 import { parseNames } from "../../cli/flags/name.ts";
+import { lossByRemoval } from "../../cli/work/snapshot-loss.ts";
 
 const names = async (text: string) => parseNames(text, "node");
 
@@ -31,10 +32,11 @@ export default class ClusterReplace extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterReplace);
     const request = { leaving: args.old, entering: flags.with };
+    const notes = await lossByRemoval(this.daemon(flags), args.old);
     const answer = await this.daemon(flags).once(
       (daemon, options) => daemon.cluster.replaceMembers(request, options),
       await prepareExit(this.daemon(flags), args.old),
     );
-    await this.print(flags, replaced(request, answer));
+    await this.print(flags, { ...replaced(request, answer), notes });
   }
 }

@@ -1,4 +1,4 @@
-import { snapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
+import { existingSnapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
@@ -7,7 +7,7 @@ export default class SnapshotDelete extends DaemonCommand {
   static override summary = "Delete a snapshot of a VM.";
   static override description = "The disk of the VM does not change. Asks at a terminal; a script is not asked.";
   static override examples = ["<%= config.bin %> snapshot delete db before-upgrade"];
-  static override args = snapshotArguments;
+  static override args = existingSnapshotArguments;
   static override flags = { yes: yesFlag };
 
   override async run(): Promise<void> {

@@ -5,7 +5,8 @@ import { snapshotList, snapshotListing } from "../../cli/views/snapshot-view.ts"
 
 export default class SnapshotList extends ListCommand {
   static override summary = "List the snapshots of a VM.";
-  static override description = "Shows those on the worker where the VM is. Snapshots do not move with the VM.";
+  static override description =
+    "Shows them on all workers, and warns about each worker that may store some and does not answer.";
   static override examples = ["<%= config.bin %> snapshot list db", "<%= config.bin %> snapshot list db --json"];
   static override args = { vm: vmArgument };
   static override flags = listingFlags(snapshotListing);

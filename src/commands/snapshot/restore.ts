@@ -1,4 +1,4 @@
-import { snapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
+import { existingSnapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
@@ -6,9 +6,9 @@ import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
 export default class SnapshotRestore extends DaemonCommand {
   static override summary = "Give the disk of a stopped VM the content of a snapshot.";
   static override description =
-    "The former content becomes a snapshot of its own, which you can delete. Asks at a terminal; a script is not asked.";
+    "The snapshot may be on another worker. The former content becomes a snapshot of its own, which you can delete. Asks at a terminal; a script is not asked.";
   static override examples = ["<%= config.bin %> snapshot restore db before-upgrade"];
-  static override args = snapshotArguments;
+  static override args = existingSnapshotArguments;
   static override flags = { yes: yesFlag };
 
   override async run(): Promise<void> {

@@ -7,7 +7,7 @@ import { workerChanged } from "../../cli/views/worker-view.ts";
 export default class WorkerDrain extends DaemonCommand {
   static override summary = "Move all VMs of a worker to other workers, and allow no new ones.";
   static override description =
-    "Moves each VM and service as `vm migrate` does; the worker is drained when none is left. A VM that has no place elsewhere, or is paused, stays. Running tasks are not moved: the drain waits until they end. A VM with a disk does not run while its disk is copied. With --dead, VMs without a disk or a bond start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
+    "Moves each VM and service as `vm migrate` does; the worker is drained when none is left. A VM that has no place elsewhere, or is paused, stays. Running tasks are not moved: the drain waits until they end. A VM with a disk does not run while its disk is copied. Snapshots follow their VMs; the command names those that stay. With --dead, VMs without a disk or a bond start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
   static override examples = [
     "<%= config.bin %> worker drain n2 --monitor",
     '<%= config.bin %> worker drain n2 --dead --assert "powered off, checked by hand" --yes',

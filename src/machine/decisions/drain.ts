@@ -12,6 +12,7 @@ import { isExpired } from "./lease.ts";
 import { volumeWait, mayHaveData } from "./local-volume.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
 import { copiesInDrain } from "./copy-drain.ts";
+import { snapshotsInDrain } from "./snapshot-drain.ts";
 
 export interface DrainObstacle {
   readonly name: Name;
@@ -33,7 +34,13 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
     const { name } = vm.spec;
     const there = state.workers.get(copy.node)?.name ?? copy.node;
     const what = copy.node === node ? "has not left yet" : `is not in sync on ${there} yet`;
-    if (obstacles.push({ name, reason: `the second copy of ${titleOf(name)} ${what}` }) === limit) break;
+    if (obstacles.push({ name, reason: `the second copy of ${titleOf(name)} ${what}` }) === limit) return obstacles;
+  }
+  for (const { vm, name: snapshot } of snapshotsInDrain(state, node)) {
+    const { name } = vm.spec;
+    const there = state.workers.get(vm.owner)?.name ?? vm.owner;
+    const reason = `snapshot ${snapshot} of ${titleOf(name)} has not moved to ${there} yet; the log of ${there} names any error`;
+    if (obstacles.push({ name, reason }) === limit) break;
   }
   return obstacles;
 }

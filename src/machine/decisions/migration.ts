@@ -24,6 +24,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import type { VolumeTransfer } from "../model/placement-record.ts";
 import { copiesInDrain } from "./copy-drain.ts";
+import { snapshotsInDrain } from "./snapshot-drain.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =
@@ -246,8 +247,10 @@ export const drainPartLength = 100;
 const drainMigrationsAtOnce = 16;
 
 function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
-  if ((state.usage.get(node)?.vms ?? 0) === 0)
-    return copiesInDrain(state, node).next().done === true ? [{ kind: "worker-admin", node, admin: "drained" }] : [];
+  if ((state.usage.get(node)?.vms ?? 0) === 0) {
+    const isEmpty = copiesInDrain(state, node).next().done === true && snapshotsInDrain(state, node).length === 0;
+    return isEmpty ? [{ kind: "worker-admin", node, admin: "drained" }] : [];
+  }
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
   // volume cannot move.
   const movable = (vm: VmRecord): boolean =>

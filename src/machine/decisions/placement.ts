@@ -226,7 +226,7 @@ export function freeOn(
     cpus -= vm.spec.cpus;
     memoryMib -= vm.spec.memoryMib;
   }
-  const diskMib = worker.diskMib - usage.diskMib;
+  const diskMib = worker.diskMib - usage.diskMib - (worker.snapshots?.usedMib ?? 0);
   // Less than nothing would also refuse the start and the takeover of a VM whose disk is there already.
   return { cpus, memoryMib, diskMib: levelOf(state) < takeoverLevel ? diskMib : Math.max(0, diskMib) };
 }

@@ -16,6 +16,7 @@ import { copyKey } from "../model/volume-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyOfOverlay, isSameOverlay } from "../model/network-record.ts";
+import { copyOfSnapshots, isSameSnapshots, type WorkerSnapshots } from "../model/snapshot-record.ts";
 
 export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
   switch (command.kind) {
@@ -63,6 +64,7 @@ function decideRegister(
     ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     registeredIndex: before?.registeredIndex ?? index,
     ...overlayFields(state, before, command.overlay),
+    ...snapshotFields(before?.snapshots),
   };
   if (before !== undefined && isSame(before, record)) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
@@ -71,14 +73,16 @@ function decideRegister(
 /** Decides what a worker says about its machine. Unlike a registration, it changes nothing that an operator has set. */
 function decideReport(
   state: MachineState,
-  { node, qemu, overlay }: Extract<WorkerCommand, { kind: "worker-report" }>,
+  { node, qemu, overlay, snapshots }: Extract<WorkerCommand, { kind: "worker-report" }>,
 ): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
+  const { snapshots: former, ...rest } = worker;
   const record: WorkerRecord = {
-    ...worker,
+    ...rest,
     ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     ...overlayFields(state, worker, overlay),
+    ...snapshotFields(snapshots ?? former),
   };
   if (isSame(worker, record)) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
@@ -91,6 +95,10 @@ function overlayFields(
   overlay = before?.overlay,
 ): Pick<WorkerRecord, "overlay" | "number"> {
   return overlay === undefined ? {} : { overlay: copyOfOverlay(overlay), number: before?.number ?? freeNumber(state) };
+}
+
+function snapshotFields(snapshots: WorkerSnapshots | undefined): Pick<WorkerRecord, "snapshots"> {
+  return snapshots === undefined || snapshots.count === 0 ? {} : { snapshots: copyOfSnapshots(snapshots) };
 }
 
 function freeNumber({ workers }: MachineState): number {
@@ -142,6 +150,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
     one.labels?.join() === other.labels?.join() &&
     one.bridges?.join() === other.bridges?.join() &&
     isSameOverlay(one.overlay, other.overlay) &&
+    isSameSnapshots(one.snapshots, other.snapshots) &&
     isSameQemu(one.qemu, other.qemu)
   );
 }

@@ -28,6 +28,7 @@ import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
 import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import type { Rescue } from "./volume-record.ts";
+import type { WorkerSnapshots } from "./snapshot-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -286,12 +287,13 @@ export type WorkerCommand =
       /** If absent, it does not change. */
       readonly overlay?: WorkerOverlay;
     }
-  /** A worker says that its QEMU, its processor or its part in networks is not as its record has it. */
+  /** A worker says that its QEMU, its processor, its part in networks or its snapshots differ from its record. */
   | {
       readonly kind: "worker-report";
       readonly node: NodeId;
       readonly qemu?: WorkerQemu;
       readonly overlay?: WorkerOverlay;
+      readonly snapshots?: WorkerSnapshots;
     }
   /** The leader sends `drained` when no VM is left on the worker. */
   | { readonly kind: "worker-admin"; readonly node: NodeId; readonly admin: "active" | "draining" | "drained" }

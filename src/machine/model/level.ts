@@ -136,9 +136,9 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, and guests get the mitigations of their processor",
+      "the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, and guests get the mitigations of their processor",
     commands: [],
-    fields: ["vm-migrate.rescue"],
+    fields: ["vm-migrate.rescue", "worker-report.snapshots"],
     tables: [],
     entryKinds: [],
   },
@@ -235,6 +235,9 @@ export const takeoverLevel = 6;
 
 /** From this level on, a pool passes over the addresses of workers and of its name servers. */
 export const poolLevel = 6;
+
+/** From this level on, workers report their snapshots (`snapshot-record.ts`). */
+export const snapshotLevel = 6;
 
 /** From this level on, a VM whose own disk fails moves to its second copy (`rescue.ts`). */
 export const rescueLevel = 6;

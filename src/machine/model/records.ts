@@ -6,6 +6,7 @@ import type { DiskBoot } from "./image-record.ts";
 import type { Migration, Placement, PlacementPolicy } from "./placement-record.ts";
 import type { WorkerQemu } from "./qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
+import type { WorkerSnapshots } from "./snapshot-record.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
 export type { Name, NodeId } from "./names.ts";
@@ -314,6 +315,8 @@ export interface WorkerRecord {
   readonly overlay?: WorkerOverlay;
   /** Decides its address in each private network. It gets the lowest free one, from 1, with its first `overlay`. */
   readonly number?: number;
+  /** Absent if the worker stores no snapshots. */
+  readonly snapshots?: WorkerSnapshots;
 }
 
 /** What a worker says about its part in private networks. It has an address or a problem. */

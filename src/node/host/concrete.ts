@@ -61,7 +61,15 @@ import {
   requireVolume,
   syncArrivingVolume,
 } from "../../vm/volume-file.ts";
-import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../vm/volume-snapshots.ts";
+import {
+  createSnapshot,
+  listSnapshots,
+  readSnapshot,
+  receiveSnapshot,
+  removeSnapshot,
+  revertVolume,
+  revertVolumeFrom,
+} from "../../vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
 import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
@@ -350,6 +358,9 @@ export const snapshotFiles = {
   list: listSnapshots,
   create: createSnapshot,
   revert: revertVolume,
+  revertFrom: revertVolumeFrom,
+  receive: receiveSnapshot,
+  read: readSnapshot,
   remove: removeSnapshot,
 };
 
@@ -373,7 +384,8 @@ export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";
 export { isFileError, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
-export type { VolumeSnapshot } from "../../vm/volume-snapshots.ts";
+export { isUuid } from "../../vm/vm-name.ts";
+export { isSameSnapshot, type SnapshotSource, type VolumeSnapshot } from "../../vm/volume-snapshots.ts";
 export type { VolumePiece, VolumeProgress } from "../../vm/volume-transfer.ts";
 export {
   bridgesHere,

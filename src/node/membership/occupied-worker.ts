@@ -1,6 +1,6 @@
 /**
- * A worker that leaves the cluster must have no VMs. This check tells the operator how to move them, before anything is
- * changed.
+ * A worker that leaves the cluster must have no VMs and no snapshots. This check tells the operator how to move them,
+ * before anything is changed.
  */
 
 import { UserError } from "../../base/errors.ts";
@@ -9,17 +9,37 @@ import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { held } from "../../machine/decisions/worker.ts";
 import { textOf } from "../../machine/texts/wording.ts";
+import { isExpired } from "../../machine/decisions/lease.ts";
+import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/snapshot-drain.ts";
 
-/** Throws `WRONG_STATE` if the worker still has VMs, services or tasks. */
+/** Throws `WRONG_STATE` if the worker still has VMs, services or tasks, or snapshots that could be saved. */
 export function refuseOccupied(
   machine: MachineState,
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
   const has = textOf(held(machine, id), levelOf(machine));
-  if (has === "") return;
+  if (has === "") return refuseSnapshotLoss(machine, { id, name });
   const drain = `blixard worker drain ${name}`;
   throw new UserError("WRONG_STATE", `${name} holds ${has}`, {
     node: id,
     next: `Move them first with \`${drain}\`. If the machine is off for good: \`${drain} --dead --assert "powered off"\`. A VM with a disk then waits for this machine; \`blixard vm status\` says how it can start elsewhere.`,
+  });
+}
+
+/** Throws `WRONG_STATE` if the worker stores snapshots of VMs that have left it. A failed worker can be removed. */
+export function refuseSnapshotLoss(
+  machine: MachineState,
+  { id, name }: { readonly id: NodeId; readonly name: string },
+): void {
+  if (isExpired(machine, id) || machine.former.has(id)) return;
+  const [first, ...others] = storedSnapshots(machine, id).filter(({ vm }) => vm.owner !== id);
+  if (first === undefined) return;
+  const more = others.length === 0 ? "" : ` and ${others.length} more`;
+  const obstacle = snapshotObstacle(machine, first);
+  const drain = `blixard worker drain ${name}`;
+  const move = `\`${drain} --monitor\` moves each snapshot to the worker of its VM`;
+  throw new UserError("WRONG_STATE", `${name} stores snapshot ${first.name} of VM ${first.vm.spec.name}${more}`, {
+    node: id,
+    next: `${move}${obstacle === null ? "" : `, but not this one yet: ${obstacle}`}. If the machine is off for good: \`${drain} --dead --assert "powered off"\`.`,
   });
 }

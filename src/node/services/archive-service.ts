@@ -29,15 +29,14 @@ import { recordAccess } from "./access-record.ts";
 import { growthHandlers } from "./disk-growth.ts";
 import { requireResources } from "./host-access.ts";
 import { readAs, requireCluster, timeoutOf } from "./service-parts.ts";
-import { snapshotHandlers } from "./snapshot-service.ts";
+import { type SnapshotCalls, snapshotHandlers } from "./snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
-  | "listSnapshots"
-  | "changeSnapshot"
+  | SnapshotCalls
   | "growDisk"
   | "extendDisk"
   | "holdDisk"

@@ -24,7 +24,7 @@ import { kindOf, shortName } from "../../base/workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
 import { releaseBoundVms } from "./bound-vms.ts";
 import { refuseDrainFromVolumes } from "./volume-refusals.ts";
-import { refuseOccupied } from "../membership/occupied-worker.ts";
+import { refuseOccupied, refuseSnapshotLoss } from "../membership/occupied-worker.ts";
 import type { VmHere } from "../peers.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
@@ -32,6 +32,8 @@ import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-par
 import type { Asked, ServiceParts } from "./service-parts.ts";
 import { reservationView, workerNames, workerView } from "./views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
+import { isExpired } from "../../machine/decisions/lease.ts";
+import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/snapshot-drain.ts";
 
 /** Guests are idle most of the time, and the kernel shares the processors among those that are not. */
 const cpusPerProcessor = 4;
@@ -71,10 +73,11 @@ export function workerService(parts: WorkerServiceParts): ServiceHandlers["worke
       requireCluster(parts);
       const { node } = asked;
       const id = workerNamed(parts, node);
+      const named = { id, name: getWorker(replica.machine, id)?.worker.name ?? node };
+      refuseSnapshotLoss(replica.machine, named);
       return changed(parts, asked, { kind: "worker-remove", node: id }, context).catch((error: unknown) => {
         // The refusal names what the worker still has; `refuseOccupied` adds what the operator can do.
-        if (error instanceof UserError && error.code === "WRONG_STATE")
-          refuseOccupied(replica.machine, { id, name: getWorker(replica.machine, id)?.worker.name ?? node });
+        if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(replica.machine, named);
         throw error;
       });
     },
@@ -214,7 +217,11 @@ function viewOf(machine: MachineState, worker: Worker): Init<WorkerView> {
   const { admin, node } = worker.worker;
   const obstacles = admin === "draining" ? drainObstacles(machine, node, stayingLimit) : [];
   const staying = obstacles.map(({ name, reason }) => ({ kind: kindOf(name), name: shortName(name), reason }));
-  return { ...workerView(worker), staying };
+  const leftSnapshots = storedSnapshots(machine, node)
+    .filter(({ vm }) => vm.owner !== node || isExpired(machine, node))
+    .slice(0, stayingLimit)
+    .map((one) => ({ vm: one.vm.spec.name, snapshot: one.name, obstacle: snapshotObstacle(machine, one) ?? "" }));
+  return { ...workerView(worker), staying, leftSnapshots };
 }
 
 /**

@@ -15,6 +15,7 @@ import { HeldVolumes } from "./held-volumes.ts";
 import { IncomingVolumes } from "./incoming-volumes.ts";
 import { LocalVms } from "./local-vms.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
+import { SnapshotDuty } from "./snapshot-duty.ts";
 import { Snapshots } from "./snapshots.ts";
 import { VmImages } from "./vm-images.ts";
 import { CopyLinks } from "./copy-links.ts";
@@ -37,6 +38,7 @@ export class LocalExecutor {
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly snapshotDuty: SnapshotDuty;
   readonly links: CopyLinks;
 
   constructor(options: ExecutorOptions) {
@@ -46,7 +48,8 @@ export class LocalExecutor {
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
-    this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes);
+    this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
+    this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();
@@ -91,6 +94,7 @@ export class LocalExecutor {
   /** Detaches from the VMs. They continue to run, and no further launch begins. */
   stop(): void {
     this.#executor.stop();
+    this.snapshotDuty.stop();
   }
 
   /**

@@ -7,7 +7,7 @@ import { portNic } from "../../machine/model/nic.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
-import { endOfConsole, endReason, probeOf, startedMs } from "../host/concrete.ts";
+import { endOfConsole, endReason, probeOf, snapshotFiles, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -109,7 +109,10 @@ export class LocalVms {
           for (const driver of this.#options.drivers.values()) await driver.remove(runs.of(request.uuid));
         }));
       case "check-data":
-        return runs.holdsData(runs.of(request.uuid), request.spec);
+        return (
+          runs.holdsData(runs.of(request.uuid), request.spec) ||
+          (await snapshotFiles.list(runs.of(request.uuid))).length > 0
+        );
       case "remove-directory":
         return void (await this.#afterOthers(request.uuid, () =>
           this.#driver(request.spec.driver).remove(runs.of(request.uuid)),

@@ -1,17 +1,16 @@
-/**
- * Snapshots of the volumes of VMs on this worker. They are files beside the volume, which the replicated state omits.
- */
+/** Snapshots that this worker stores. They are files beside the volume of their VM, or beside a copy of it. */
 
 import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../base/errors.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import { type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
+import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { clientOfNode } from "../../machine/model/requester.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
 
@@ -25,12 +24,17 @@ export class Snapshots {
   readonly #held: HeldVolumes;
   /** VMs whose volume is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
   readonly #copying = new Map<string, { readonly signal: AbortSignal | undefined; readonly done: Promise<unknown> }>();
+  /** Ends the fetch in the background, by uuid. It gives way to a user, and begins again later. */
+  readonly #fetches = new Map<string, AbortController>();
+  readonly #onChange: (uuid: string) => Promise<void>;
 
   constructor(
     { self, runs, requests }: Pick<ExecutorOptions, "self" | "runs" | "requests">,
     vms: LocalVms,
     held: HeldVolumes,
+    onChange: (uuid: string) => Promise<void> = () => Promise.resolve(),
   ) {
+    this.#onChange = onChange;
     this.#requests = requests;
     this.#self = self;
     this.#runs = runs;
@@ -63,11 +67,62 @@ export class Snapshots {
     onBytes: OnBytes,
     signal?: AbortSignal,
   ): Promise<void> {
+    return this.#replace({ uuid, spec }, signal, () =>
+      snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal),
+    );
+  }
+
+  /** Like `revert`, for a snapshot that another worker stores. It stays there. */
+  revertFrom(
+    vm: VmRecord,
+    placed: PlacedSnapshot,
+    remote: RemoteSnapshots,
+    former: string,
+    onBytes: OnBytes,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#replace(vm, signal, () =>
+      remote.read(placed, signal, (source) =>
+        snapshotFiles.revertFrom(this.#runs.of(vm.uuid), source, former, onBytes),
+      ),
+    );
+  }
+
+  /** Copies a snapshot from another worker, and returns its name here. */
+  async fetch(placed: PlacedSnapshot, remote: RemoteSnapshots, stopped: AbortSignal): Promise<string> {
+    const { uuid, name } = placed;
+    const giveWay = new AbortController();
+    const signal = AbortSignal.any([stopped, giveWay.signal]);
+    try {
+      return await this.#alone(uuid, signal, () => {
+        this.#fetches.set(uuid, giveWay);
+        return remote.read(placed, signal, (source) => snapshotFiles.receive(this.#runs.of(uuid), name, source));
+      });
+    } finally {
+      this.#fetches.delete(uuid);
+    }
+  }
+
+  /** Sends a section of a snapshot to another worker. */
+  read(
+    uuid: string,
+    name: string,
+    createdMs: number,
+    section: { first: number; hashes: Uint8Array },
+  ): AsyncGenerator<VolumePiece> {
+    return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
+  }
+
+  #replace(
+    { uuid, spec }: Pick<VmRecord, "uuid" | "spec">,
+    signal: AbortSignal | undefined,
+    work: () => Promise<void>,
+  ): Promise<void> {
     return this.#alone(uuid, signal, () =>
       this.#vms.whileStopped(uuid, async () => {
         // Otherwise a failover would undo the change.
         if (wantsSecondCopy(spec)) await this.#exclude(spec.name, uuid);
-        await snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal);
+        await work();
       }),
     );
   }
@@ -81,6 +136,7 @@ export class Snapshots {
   }
 
   async #alone<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    this.#fetches.get(uuid)?.abort();
     const before = this.#copying.get(uuid);
     if (before?.signal?.aborted === true) await before.done.catch(() => undefined);
     if (this.#copying.has(uuid))
@@ -90,13 +146,17 @@ export class Snapshots {
     const done = work().finally(() => this.#copying.delete(uuid));
     this.#copying.set(uuid, { signal, done });
     try {
-      return await done;
+      const result = await done;
+      await this.#onChange(uuid);
+      return result;
     } catch (error) {
       throw atNode(this.#self, error);
     }
   }
 
-  remove(uuid: string, name: string): Promise<void> {
-    return snapshotFiles.remove(this.#runs.of(uuid), name);
+  /** With `createdMs`, a snapshot of another time is not deleted. */
+  async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
+    await snapshotFiles.remove(this.#runs.of(uuid), name, createdMs);
+    await this.#onChange(uuid);
   }
 }

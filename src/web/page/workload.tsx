@@ -122,7 +122,7 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
   );
 }
 
-function Disks({ page: { row, disks, secondCopy, snapshots, canAddDisk } }: { page: WorkloadPage }) {
+function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, canAddDisk } }: { page: WorkloadPage }) {
   const { open } = useShell();
   const { name } = row;
   return (
@@ -143,11 +143,14 @@ function Disks({ page: { row, disks, secondCopy, snapshots, canAddDisk } }: { pa
               <td class="number">{size}</td>
             </tr>
           ))}
-          {snapshots.map(({ name: snapshot, createdMs }) => (
+          {snapshots.map(({ name: snapshot, createdMs, worker }) => (
             <tr>
               <td>
                 {snapshot}
-                <span class="why">snapshot, {timeText(createdMs)}</span>
+                <span class="why">
+                  snapshot, {timeText(createdMs)}
+                  {worker && `, on ${worker}`}
+                </span>
               </td>
               <td class="number">
                 <ChangeButton
@@ -167,6 +170,9 @@ function Disks({ page: { row, disks, secondCopy, snapshots, canAddDisk } }: { pa
           ))}
         </tbody>
       </table>
+      {snapshotWarnings.map((warning) => (
+        <p class="note">{warning}</p>
+      ))}
       {secondCopy && (
         <p class="note">
           <StateWord state={secondCopy} />

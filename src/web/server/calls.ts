@@ -13,6 +13,7 @@ import type { Kind } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
 import type { Fields } from "./fields.ts";
 import { changeOf, createRequest, planData, requestLike } from "./vm-forms.ts";
+import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 
 export interface CallParts {
   readonly fields: Fields;
@@ -69,9 +70,8 @@ async function* screen({ fields, session, signal }: CallParts): AsyncIterable<st
 async function plan({ fields, session, workloads }: CallParts): Promise<unknown> {
   const purpose = fields.flag("isMove") ? "move" : fields.flag("isChange") ? "change" : "create";
   const like = purpose === "create" ? null : await requestLike(viewOf(workloads, fields.text("name")), fields);
-  // A move needs the room that another VM with these settings would need.
-  const request =
-    like === null ? await createRequest(fields) : purpose === "move" ? { ...like, name: "plan-of-a-move" } : like;
+  // A move is planned under the name of the VM, so that its own ports and addresses do not count as taken.
+  const request = like ?? (await createRequest(fields));
   return planData((await session.read((daemon, options) => daemon.vm.plan(request, options))).plan, purpose);
 }
 
@@ -96,9 +96,10 @@ async function set({ fields, session, write }: CallParts): Promise<object> {
 async function snapshot({ fields, session }: CallParts): Promise<object> {
   const action = (["restore", "delete"] as const).find((one) => one === fields.text("action")) ?? "create";
   if (action !== "create") fields.requireConfirmed("snapshot");
+  const text = fields.text("snapshot");
   const asked = {
     name: fields.text("name"),
-    snapshot: parseName(fields.text("snapshot"), "snapshot"),
+    snapshot: action === "create" ? parseName(text, "snapshot") : parseExistingSnapshot(text),
     action,
   } as const;
   await changeSnapshot(session, asked);

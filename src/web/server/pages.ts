@@ -11,7 +11,7 @@ import { frameOf } from "../views/frame.ts";
 import { findPage, listPage, workersPage } from "../views/lists.ts";
 import { overviewPage, troubled } from "../views/overview.ts";
 import { decisionsPage, eventsPage, levelOf, messagesPage, type Reading } from "../views/timeline-page.ts";
-import { eventsAbout, workloadPage } from "../views/workload-page.ts";
+import { eventsAbout, noSnapshots, workloadPage } from "../views/workload-page.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
 import type { TraceReadings } from "./trace-readings.ts";
 
@@ -68,7 +68,8 @@ export class Pages {
     const about = fullName(kind, name);
     const read = mayTrace(mirror) ? this.#story(about) : null;
     const story = read === null ? null : storyOf(about, read.items, check).timeline;
-    const snapshots = kind === "vm" && workload.view.diskMib > 0 ? mirror.workloadMirror.snapshotsOf(name) : [];
+    const snapshots =
+      kind === "vm" && workload.view.diskMib > 0 ? mirror.workloadMirror.snapshotsOf(name) : noSnapshots;
     return workloadPage(mirror, workload, { story: story?.rows.length ? story : null, snapshots });
   }
 

@@ -2,7 +2,7 @@
 
 import { userErrorOf } from "../../cli/session/failure.ts";
 import { listWorkloads } from "../../cli/work/workload-list.ts";
-import type { ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
+import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import type { Kind } from "../page-data.ts";
 import { workloadKindOf } from "../timeline/event-rows.ts";
@@ -10,6 +10,8 @@ import { kinds } from "../views/cluster-state.ts";
 import { Workloads } from "../views/workloads.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { inParallel, Repeater } from "./repeater.ts";
+import { unreachableNote } from "../../cli/views/snapshot-view.ts";
+import { type ListedSnapshots, noSnapshots } from "../views/workload-page.ts";
 
 const pollMs = 2_000;
 /** A page names what it shows about every second. */
@@ -32,7 +34,7 @@ export class WorkloadMirror {
   /** By full name, as are the next ones. */
   readonly #outdated = new Set<string>();
   readonly #seenMs = new Map<string, number>();
-  readonly #snapshots = new Map<string, { seenMs: number; all: readonly SnapshotView[] }>();
+  readonly #snapshots = new Map<string, { seenMs: number; listed: ListedSnapshots }>();
   readonly #listSeenMs = { vm: 0, service: 0, task: 0 };
   readonly #listReadMs = { vm: 0, service: 0, task: 0 };
 
@@ -76,10 +78,10 @@ export class WorkloadMirror {
     this.#seenMs.set(fullName(kind, name), Date.now());
   }
 
-  snapshotsOf(vm: string): readonly SnapshotView[] {
-    const all = this.#snapshots.get(vm)?.all ?? [];
-    this.#snapshots.set(vm, { seenMs: Date.now(), all });
-    return all;
+  snapshotsOf(vm: string): ListedSnapshots {
+    const listed = this.#snapshots.get(vm)?.listed ?? noSnapshots;
+    this.#snapshots.set(vm, { seenMs: Date.now(), listed });
+    return listed;
   }
 
   async #readOutdated(): Promise<void> {
@@ -133,12 +135,16 @@ export class WorkloadMirror {
     for (const [name, { seenMs }] of this.#snapshots) if (isOld(seenMs)) this.#snapshots.delete(name);
     await inParallel([...this.#seenMs.keys()].slice(0, mostSingleReads), requestsAtOnce, (name) => this.#readOne(name));
     for (const name of [...this.#snapshots.keys()]) {
-      // A worker that does not answer cannot list them.
       const listed = await this.#link.session
-        .once((daemon, options) => daemon.vm.listSnapshots({ name }, options), pollMs)
-        .catch(() => null);
+        .once((daemon, options) => daemon.vm.listSnapshots({ name }, options), 2 * pollMs)
+        .then(({ snapshots, unreachable }) => ({ snapshots, warnings: unreachable.map(unreachableNote) }))
+        .catch((error: unknown) => {
+          const reason = userErrorOf(error)?.message ?? String(error);
+          const { snapshots } = this.#snapshots.get(name)?.listed ?? noSnapshots;
+          return { snapshots, warnings: [`the snapshots cannot be listed now: ${reason}`] };
+        });
       const known = this.#snapshots.get(name);
-      if (known !== undefined && listed !== null) known.all = listed.snapshots;
+      if (known !== undefined) known.listed = listed;
     }
   }
 }

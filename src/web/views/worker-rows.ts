@@ -6,6 +6,7 @@ import type { State, WorkerRow } from "../page-data.ts";
 import { digits, hrefOf, listed } from "../sentence.ts";
 import { type ClusterState, kinds, membersOf, votes } from "./cluster-state.ts";
 import type { Load } from "./workloads.ts";
+import { stayingSnapshots } from "../../cli/views/worker-view.ts";
 
 /** Smaller VMs share one block. */
 const mostBlocks = 24;
@@ -39,8 +40,10 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
   });
 }
 
-function stateOf({ health, silentMs, admin, vms, staying }: WorkerView, isSilent: boolean): State {
-  const reason = admin === "active" ? "" : staying[0]?.reason || (vms === 0 ? "" : `${digits(vms)} still to move`);
+function stateOf(worker: WorkerView, isSilent: boolean): State {
+  const { health, silentMs, admin, vms, staying } = worker;
+  const left = vms === 0 ? (stayingSnapshots(worker)[0] ?? "") : `${digits(vms)} still to move`;
+  const reason = admin === "active" ? "" : staying[0]?.reason || left;
   if (isSilent) {
     const time = silentMs < 120_000 ? `${Math.round(silentMs / 1000)} s` : `${Math.round(silentMs / 60_000)} min`;
     return {
@@ -50,7 +53,9 @@ function stateOf({ health, silentMs, admin, vms, staying }: WorkerView, isSilent
     };
   }
   if (admin !== "active")
-    return vms === 0 ? { word: "drained", tone: "", reason } : { word: "draining", tone: "wait", reason };
+    return vms === 0 && staying.length === 0
+      ? { word: "drained", tone: "", reason }
+      : { word: "draining", tone: "wait", reason };
   if (health === "healthy") return { word: health, tone: "good", reason };
   return { word: "unknown", tone: "wait", reason: "no leader says how it is" };
 }

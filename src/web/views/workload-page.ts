@@ -26,10 +26,18 @@ const titles: Readonly<Record<string, string>> = {
 /** Other parts of the page show them. */
 const elsewhere: readonly SettingName[] = ["description", "disk", "volume", "replicas"];
 
+export interface ListedSnapshots {
+  readonly snapshots: readonly SnapshotView[];
+  /** Why the list may be incomplete. */
+  readonly warnings: readonly string[];
+}
+
+export const noSnapshots: ListedSnapshots = { snapshots: [], warnings: [] };
+
 export interface WorkloadParts {
   /** The level "Decisions"; null if the user may not read traces, or they are not read yet. */
   readonly story: Timeline | null;
-  readonly snapshots: readonly SnapshotView[];
+  readonly snapshots: ListedSnapshots;
 }
 
 export function workloadPage(state: ClusterState, workload: Workload, parts: WorkloadParts): WorkloadPage {
@@ -55,7 +63,10 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     ]),
     secondCopy: secondCopyOf(workload),
     copyWorker: details.secondCopy?.worker ?? "",
-    snapshots: parts.snapshots.map(({ snapshot, createdMs }) => ({ name: snapshot, createdMs })),
+    snapshots: parts.snapshots.snapshots.map(({ snapshot, createdMs, nodeName }) => {
+      return { name: snapshot, createdMs, worker: nodeName === row.worker ? "" : nodeName };
+    }),
+    snapshotWarnings: parts.snapshots.warnings.map((warning) => asSentence(warning)),
     settings: settingsOf(workload),
     form: Object.fromEntries(
       formSettings.map((name) => [name, [wordsOf(name, settingValue(name, wanted))[name] ?? ""].flat().join(" ")]),

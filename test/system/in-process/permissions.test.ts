@@ -49,7 +49,8 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {
-    "node open": "Carry MirrorDisk ReadDisk LinkCopy ExtendDisk",
+    "node open":
+      "Carry MirrorDisk ReadDisk LinkCopy ExtendDisk ListLocalSnapshots ReadLocalSnapshot DeleteLocalSnapshot",
     [`node ${users}`]: "Logs Inspect ListSnapshots",
     [`node ${operators}`]:
       "Exec Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ChangeSnapshot",

@@ -1,11 +1,20 @@
 /** Snapshots are complete copies, and going back to one loses nothing (row D6). */
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../../src/vm/volume-snapshots.ts";
+import {
+  createSnapshot,
+  listSnapshots,
+  readSnapshot,
+  receiveSnapshot,
+  removeSnapshot,
+  revertVolume,
+  revertVolumeFrom,
+  type SnapshotSource,
+} from "../../../src/vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../../src/vm/held-volume.ts";
 
 const mib = 1024 * 1024;
@@ -73,4 +82,62 @@ test("a failed operation changes neither the disk nor the snapshots", async () =
   await snapshot("one");
   await expect(snapshot("one")).rejects.toThrow("there is a snapshot one already");
   expect(readFileSync(disk, "utf8")).toBe("precious");
+});
+
+/** Makes the snapshot `one` in the directory of another worker. */
+async function elsewhere(content: Buffer, seconds: number): Promise<SnapshotSource> {
+  const other = { path: join(root, randomUUID()) };
+  mkdirSync(join(other.path, "snapshots"), { recursive: true });
+  writeFileSync(join(other.path, "snapshots/one.raw"), content);
+  utimesSync(join(other.path, "snapshots/one.raw"), seconds, seconds);
+  const found = (await listSnapshots(other))[0]!;
+  return { ...found, ask: (section) => readSnapshot(other, "one", found.createdMs, section) };
+}
+
+const contentOf = (name: string): Buffer => readFileSync(join(dir.path, "snapshots", `${name}.raw`));
+
+test("a disk is reverted to a smaller snapshot of another worker, and its previous content is kept", async () => {
+  const common = randomBytes(mib);
+  const [first, second] = [Buffer.concat([common, Buffer.alloc(mib)]), Buffer.concat([common, randomBytes(2 * mib)])];
+  writeFileSync(disk, second);
+  await revertVolumeFrom(dir, await elsewhere(first, 1_000), "before", ignore);
+  expect(readFileSync(disk).equals(first)).toBe(true);
+  expect(contentOf("before").equals(second)).toBe(true);
+  expect(readdirSync(join(dir.path, "snapshots"))).toEqual(["before.raw"]);
+});
+
+test("a snapshot that arrives keeps its time, replaces no other, and is stored once", async () => {
+  const [own, foreign] = [randomBytes(mib), randomBytes(mib)];
+  writeFileSync(disk, own);
+  await snapshot("one");
+  const source = await elsewhere(foreign, 1_700_000_000.1234);
+  expect(await receiveSnapshot(dir, "one", source)).toBe("one-2");
+  expect(await receiveSnapshot(dir, "one", source)).toBe("one-2");
+  expect(await listSnapshots(dir)).toMatchObject([{ name: "one" }, { name: "one-2", createdMs: 1_700_000_000_123 }]);
+  expect([contentOf("one").equals(own), contentOf("one-2").equals(foreign)]).toEqual([true, true]);
+});
+
+test("an interrupted transfer of a snapshot changes nothing and leaves nothing", async () => {
+  writeFileSync(disk, "present");
+  const whole = await elsewhere(randomBytes(2 * mib), 1_000);
+  const source: SnapshotSource = {
+    ...whole,
+    async *ask(section) {
+      for await (const piece of whole.ask(section)) if (piece.kind !== "end") yield piece;
+    },
+  };
+  await expect(revertVolumeFrom(dir, source, "before", ignore)).rejects.toThrow("the sender stopped");
+  await expect(receiveSnapshot(dir, "one", source)).rejects.toThrow("the sender stopped");
+  expect(readFileSync(disk, "utf8")).toBe("present");
+  expect(readdirSync(join(dir.path, "snapshots"))).toEqual([]);
+});
+
+test("another worker neither reads nor deletes a later snapshot with the same name", async () => {
+  writeFileSync(disk, "present");
+  await snapshot("one");
+  await expect(readSnapshot(dir, "one", 5, { first: 0, hashes: Buffer.alloc(0) }).next()).rejects.toThrow(
+    "no snapshot",
+  );
+  await expect(removeSnapshot(dir, "one", 5)).rejects.toThrow("no snapshot");
+  expect(await names()).toEqual(["one"]);
 });

@@ -1,0 +1,40 @@
+/** Says which snapshots a command deletes or leaves behind. */
+
+import { UserError } from "../../base/errors.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+
+/** Returns a sentence for each of these nodes, by name or id, whose removal takes snapshots from their VMs. */
+export async function lossByRemoval(daemon: DaemonSession, nodes: readonly string[]): Promise<readonly string[]> {
+  const { workers } = await daemon.read((asked, options) => asked.worker.list({}, options));
+  return workers
+    .filter(
+      ({ nodeId, name, leftSnapshots }) =>
+        leftSnapshots.length > 0 && nodes.some((one) => one === nodeId || one === name),
+    )
+    .map(({ name, leftSnapshots, snapshotCount }) => {
+      const named = leftSnapshots.map(({ vm, snapshot }) => `${snapshot} of VM ${vm}`).join(", ");
+      const more = snapshotCount > leftSnapshots.length ? ` and ${snapshotCount - leftSnapshots.length} more` : "";
+      return `these snapshots are lost with worker ${name}: ${named}${more}; their files remain in its data directory`;
+    });
+}
+
+/** Returns a sentence if `volume forget` deletes snapshots with the copy. */
+export async function lossByForgetting(daemon: DaemonSession, vm: string, worker: string): Promise<readonly string[]> {
+  const listed = await daemon
+    .once((asked, options) => asked.vm.listSnapshots({ name: vm }, options))
+    // The copy may be that of a deleted VM. Any other problem is reported by the command itself.
+    .catch((error: unknown) => (error instanceof UserError ? null : Promise.reject(error)));
+  if (listed === null) return [];
+  const isThere = ({ nodeId, nodeName }: { nodeId: string; nodeName: string }): boolean =>
+    worker === nodeId || worker === nodeName;
+  const names = [
+    ...listed.snapshots.filter(isThere).map(({ snapshot }) => snapshot),
+    ...listed.unreachable.filter(isThere).flatMap(({ snapshots }) => snapshots),
+  ];
+  return names.length === 0 ? [] : [`these snapshots are deleted with the copy: ${names.join(", ")}`];
+}
+
+/** Appends the sentences to the question of a confirmation. */
+export function withLosses(question: string, losses: readonly string[]): string {
+  return [question, ...losses.map((loss) => `${loss.charAt(0).toUpperCase()}${loss.slice(1)}.`)].join(" ");
+}

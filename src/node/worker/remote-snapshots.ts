@@ -1,0 +1,59 @@
+/** Requests about the snapshots that other workers store. */
+
+import { UserError } from "../../base/errors.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import type { Connection } from "../../transport/client.ts";
+import type { DialNode, SnapshotSource, VolumeSnapshot } from "../host/concrete.ts";
+import { volumePieces } from "./volume-pieces.ts";
+
+const requestMs = 30_000;
+
+/** A snapshot of the VM `uuid` on the worker `node`. */
+export interface PlacedSnapshot extends VolumeSnapshot {
+  readonly uuid: string;
+  readonly node: NodeId;
+}
+
+export class RemoteSnapshots {
+  readonly #dialNode: DialNode;
+
+  constructor(dialNode: DialNode) {
+    this.#dialNode = dialNode;
+  }
+
+  async list(node: NodeId, uuid: string, timeoutMs = requestMs): Promise<readonly PlacedSnapshot[]> {
+    const { snapshots } = await this.#at(node, timeoutMs, ({ vm }) => vm.listLocalSnapshots({ uuid }));
+    return snapshots.map(({ snapshot: name, createdMs, bytes, usedBytes }) => {
+      return { uuid, node, name, createdMs, bytes, usedBytes };
+    });
+  }
+
+  async remove({ node, uuid, name: snapshot, createdMs }: PlacedSnapshot): Promise<void> {
+    await this.#at(node, requestMs, ({ vm }) => vm.deleteLocalSnapshot({ uuid, snapshot, createdMs }));
+  }
+
+  /** Runs `work` with the content of a snapshot. `signal` ends the reading with an error. */
+  read<T>(placed: PlacedSnapshot, signal: AbortSignal, work: (source: SnapshotSource) => Promise<T>): Promise<T> {
+    const { node, uuid, name: snapshot, createdMs, bytes, usedBytes } = placed;
+    return this.#at(node, requestMs, ({ vm }) =>
+      work({
+        ...{ createdMs, bytes, usedBytes },
+        async *ask({ first, hashes }) {
+          signal.throwIfAborted();
+          const request = { uuid, snapshot, createdMs, first, hashes: Buffer.from(hashes) };
+          yield* volumePieces(vm.readLocalSnapshot(request), signal);
+        },
+      }),
+    );
+  }
+
+  async #at<T>(node: NodeId, timeoutMs: number, ask: (worker: Connection) => Promise<T>): Promise<T> {
+    const worker = this.#dialNode(node, timeoutMs);
+    if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
+    try {
+      return await ask(worker);
+    } finally {
+      worker.close();
+    }
+  }
+}
