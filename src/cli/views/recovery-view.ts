@@ -199,7 +199,7 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
       ...(merged === undefined ? [] : mergedNotes(merged)),
       ...bound.map(
         ({ worker, vms }) =>
-          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\``,
+          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\`. The drain moves VMs without a disk; one with a disk then needs \`blixard vm start NAME --accept-data-loss\`, and starts from its latest older copy or with an empty disk`,
       ),
       ...(formerWorkers.length === 0 ? [] : [unlisted]),
     ],

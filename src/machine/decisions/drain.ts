@@ -4,7 +4,7 @@ import { titleOf } from "../../base/workload-name.ts";
 import { levelOf } from "../model/level.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { isOver, isTask } from "../model/task-state.ts";
-import { listVms } from "../state/query.ts";
+import { copyInSync, listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
 import { bondProblem } from "./bond.ts";
@@ -51,6 +51,8 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const level = levelOf(state);
   const bond = bondProblem(state, vm);
   if (bond !== null) return textOf(bond.message, level);
+  if (isStranded(state, vm))
+    return `${title} cannot move, because its disk is on a worker that was removed from the cluster. \`blixard vm start ${name} --accept-data-loss\` starts it elsewhere, from its latest older copy or with an empty disk`;
   const wait = volumeWait(state, vm);
   if (wait !== null) return `${title} waits for ${wait}`;
   if (isExpired(state, vm.owner) && (vm.desired === "deleted" || mayHaveData(vm)))
@@ -64,4 +66,10 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const decision = decideMigrate(state, { kind: "vm-migrate", name }, vm.changedIndex);
   if (!decision.accepted) return textOf(decision.message, level);
   return mayHaveData(vm) && vm.disk !== "made" ? `${title} has a disk, which cannot move at level ${level}` : null;
+}
+
+/** Returns whether only an operator can give the VM another worker, by giving up its volume. */
+function isStranded(state: MachineState, vm: VmRecord): boolean {
+  const isGone = state.former.has(vm.owner) && isExpired(state, vm.owner);
+  return isGone && vm.disk === "made" && vm.desired !== "deleted" && copyInSync(state, vm) === undefined;
 }

@@ -252,12 +252,12 @@ function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number)
     return isEmpty ? [{ kind: "worker-admin", node, admin: "drained" }] : [];
   }
   // A drain does not move tasks: they end, and their next attempt goes to another worker. Before level 4, a VM with a
-  // volume cannot move.
+  // volume cannot move. Neither can one on a former member, which never sends the volume.
   const movable = (vm: VmRecord): boolean =>
     vm.migration === undefined &&
     vm.waiting === undefined &&
     !isTask(vm) &&
-    (!mayHaveData(vm) || vm.disk === "made") &&
+    (!mayHaveData(vm) || (vm.disk === "made" && !state.former.has(node))) &&
     (vm.desired === "running" || vm.desired === "stopped");
   const vms = listVms(state, node);
   const first = (turn % Math.max(1, Math.ceil(vms.length / drainPartLength))) * drainPartLength;

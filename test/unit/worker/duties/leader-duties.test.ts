@@ -1,6 +1,7 @@
 /** The duties of the leader for workers, as scenarios of events and effects (rows W4 to W9). */
 
 import { beforeEach, expect, test } from "vitest";
+import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { LeaderDuties } from "../../../../src/worker/duties/leader-duties.ts";
 import type {
@@ -227,7 +228,17 @@ test("a VM without room is placed after growing pauses, but soon after there is 
   expect(log.state.vms.get("big")?.owner).toBe("c");
 });
 
-test("after a recovery, a drain repeats a refused move after growing pauses", () => {
+test("a drain repeats a refused move after growing pauses", () => {
+  log = MachineLog.started(5);
+  for (const node of ["a", "b"]) log.accept(worker(node));
+  log.accept(create("db", { node: "b", diskMib: 100, start: false }));
+  log.accept({ kind: "volume-made", name: name("db"), uuid: uuidFor("db"), node: "b", made: true });
+  log.accept({ kind: "volume-found", name: name("db"), uuid: uuidFor("db"), node: "a" });
+  log.accept({ kind: "worker-admin", node: "b", admin: "draining" });
+  expect(submissionTimes(0, 15_000)).toEqual([0, 100, 300, 700, 1_500, 3_100, 6_300, 12_700]);
+});
+
+test("after a recovery, a drain says how a VM can leave without its disk, and then ends", () => {
   log = MachineLog.started(5);
   for (const node of ["a", "b"]) log.accept(worker(node, { drivers: ["qemu"] }));
   log.accept({ kind: "lease-acquire", node: "b", epoch: 0, leaseMs: 1, killBudgetMs: 1 });
@@ -238,5 +249,10 @@ test("after a recovery, a drain repeats a refused move after growing pauses", ()
   applyRecovery(log.state, { index: (log.index += 1), timeMs: 0 }, 2, members as never, members[0] as never);
   log.accept({ kind: "lease-expire", node: "b", epoch: epochOf("b") });
   log.accept({ kind: "worker-admin", node: "b", admin: "draining" });
-  expect(submissionTimes(0, 15_000)).toEqual([0, 100, 300, 700, 1_500, 3_100, 6_300, 12_700]);
+  expect(submissionTimes(0, 15_000)).toEqual([]);
+  expect(drainObstacles(log.state, "b", 1)[0]?.reason).toContain("`blixard vm start db --accept-data-loss`");
+  log.accept({ kind: "volume-give-up", name: name("db") });
+  expect(submissionTimes(15_000, 30_000)).toHaveLength(2);
+  expect(log.state.vms.get("db")).toMatchObject({ owner: "a", disk: "made" });
+  expect(log.state.workers.get("b")?.admin).toBe("drained");
 });
