@@ -279,6 +279,9 @@ function worker(name: string, labels: readonly string[]): object {
     bridges: [],
     qemu: null,
     staying: [],
+    snapshotCount: 0,
+    snapshotMib: 0,
+    leftSnapshots: [],
     silentMs: 0,
   };
 }
