@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { type Command, Config, type Interfaces, run } from "@oclif/core";
 import { readBuildInfo } from "../system/build-info.ts";
 import { refuseDamagedWords } from "../cli/terminal/damaged-words.ts";
+import { refuseUnexpandedPaths } from "../cli/flags/unexpanded-path.ts";
 import { failureOf } from "../cli/session/failure.ts";
 import { nearest } from "../cli/terminal/nearest.ts";
 import { printError, writeLine } from "../cli/terminal/output.ts";
@@ -43,6 +44,7 @@ export function findCommand(argv: readonly string[]): { readonly id: string | nu
 /** Runs a command. It may resolve to an exit status; otherwise the status is 0. */
 async function start(id: string, rest: readonly string[], root: string): Promise<number> {
   const { command, config } = await prepare(id, root);
+  await refuseUnexpandedPaths(command, rest);
   const status = await command.run([...rest], config);
   return typeof status === "number" ? status : exitStatus.ok;
 }
