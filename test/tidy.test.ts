@@ -24,7 +24,9 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
 /** Every folder may use `base`, `system`, and the files of the model that describe a VM. */
-const vmDescription = ["nic", "vm-settings", "volume-layout"].map((name) => `machine/model/${name}.ts`);
+const vmDescription = ["guest-identity", "nic", "vm-settings", "volume-layout"].map(
+  (name) => `machine/model/${name}.ts`,
+);
 
 /** The allowed dependencies of each folder: `uses` for any import, `types` for imports of types only. */
 const folderRules: Readonly<Record<string, { uses: readonly string[]; types: readonly string[] }>> = {

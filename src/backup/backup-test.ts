@@ -55,8 +55,8 @@ export async function testBackup(
     void deleteCopy(cleaning, copy).finally(() => process.kill(process.pid, signal));
   process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
   try {
-    const options = { name: copy, node: "", start: true, publish: false, address: false, adapt: isolatedSpec };
-    const created = await restoreVm(daemon, archive, options);
+    const options = { name: copy, node: "", start: true, adapt: isolatedSpec };
+    const { created } = await restoreVm(daemon, archive, options);
     const startMs = performance.now();
     await waitForVm(waiting(startWaitMs(archive.head.spec.bootDeadlineMs)), copy, "running", created);
     return { vm, file, takenMs, copy, upAfterMs: Math.round(performance.now() - startMs) };

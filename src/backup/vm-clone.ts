@@ -2,11 +2,14 @@
 
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { HeldDisk, VmResponse } from "../transport/messages.generated.ts";
+import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
-import { createVmWithVolume, renamed, type SendPiece } from "../cli/work/volume-sending.ts";
+import { createVmWithVolume, placeRefusal, type SendPiece } from "../cli/work/volume-sending.ts";
+import { withoutOrigin } from "../machine/model/guest-identity.ts";
+import { copyOf } from "./copy-settings.ts";
+import type { CopiedVm } from "./copy-view.ts";
 
 const sectionPieces = 64;
 const copyingStep = "copying the disk";
@@ -17,25 +20,31 @@ export interface CloneOptions {
   /** The worker whose copy of the disk to use; empty: use the disk itself. */
   readonly from: string;
   readonly node: string;
-  readonly publish: boolean;
+  readonly publish: boolean | undefined;
+  readonly runsUserData: boolean;
   readonly start: boolean;
 }
 
-export interface Clone {
-  readonly created: VmResponse;
+export interface Clone extends CopiedVm {
   /** What the user should know about the consistency of the copy, or "". */
   readonly warning: string;
 }
 
 export async function cloneVm(daemon: DaemonSession, options: CloneOptions, progress = new Progress()): Promise<Clone> {
-  const { vm, name, from, node, publish, start } = options;
+  const { vm, name, from, node, publish, runsUserData, start } = options;
   for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm, node: from }, options))) {
-    const spec = renamed(JSON.parse(held.spec) as VmSpec, name, { publish, address: false });
+    const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
+    const original = { ...others, ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }), name } as VmSpec;
+    const { spec, leftOut } = await copyOf(original, {
+      ...{ publish, address: false, isClone: true, skipsUserData: held.bytes > 0 && !runsUserData },
+      isBeside: () => Promise.resolve(true),
+      refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
+    });
     const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
     const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, like: held, onCopied };
     try {
       const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
-      return { created, warning: held.warning };
+      return { spec, leftOut, created, warning: held.warning };
     } finally {
       progress.end();
     }

@@ -1,34 +1,32 @@
 /** `vm restore` and `vm import`: create a VM from its archive. If that fails, nothing of the VM remains. */
 
 import type { VmSpec } from "../machine/model/records.ts";
-import type { VmResponse } from "../transport/messages.generated.ts";
+import { needsSeed } from "../machine/model/guest-identity.ts";
+import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
-import { createVmWithVolume, renamed } from "../cli/work/volume-sending.ts";
+import { createVmWithVolume, placeRefusal } from "../cli/work/volume-sending.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import { copyOf, type Wishes, withIdentity } from "./copy-settings.ts";
+import type { CopiedVm } from "./copy-view.ts";
 import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../cli/work/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "../cli/work/vm-wait.ts";
 
-interface RestoreOptions {
+interface RestoreOptions extends Wishes {
   readonly name: string;
   /** The worker. Empty: the cluster chooses it. */
   readonly node: string;
   readonly start: boolean;
-  /** Publish the ports that the original VM had. */
-  readonly publish: boolean;
-  /** Keep the fixed addresses that the original VM had on bridges. */
-  readonly address: boolean;
   /** Changes the settings of the new VM. */
   readonly adapt?: (spec: VmSpec) => VmSpec;
 }
 
-interface CreateFlags {
+interface CreateFlags extends Wishes {
   readonly name?: string | undefined;
   readonly node?: string | undefined;
-  readonly publish: boolean;
-  readonly address: boolean;
   readonly start: boolean;
   readonly wait: boolean;
 }
@@ -40,12 +38,13 @@ export async function createFromArchive(
   path: string,
   { name: chosen, node = "", publish, address, start, wait }: CreateFlags,
   store?: FileStore,
-): Promise<{ readonly name: string; readonly created: VmResponse }> {
+): Promise<CopiedVm> {
   const archive = await VmArchive.open(path, store);
   try {
     const name = chosen ?? archive.head.spec.name;
-    const created = await restoreVm(daemon, archive, { name, node, publish, address, start });
-    return { name, created: wait && start ? await waitForVm(waiting(), name, "running", created) : created };
+    const copied = await restoreVm(daemon, archive, { name, node, publish, address, start });
+    if (!wait || !start) return copied;
+    return { ...copied, created: await waitForVm(waiting(), name, "running", copied.created) };
   } finally {
     await archive.close();
   }
@@ -58,23 +57,24 @@ export async function restoreVm(
   archive: VmArchive,
   options: RestoreOptions,
   progress = new Progress(),
-): Promise<VmResponse> {
-  const { image } = archive.head;
-  const { adapt = (spec) => spec } = options;
-  const spec: VmSpec = {
-    ...adapt(renamed(archive.head.spec, options.name, options)),
-    ...(image === undefined ? {} : await provideImage(daemon, archive, image, progress)),
+): Promise<CopiedVm> {
+  const { head } = archive;
+  const { name, node, publish, address, adapt = (spec) => spec } = options;
+  const bytes = archive.fileOf("disk")?.bytes ?? 0;
+  const original: VmSpec = {
+    ...(bytes > 0 && (await hadSeed(daemon, head)) ? withIdentity(head.spec, head.uuid) : head.spec),
+    ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
+    name: name as VmSpec["name"],
   };
+  const { spec, leftOut } = await copyOf(adapt(original), {
+    ...{ publish, address, isClone: false },
+    isBeside: () => hasOriginal(daemon, head),
+    refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
+  });
   const places = dataPlaces(archive);
   const dataBytes = places.length * pieceBytes;
-  const wanted = {
-    spec,
-    bytes: archive.fileOf("disk")?.bytes ?? 0,
-    dataBytes,
-    node: options.node,
-    start: options.start,
-  };
-  return createVmWithVolume(daemon, wanted, async (send) => {
+  const wanted = { spec, bytes, dataBytes, node, start: options.start };
+  const created = await createVmWithVolume(daemon, wanted, async (send) => {
     for (const [done, place] of places.entries()) {
       progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
       const data = await archive.read("disk", place);
@@ -82,10 +82,25 @@ export async function restoreVm(
     }
     progress.end();
   });
+  return { spec, leftOut, created };
+}
+
+/** Returns whether the VM of the archive has got settings for cloud-init. */
+async function hadSeed(daemon: DaemonSession, { spec, image }: ArchiveHead): Promise<boolean> {
+  if (image !== undefined || spec.imageDigest === undefined) return needsSeed(spec, image?.manifest);
+  const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
+  const found = images.find(({ digest }) => digest === spec.imageDigest);
+  return found !== undefined && needsSeed(spec, JSON.parse(found.manifest) as ImageManifest);
+}
+
+/** Returns whether the cluster has the VM of the archive. An earlier restore has given it another uuid. */
+async function hasOriginal(daemon: DaemonSession, { uuid, spec }: ArchiveHead): Promise<boolean> {
+  const { vms } = await listWorkloads(daemon, "vm", true);
+  return vms.some((vm) => vm.uuid === uuid || vm.name === spec.name);
 }
 
 /** Numbers of the pieces of the disk that contain data. */
-function dataPlaces(archive: VmArchive): readonly number[] {
+export function dataPlaces(archive: VmArchive): readonly number[] {
   const disk = archive.fileOf("disk");
   const places = Array.from({ length: disk === undefined ? 0 : piecesOf(disk) }, (_, place) => place);
   return places.filter((place) => archive.hashesOf("disk", place, 1).some((byte) => byte !== 0));

@@ -13,7 +13,7 @@ import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
 import { examineFile, machine, withRawData } from "./disk-image.ts";
 import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
-import { createVmWithVolume, renamed } from "../cli/work/volume-sending.ts";
+import { createVmWithVolume, withoutAddresses } from "../cli/work/volume-sending.ts";
 import { type Mapped, specFrom } from "./foreign-spec.ts";
 import type { ForeignDisk, ForeignVm } from "./foreign-vm.ts";
 import { libvirtVm } from "./libvirt-domain.ts";
@@ -179,7 +179,7 @@ export async function withForeign(
     // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
     const { spec, omitted } = specFrom(vm, { sizesMib, boot }, options);
-    return act({ spec: renamed(spec, spec.name, { publish: true, address: options.address }), omitted }, disks);
+    return act({ spec: options.address ? spec : withoutAddresses(spec), omitted }, disks);
   });
 }
 

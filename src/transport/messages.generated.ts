@@ -8327,6 +8327,7 @@ export interface ReceiveDiskRequest {
   readonly like: string;
   readonly likeNodeId: string;
   readonly copies: boolean;
+  readonly replaces: boolean;
 }
 
 export function writeReceiveDiskRequest(writer: Writer, message: Init<ReceiveDiskRequest>): void {
@@ -8337,6 +8338,7 @@ export function writeReceiveDiskRequest(writer: Writer, message: Init<ReceiveDis
   if (message.like) writer.string(42, message.like);
   if (message.likeNodeId) writer.string(50, message.likeNodeId);
   if (message.copies) writer.bool(56, message.copies);
+  if (message.replaces) writer.bool(64, message.replaces);
 }
 
 export function readReceiveDiskRequest(reader: Reader, end: number): ReceiveDiskRequest {
@@ -8347,6 +8349,7 @@ export function readReceiveDiskRequest(reader: Reader, end: number): ReceiveDisk
   let like: string = "";
   let likeNodeId: string = "";
   let copies: boolean = false;
+  let replaces: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -8371,12 +8374,15 @@ export function readReceiveDiskRequest(reader: Reader, end: number): ReceiveDisk
       case 56:
         copies = reader.bool();
         break;
+      case 64:
+        replaces = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { spec, node, bytes, dataBytes, like, likeNodeId, copies };
+  return { spec, node, bytes, dataBytes, like, likeNodeId, copies, replaces };
 }
 
 export interface IncomingDisk {
@@ -8546,6 +8552,96 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
   }
   reader.ended(end);
   return { request, spec, uuid, nodeId, bytes, chunks, start, bindsDisk };
+}
+
+export interface ReplaceDiskRequest {
+  readonly name: string;
+  readonly spec: string;
+  readonly savedUuid: string;
+  readonly layout: string;
+  readonly uuid: string;
+  readonly chunks: number;
+}
+
+export function writeReplaceDiskRequest(writer: Writer, message: Init<ReplaceDiskRequest>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.spec) writer.string(18, message.spec);
+  if (message.savedUuid) writer.string(26, message.savedUuid);
+  if (message.layout) writer.string(34, message.layout);
+  if (message.uuid) writer.string(42, message.uuid);
+  if (message.chunks) writer.uint(48, message.chunks);
+}
+
+export function readReplaceDiskRequest(reader: Reader, end: number): ReplaceDiskRequest {
+  let name: string = "";
+  let spec: string = "";
+  let savedUuid: string = "";
+  let layout: string = "";
+  let uuid: string = "";
+  let chunks: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        spec = reader.string("spec");
+        break;
+      case 26:
+        savedUuid = reader.string("saved_uuid");
+        break;
+      case 34:
+        layout = reader.string("layout");
+        break;
+      case 42:
+        uuid = reader.string("uuid");
+        break;
+      case 48:
+        chunks = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, spec, savedUuid, layout, uuid, chunks };
+}
+
+export interface ReplaceDiskResponse {
+  readonly nodeId: string;
+  readonly layout: string;
+  readonly former: string;
+}
+
+export function writeReplaceDiskResponse(writer: Writer, message: Init<ReplaceDiskResponse>): void {
+  if (message.nodeId) writer.string(10, message.nodeId);
+  if (message.layout) writer.string(18, message.layout);
+  if (message.former) writer.string(26, message.former);
+}
+
+export function readReplaceDiskResponse(reader: Reader, end: number): ReplaceDiskResponse {
+  let nodeId: string = "";
+  let layout: string = "";
+  let former: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        nodeId = reader.string("node_id");
+        break;
+      case 18:
+        layout = reader.string("layout");
+        break;
+      case 26:
+        former = reader.string("former");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { nodeId, layout, former };
 }
 
 export interface VolumeListRequest {
@@ -11117,6 +11213,13 @@ export const vmMethods = {
     [false, false] as const,
     [writeVmRestoreRequest, readVmRestoreRequest],
     [writeVmResponse, readVmResponse],
+  ),
+  replaceDisk: method(
+    "/blixard.v1.Vm/ReplaceDisk",
+    ["node","operator"],
+    [false, false] as const,
+    [writeReplaceDiskRequest, readReplaceDiskRequest],
+    [writeReplaceDiskResponse, readReplaceDiskResponse],
   ),
   plan: method(
     "/blixard.v1.Vm/Plan",

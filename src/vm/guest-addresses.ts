@@ -2,7 +2,7 @@
 
 import type { VmSpec } from "../machine/model/records.ts";
 import { isLocalOnly, parseIp } from "../base/ip-address.ts";
-import { macOf, nicsOf } from "../machine/model/nic.ts";
+import { guestNics } from "../machine/model/guest-identity.ts";
 
 /** Maximum number of addresses in a report. */
 const addressLimit = 16;
@@ -19,13 +19,12 @@ export interface GuestInterface {
  */
 export function guestAddresses(
   interfaces: readonly GuestInterface[],
-  spec: Pick<VmSpec, "driver" | "network" | "nics">,
+  spec: Pick<VmSpec, "driver" | "network" | "nics" | "cloudInit">,
   uuid: string,
 ): readonly string[] {
-  const found = nicsOf(spec).flatMap((nic, place) => {
-    const mac = macOf(nic, place, uuid);
-    return interfaces.filter((one) => one.mac.toLowerCase() === mac).flatMap(({ addresses }) => addresses);
-  });
+  const found = guestNics(spec, uuid).flatMap(({ mac }) =>
+    interfaces.filter((one) => one.mac.toLowerCase() === mac).flatMap(({ addresses }) => addresses),
+  );
   const usable = found.filter((address) => {
     const ip = parseIp(address);
     return ip !== null && !isLocalOnly(ip);

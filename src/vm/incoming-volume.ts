@@ -122,10 +122,24 @@ export class IncomingVolume {
     return this.#completion;
   }
 
-  async #complete(chunks: number): Promise<void> {
+  /** Instead of `complete`: makes the volume durable, and calls `take`, which moves its file to an existing VM. */
+  handOver(chunks: number, take: (file: string) => Promise<void>): Promise<void> {
+    this.#completion = this.#syncAll(chunks)
+      .then(() => take(join(this.#dir.path + ending, "disk.raw")))
+      .catch((error: unknown) => {
+        throw explain(error, dirname(this.#dir.path));
+      });
+    return this.#completion;
+  }
+
+  async #syncAll(chunks: number): Promise<void> {
     if (this.#received.size !== chunks)
       throw new UserError("UNREACHABLE", `${this.#received.size} of ${chunks} MiB of the disk arrived`);
     await this.#sync();
+  }
+
+  async #complete(chunks: number): Promise<void> {
+    await this.#syncAll(chunks);
     await syncDirectory(this.#dir.path + ending);
     // Fails if the directory exists and is not empty, so it never replaces the volume of another VM.
     await rename(this.#dir.path + ending, this.#dir.path);

@@ -76,12 +76,38 @@ export async function revertVolume(
   } finally {
     await source.release();
   }
+  await replaceVolume(dir, copy, former);
+}
+
+/** Makes the durable file `copy` the volume, and the present volume the snapshot `former`. The VM must not run. */
+export async function replaceVolume(dir: RunDir, copy: string, former: string): Promise<void> {
+  await refuseExisting(dir, former);
+  await makeFolder(dir);
+  await syncDirectory(dir.path);
   await link(volumePath(dir), pathOf(dir, former)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error; // the volume was lost
   });
-  await syncDirectory(folderOf(dir));
-  await rename(copy, volumePath(dir));
+  try {
+    await syncDirectory(folderOf(dir));
+    await rename(copy, volumePath(dir));
+  } catch (error) {
+    await undoReplacement(dir);
+    throw error;
+  }
   await syncDirectory(dir.path);
+}
+
+/** Removes what a crash in `replaceVolume` has left in the run directories in `parent`. */
+export async function undoReplacements(parent: string): Promise<void> {
+  for (const name of await readdir(parent).catch(() => [])) await undoReplacement({ path: join(parent, name) });
+}
+
+/** A snapshot that is only another name of the volume would change with it. */
+async function undoReplacement(dir: RunDir): Promise<void> {
+  const volume = await stat(volumePath(dir), { bigint: true }).catch(() => null);
+  if (volume === null || volume.nlink === 1n) return;
+  for (const { name } of await listSnapshots(dir))
+    if ((await stat(pathOf(dir, name), { bigint: true })).ino === volume.ino) await removeSnapshot(dir, name);
 }
 
 export async function removeSnapshot(dir: RunDir, name: string): Promise<void> {

@@ -78,8 +78,13 @@ describe.skipIf(reason !== null)("addresses", () => {
     const archive = join(run.directory, "db.vmbackup");
     await json(`vm backup db ${archive}`);
     await json("vm clone db twin");
-    expectRefusal(await cli(`vm restore ${archive} --name second --node n1`), 6, "ALREADY_EXISTS", /--no-address/);
-    await json(`vm restore ${archive} --name second --no-address`);
+    expectRefusal(
+      await cli(`vm restore ${archive} --name second --node n1 --address`),
+      6,
+      "ALREADY_EXISTS",
+      /--no-address/,
+    );
+    expect((await json(`vm restore ${archive} --name second`)).leftOut).toMatchObject([{ setting: "network" }]);
     await json("vm delete db --wait");
     await json(`vm restore ${archive}`);
     expect(await addresses()).toEqual({ db: "10.100.0.2", twin: "10.100.0.3", second: "10.100.0.4" });

@@ -305,6 +305,12 @@ async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void>
   await row("Vm.WriteDisk", () => vm.writeDisk({ uuid, nodeId, place: 0, sha256: sha256(data), data }));
   await row("Vm.CreateWithDisk", () => vm.createWithDisk({ ...newId(), spec, uuid, nodeId, bytes, chunks: 1 }));
   await incoming.close();
+  const saved = { name: copy, spec, savedUuid: uuid };
+  const { layout } = await row("Vm.ReplaceDisk", () => vm.replaceDisk(saved));
+  const replacement = { node: nodeId, bytes: JSON.parse(layout).diskMib * mib, replaces: true };
+  const empty = await row("Vm.ReceiveDisk", () => opened(vm.receiveDisk(replacement)));
+  await row("Vm.ReplaceDisk", () => vm.replaceDisk({ ...saved, layout, uuid: empty.first.uuid }));
+  await empty.close();
   await row("Vm.Delete", () => settled(vm, copy, "gone", vm.delete({ ...newId(), name: copy })));
 }
 

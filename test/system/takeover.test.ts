@@ -119,6 +119,24 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     await n1.json(["vm", "delete", "db", "--yes", "--wait"]);
   });
 
+  test("a restored guest keeps its identity on the worker of its copy", async () => {
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const [first, backup] = [await createWriter("saved", "2"), join(run.directory, "saved.vmbackup")];
+    await n1.json(["vm", "stop", "saved", "--force", "--wait"]);
+    await n1.json(["vm", "backup", "saved", backup]);
+    const { uuid } = (await n1.json(["vm", "restore", backup, "--name", "back", "--node", "n1", "--start", ...waits]))
+      .vm;
+    await eventually(async () => (await cluster.vm("back")).secondCopy.state === "in-sync", waitMs, "it has a copy");
+    failFlush(uuid);
+    const seed = await eventually(
+      () => readFileSync(join(n2.dataDir, "vms", uuid, "seed.iso"), "latin1"),
+      waitMs,
+      "it starts on n2",
+    );
+    expect(seed).toContain(`instance-id: "${first}"\nlocal-hostname: "saved"\n`);
+    await n1.json(["vm", "delete", "saved", "back", "--yes", "--wait"]);
+  });
+
   test("a VM without a copy says what to do, and that helps", async () => {
     const uuid = await createWriter("alone", "1");
     failFlush(uuid);

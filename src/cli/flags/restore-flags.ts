@@ -10,10 +10,13 @@ export const restoreFlags = {
     helpValue: "NAME",
   }),
   node: nodeFlag({ description: "Worker to place it on, by name or id." }),
-  publish: Flags.boolean({ description: "Publish the same ports as before.", default: true, allowNo: true }),
+  publish: Flags.boolean({
+    description: "Publish the same ports as before, or fail. [default: beside the original, only if they are free]",
+    allowNo: true,
+  }),
   address: Flags.boolean({
-    description: "Keep the fixed addresses on bridges and in networks, which only one VM can have.",
-    default: true,
+    description:
+      "Keep the fixed addresses on bridges and in networks, or fail. [default: beside the original, only if they are free]",
     allowNo: true,
   }),
   start: Flags.boolean({ description: "Start the VM." }),

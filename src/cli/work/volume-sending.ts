@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { Nic, VmSpec } from "../../machine/model/records.ts";
-import type { HeldDisk, VmResponse } from "../../transport/messages.generated.ts";
+import type { HeldDisk, ReceiveDiskRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 export interface NewVm {
@@ -24,14 +24,34 @@ export interface NewVm {
 export type SendPiece = (place: number, sha256: Buffer, data: Buffer) => Promise<void>;
 
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
-export async function createVmWithVolume(
+export function createVmWithVolume(
   daemon: DaemonSession,
   { spec, bytes, dataBytes, node, start, like, onCopied }: NewVm,
   sendVolume: (send: SendPiece) => Promise<void>,
 ): Promise<VmResponse> {
   const asked = { spec: JSON.stringify(spec), bytes };
   const original = like === undefined ? {} : { like: like.id, likeNodeId: like.nodeId, copies: true };
-  const request = { ...asked, ...original, dataBytes, node };
+  const create = (sent: SentVolume): Promise<VmResponse> =>
+    daemon.write((worker, request, options) =>
+      worker.vm.createWithDisk({ ...asked, ...sent, start, request, bindsDisk: true }, options),
+    );
+  return withSentVolume(daemon, { ...asked, ...original, dataBytes, node }, sendVolume, create, onCopied);
+}
+
+interface SentVolume {
+  readonly uuid: string;
+  readonly nodeId: string;
+  readonly chunks: number;
+}
+
+/** Sends a volume to a worker, and calls `use`. The worker deletes the volume afterwards, unless a VM has it. */
+export async function withSentVolume<T>(
+  daemon: DaemonSession,
+  request: Partial<ReceiveDiskRequest>,
+  sendVolume: (send: SendPiece) => Promise<void>,
+  use: (sent: SentVolume) => Promise<T>,
+  onCopied?: NewVm["onCopied"],
+): Promise<T> {
   for await (const incoming of daemon.stream((worker, options) => worker.vm.receiveDisk(request, options))) {
     const { uuid, nodeId, shared, copied } = incoming;
     if (uuid === "") {
@@ -44,34 +64,32 @@ export async function createVmWithVolume(
       chunks += 1;
     };
     if (!shared) await sendVolume(send);
-    // The worker deletes the volume when the stream ends, so the VM must exist before that.
-    return await daemon.write((worker, request, options) =>
-      worker.vm.createWithDisk({ ...asked, uuid, nodeId, chunks, start, request, bindsDisk: true }, options),
-    );
+    return await use({ uuid, nodeId, chunks });
   }
-  throw new UserError("UNREACHABLE", `the daemon ended the stream before VM ${spec.name} was created`, {
+  throw new UserError("UNREACHABLE", "the daemon ended the stream before the worker accepted the disk", {
     next: "Try again.",
   });
 }
 
-/** What a new VM shares with the original, which may still exist. */
-export interface Kept {
-  readonly publish: boolean;
-  /** Fixed addresses and MAC addresses on bridges and in networks. */
-  readonly address: boolean;
+/** Returns why the cluster has no place for this VM now, or null. A request without a volume only chooses a worker. */
+export async function placeRefusal(daemon: DaemonSession, spec: VmSpec, node: string): Promise<UserError | null> {
+  const nothing = (): Promise<void> => Promise.resolve();
+  try {
+    await withSentVolume(daemon, { spec: JSON.stringify(spec), node }, nothing, nothing);
+    return null;
+  } catch (error) {
+    if (error instanceof UserError && (error.code === "ALREADY_EXISTS" || error.code === "NO_CAPACITY")) return error;
+    throw error;
+  }
 }
 
-/** Returns the specification with another name, without the settings that are not kept. */
-export function renamed(original: VmSpec, name: string, kept: Kept): VmSpec {
-  const { publish, cloudInit, network, nics, ...others } = original;
-  const { hostname: _hostname, ...settings } = cloudInit ?? {};
+/** Returns the specification on the same bridges and networks, but without fixed addresses and MAC addresses. */
+export function withoutAddresses(spec: VmSpec): VmSpec {
+  const { network, nics } = spec;
   return {
-    ...others,
-    ...(cloudInit !== undefined && { cloudInit: settings }),
-    ...(kept.publish && publish !== undefined ? { publish } : {}),
-    ...(network !== undefined && { network: kept.address ? network : { bridge: network.bridge } }),
-    ...(nics !== undefined && { nics: kept.address ? nics : nics.map(withoutAddress) }),
-    name: name as VmSpec["name"],
+    ...spec,
+    ...(network !== undefined && { network: { bridge: network.bridge } }),
+    ...(nics !== undefined && { nics: nics.map(withoutAddress) }),
   };
 }
 

@@ -1,9 +1,9 @@
-import { Args } from "@oclif/core";
+import { Args, Flags } from "@oclif/core";
 import { nodeFlag, vmArgument } from "../../cli/flags/arguments.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { copyAnswer } from "../../backup/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
 
@@ -12,7 +12,7 @@ const { name: _name, address: _address, ...flags } = restoreFlags;
 export default class VmClone extends DaemonCommand {
   static override summary = "Create a VM with the settings of another one and a copy of its disk.";
   static override description =
-    "The original continues to run. The new VM does not start unless --start is given, so that it does not disturb the original. It gets no fixed addresses on bridges, because the original has them.";
+    "The original continues to run. The new VM does not start unless --start is given, so that it does not disturb the original. It lacks what only one VM can have, such as fixed addresses and devices; the command lists that. For cloud-init it is a new machine with its own host name and SSH host keys, but the user data does not run again.";
   static override examples = [
     "<%= config.bin %> vm clone db db-test",
     "<%= config.bin %> vm clone db db-test --no-publish --start --wait",
@@ -27,6 +27,9 @@ export default class VmClone extends DaemonCommand {
   };
   static override flags = {
     ...flags,
+    "run-user-data": Flags.boolean({
+      description: "Run the user data of the original again at the first boot of the clone, over the copied disks.",
+    }),
     from: nodeFlag({ description: "Worker that keeps an older copy of the disk, to use instead; see `volume list`." }),
   };
 
@@ -34,10 +37,11 @@ export default class VmClone extends DaemonCommand {
     const { args, flags: given } = await this.parse(VmClone);
     const { vm, name } = args;
     const { from = "", node = "", publish, start, wait } = given;
-    const { created, warning } = await cloneVm(this.daemon(given), { vm, name, from, node, publish, start });
+    const options = { vm, name, from, node, publish, start, runsUserData: given["run-user-data"] };
+    const { warning, created, ...copy } = await cloneVm(this.daemon(given), options);
     if (warning !== "") this.notify(`VM ${vm}: ${warning}`);
     const seen =
       wait && start ? await waitForVm(this.waitingDaemon(given, startWaitMs()), name, "running", created) : created;
-    await this.print(given, vmChanged(name, "created", seen));
+    await this.print(given, copyAnswer({ ...copy, created: seen }, "created"));
   }
 }

@@ -7,6 +7,7 @@ import { vmChanged } from "../../cli/views/vm-view.ts";
 import { readForeignVm, sendForeign, withForeign } from "../../importers/foreign-import.ts";
 import type { ForeignVm } from "../../importers/foreign-vm.ts";
 import { withUnpackedVm } from "../../importers/disk-image.ts";
+import { copyAnswer } from "../../backup/copy-view.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
@@ -57,13 +58,13 @@ export default class VmImport extends DaemonCommand {
     if (superfluous !== undefined)
       throw new UserError("INVALID_ARGUMENT", `--${superfluous} is for files of other programs`);
     const waiting = () => this.waitingDaemon(flags, startWaitMs());
-    const { name, created } = await createFromArchive(this.daemon(flags), waiting, args.file, flags);
-    await this.print(flags, vmChanged(name, "imported", created));
+    const copied = await createFromArchive(this.daemon(flags), waiting, args.file, flags);
+    await this.print(flags, copyAnswer(copied, "imported"));
   }
 
   async #importForeign(vm: ForeignVm, file: string, signal: AbortSignal | undefined): Promise<void> {
     const { flags } = await this.parse(VmImport);
-    const { name, node = "", address, start, wait, disks: directory } = flags;
+    const { name, node = "", address = true, start, wait, disks: directory } = flags;
     const options = {
       name,
       address,

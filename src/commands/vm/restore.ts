@@ -1,27 +1,41 @@
-import { Args } from "@oclif/core";
+import { Args, Flags, type Interfaces } from "@oclif/core";
 import { atFlag, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
-import { DaemonCommand } from "../../cli/session/command.ts";
+import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { lookUpVm } from "../../backup/backup-lookup.ts";
+import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
+import { copyAnswer } from "../../backup/copy-view.ts";
+import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
+import { VmArchive } from "../../backup/vm-archive.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
-import { startWaitMs } from "../../cli/work/vm-wait.ts";
+import { changeVm, startWaitMs } from "../../cli/work/vm-wait.ts";
 
 export default class VmRestore extends DaemonCommand {
-  static override summary = "Create a VM from a backup.";
+  static override summary = "Create a VM from a backup, or give a stopped VM the disks of a backup.";
   static override description =
-    "The new VM has the settings and the disk of the backup. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster, unless a schedule has written the backup. An incremental backup needs the files on which it builds, in the same directory. With --at or --from, the argument is the name of a VM, and the command finds its scheduled backup; this machine must reach the target.";
+    "The new VM has the settings and the disk of the backup, and its guest keeps its host name and SSH host keys. Beside its original, it lacks what only one VM can have; the command lists that. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster, unless a schedule has written the backup. An incremental backup needs the files on which it builds, in the same directory. With --at or --from, the argument is the name of a VM, and the command finds its scheduled backup; this machine must reach the target.";
   static override examples = [
     "<%= config.bin %> vm restore db.vmbackup --name db-monday",
     "<%= config.bin %> vm restore db.vmbackup --name db-monday --no-publish --start --wait",
     "<%= config.bin %> vm restore db --at yesterday --name db-yesterday",
+    "<%= config.bin %> vm restore db --at yesterday --in-place",
     "<%= config.bin %> vm restore db --from /mnt/backups",
   ];
   static override args = {
     file: Args.string({ required: true, description: "File of `vm backup`; with --at or --from, the name of a VM." }),
   };
-  static override flags = { ...restoreFlags, at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags };
+  static override flags = {
+    ...restoreFlags,
+    "in-place": Flags.boolean({
+      description:
+        "Replace the disks of the stopped VM of the backup, or of the VM that --name names. It keeps its settings, and its former content becomes a snapshot. Asks at a terminal.",
+      exclusive: ["node", "publish", "address"],
+    }),
+    yes: yesFlag,
+    ...{ at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags },
+  };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestore);
@@ -30,7 +44,36 @@ export default class VmRestore extends DaemonCommand {
     const isSearch = (flags.at ?? flags.from ?? flags.schedule ?? flags.source ?? flags.endpoint) !== undefined;
     const found = isSearch ? await lookUpVm(daemon, parseName(args.file, "VM"), flags) : undefined;
     const wanted = { ...flags, name: flags.name ?? found?.vm };
-    const { name, created } = await createFromArchive(daemon, waiting, found?.file ?? args.file, wanted, found?.store);
-    await this.print(flags, vmChanged(name, "restored", created));
+    const file = found?.file ?? args.file;
+    if (!flags["in-place"])
+      return this.print(
+        flags,
+        copyAnswer(await createFromArchive(daemon, waiting, file, wanted, found?.store), "restored"),
+      );
+    const archive = await VmArchive.open(file, found?.store);
+    await this.#inPlace(archive, wanted).finally(() => archive.close());
+  }
+
+  async #inPlace(
+    archive: VmArchive,
+    flags: CommonFlags & Interfaces.InferredFlags<typeof VmRestore.flags>,
+  ): Promise<void> {
+    const daemon = this.daemon(flags);
+    const name = flags.name ?? (await presentName(daemon, archive.head));
+    const confirm = () => confirmAtTerminal(flags, name, `The disks of VM ${name} get the content of ${archive.path}.`);
+    const { former, notes } = await restoreInPlace(daemon, archive, name, confirm);
+    // These lines come first, because the start can fail.
+    for (const note of [...notes, `the former content of its disks is in snapshot ${former}`]) this.notify(note);
+    const seen = flags.start
+      ? await changeVm(
+          daemon,
+          name,
+          flags.wait ? "running" : null,
+          (asked, request, options) => asked.vm.start({ request, name }, options),
+          () => this.waitingDaemon(flags, startWaitMs()),
+        )
+      : await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+    const answer = vmChanged(name, "restored", seen);
+    await this.print(flags, { ...answer, json: { ...(answer.json as object), former } });
   }
 }

@@ -61,7 +61,14 @@ import {
   requireVolume,
   syncArrivingVolume,
 } from "../../vm/volume-file.ts";
-import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../vm/volume-snapshots.ts";
+import {
+  createSnapshot,
+  listSnapshots,
+  removeSnapshot,
+  replaceVolume,
+  revertVolume,
+  undoReplacements,
+} from "../../vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
 import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
@@ -290,7 +297,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,
-    removeIncoming: () => removeIncomingVolumes(parent),
+    removeIncoming: () => removeIncomingVolumes(parent).then(() => undoReplacements(parent)),
     requireVolume,
   };
 }
@@ -350,6 +357,7 @@ export const snapshotFiles = {
   list: listSnapshots,
   create: createSnapshot,
   revert: revertVolume,
+  replace: replaceVolume,
   remove: removeSnapshot,
 };
 

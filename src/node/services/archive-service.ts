@@ -27,6 +27,7 @@ import { kindOf, titleOf } from "../../base/workload-name.ts";
 import { withBoundVolume } from "./bound-vms.ts";
 import { recordAccess } from "./access-record.ts";
 import { growthHandlers } from "./disk-growth.ts";
+import { replaceDisk } from "./disk-replacement.ts";
 import { requireResources } from "./host-access.ts";
 import { readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import { snapshotHandlers } from "./snapshot-service.ts";
@@ -45,6 +46,7 @@ type ArchiveHandlers = Pick<
   | "receiveDisk"
   | "writeDisk"
   | "createWithDisk"
+  | "replaceDisk"
 >;
 type ChangeVm = (asked: VmRestoreRequest, command: VmCommand, context: CallContext) => Promise<Init<VmResponse>>;
 
@@ -71,6 +73,8 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
       return {};
     },
     createWithDisk: (request, context) => createWithDisk(parts, request, context, changeVm),
+    replaceDisk: async (request, context) =>
+      replaceDisk(parts, request, { uuid: request.savedUuid, spec: specOf(parts, request.spec) }, context),
   };
 }
 
@@ -122,7 +126,7 @@ async function* receiveDisk(
   await readAs(parts, { consistent: true }, context);
   const { bytes } = request;
   if (bytes > 0) requireVolumeLevel(parts);
-  const node = placeFor(parts, request);
+  const node = request.replaces ? parts.resolveNode(request.node) : placeFor(parts, request);
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
   if (node === parts.self)
     return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID() }, context.signal);

@@ -1,5 +1,6 @@
 /** The settings of a VM as the field `details` of its view has them. Everybody who may see the VM gets these. */
 
+import { withoutOrigin } from "../../machine/model/guest-identity.ts";
 import type { SpecPatch, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vm-settings.ts";
@@ -26,7 +27,8 @@ const secrets = settingNames.filter((name) => vmSettings[name].isSecret === true
 export function settingDetails(vm: VmRecord): SettingDetails {
   const { spec, next } = vm;
   const wanted = withNextSettings(vm).spec;
-  const hidden = wanted.cloudInit === undefined ? [] : secrets.filter((name) => settingValue(name, wanted) !== null);
+  const given = wanted.cloudInit && { ...wanted, cloudInit: withoutOrigin(wanted.cloudInit) };
+  const hidden = given === undefined ? [] : secrets.filter((name) => settingValue(name, given) !== null);
   const nextStart = next && { ...next.settings, cpus: next.cpus, memoryMib: next.memoryMib };
   const details: Record<string, unknown> = {};
   for (const field of fields) if (spec[field] !== undefined) details[field] = spec[field];

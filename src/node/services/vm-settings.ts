@@ -17,6 +17,7 @@ import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { Affinity } from "../../machine/decisions/affinity.ts";
 import { findImage } from "../../machine/decisions/image.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
+import { originOf, withOrigin } from "../../machine/model/guest-identity.ts";
 import { levelOf, patchLevel } from "../../machine/model/level.ts";
 import { withNewDisk } from "../../machine/model/vm-disks.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
@@ -153,13 +154,15 @@ export function patchFor(vm: VmRecord, names: readonly SettingName[], wanted: Vm
   return { settings, ...(volumes.length === 0 ? {} : { volumes }) };
 }
 
-/** Each part of the settings for the first boot changes by itself. */
+/** Each part of the settings for the first boot changes by itself. A restored VM keeps its origin. */
 function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: VmSpec): CloudInit | null {
   const named = names.flatMap((name) => vmSettings[name].part ?? []);
   const parts = [
     ...Object.entries(present.cloudInit ?? {}).filter(([part]) => !named.includes(part as keyof CloudInit)),
     ...Object.entries(wanted.cloudInit ?? {}).filter(([part]) => named.includes(part as keyof CloudInit)),
   ];
+  const origin = originOf(present.cloudInit);
+  if (origin !== undefined) return withOrigin(Object.fromEntries(parts), origin);
   return parts.length === 0 ? null : Object.fromEntries(parts);
 }
 

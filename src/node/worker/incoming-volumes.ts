@@ -140,6 +140,22 @@ export class IncomingVolumes {
     }
   }
 
+  /** Calls `take` with the path of the complete volume, which must have this size. It accepts no more chunks. */
+  async handOver(
+    uuid: string,
+    { chunks, diskMib }: { readonly chunks: number; readonly diskMib: number },
+    take: (file: string) => Promise<void>,
+  ): Promise<void> {
+    const volume = this.#of(uuid);
+    if (volume.bytes !== diskMib * 2 ** 20)
+      throw new UserError("CONFLICT", `the disks that were sent do not have the ${diskMib} MiB of those of the VM`, {
+        node: this.#options.self,
+        next: "They were not replaced. Run the command again.",
+      });
+    this.#volumes.delete(uuid);
+    await volume.handOver(chunks, take);
+  }
+
   #of(uuid: string): IncomingVolume {
     const volume = this.#volumes.get(uuid);
     if (volume !== undefined) return volume;

@@ -72,8 +72,19 @@ export class Snapshots {
     );
   }
 
-  async #exclude(name: Name, uuid: string): Promise<void> {
-    const command = { kind: "volume-exclude", name, uuid, node: this.#self, reason: "a snapshot is restored" } as const;
+  /** Like `revert`, with a complete `file` that becomes the volume. `prepare` runs first, when the VM cannot start. */
+  replace(uuid: string, file: string, former: string, prepare: () => Promise<VmRecord>): Promise<void> {
+    return this.#alone(uuid, undefined, () =>
+      this.#vms.whileStopped(uuid, async () => {
+        const { spec } = await prepare();
+        if (wantsSecondCopy(spec)) await this.#exclude(spec.name, uuid, "a backup is restored");
+        await snapshotFiles.replace(this.#runs.of(uuid), file, former);
+      }),
+    );
+  }
+
+  async #exclude(name: Name, uuid: string, reason = "a snapshot is restored"): Promise<void> {
+    const command = { kind: "volume-exclude", name, uuid, node: this.#self, reason } as const;
     await this.#requests.execute(
       { client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command },
       excludeMs,

@@ -37,6 +37,7 @@ import { awaitingLink } from "./qemu-link.ts";
 import { QemuControl } from "./qemu-control.ts";
 import { describeQemu } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
+import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
 import { seedFile, seedImage } from "./seed.ts";
 import { writeIsolation } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
@@ -165,7 +166,7 @@ async function prepare(
     const { folders = [], devices = [] } = spec;
     requireResources(spec);
     const argv = [
-      ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, iso) }),
+      ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, image) }),
       ...resourceArguments(folders, devices, memoryMib),
     ];
     return sharingFolders({ ...command, argv }, folders);
@@ -197,10 +198,10 @@ async function prepareNetwork(
   uuid: string,
   dir: RunDir,
 ): Promise<{ readonly nics: readonly QemuNic[]; readonly group?: number }> {
-  const nics = nicsOf(spec);
+  const nics = guestNics(spec, uuid);
   const taps = await makeTaps(dir, nics, titleOf(spec.name));
   const connected = nics.map((nic, place): QemuNic => ({
-    mac: macOf(nic, place, uuid),
+    mac: nic.mac,
     // QEMU makes the tap for a private network, so that it ends with QEMU. The daemon moves it into the network.
     ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[place]),
   }));
@@ -222,22 +223,8 @@ async function prepareDiskBoot(spec: VmSpec, uuid: string, { firmware }: DiskBoo
       next: "Run on this worker: apt-get install -y ovmf",
     });
   const { name, cloudInit } = spec;
-  const nics = nicsOf(spec).map((nic, place) => ({ ...nic, mac: macOf(nic, place, uuid) }));
-  const seed = seedImage({ name, uuid, nics, cloudInit });
+  const seed = seedImage({ name, uuid, nics: guestNics(spec, uuid), cloudInit });
   await writeFile(join(dir.path, seedFile), seed, { mode: 0o600 });
-}
-
-/**
- * Returns whether the guest gets its settings for the first boot. A system that was set up elsewhere, or is installed
- * here, would take them for those of a new machine, and change its keys and its name. So it gets only what the user
- * defines.
- */
-function needsSeed({ boot, cloudInit, nics = [] }: VmSpec, iso: string | undefined): boolean {
-  return (
-    (boot === undefined && iso === undefined) ||
-    cloudInit !== undefined ||
-    nics.some((nic) => nic.addresses !== undefined && !isOverlay(nic))
-  );
 }
 
 /** Returns whether the VM of this directory was started from the boot loader of its disk. */

@@ -5,6 +5,7 @@
 
 import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import type { CloudInit } from "../../machine/model/cloud-init.ts";
+import { metaDataOf, originOf } from "../../machine/model/guest-identity.ts";
 import type { Nic } from "../../machine/model/records.ts";
 import { domainOf, isOnUserNetwork, isOverlay, userAddress } from "../../machine/model/nic.ts";
 import { isoImage, type IsoFile } from "../images/iso-image.ts";
@@ -18,13 +19,13 @@ interface Guest {
   readonly cloudInit?: CloudInit | undefined;
 }
 
-/** Returns the disk. The id of the instance is the uuid, so cloud-init treats a clone as a new machine. */
+/** Returns the disk. The id of the instance is the uuid, unless the metadata names another one. */
 export function seedImage({ name, uuid, nics, cloudInit = {} }: Guest): Buffer {
-  const { hostname = name, sshKeys = [], passwordHash, userData = "#cloud-config\n{}\n", networkConfig } = cloudInit;
+  const { hostname = name, sshKeys = [], userData = "#cloud-config\n{}\n", networkConfig } = cloudInit;
   const metaData: Readonly<Record<string, unknown>> = {
     ...{ "instance-id": uuid, "local-hostname": hostname },
     ...(sshKeys.length === 0 ? {} : { "public-keys": sshKeys }),
-    ...(JSON.parse(cloudInit.metaData ?? "{}") as object),
+    ...metaDataOf(cloudInit),
   };
   const lines = Object.entries(metaData).map(
     ([key, value]) => `${/^[a-z-]+$/.test(key) ? key : JSON.stringify(key)}: ${JSON.stringify(value)}\n`,
@@ -33,9 +34,49 @@ export function seedImage({ name, uuid, nics, cloudInit = {} }: Guest): Buffer {
     file("meta-data", lines.join("")),
     file("user-data", userData),
     file("network-config", networkConfig ?? `${JSON.stringify(networkOf(nics))}\n`),
-    // What the user data defines has precedence over this file.
-    ...(passwordHash === undefined ? [] : [file("vendor-data", passwordConfig(passwordHash))]),
+    ...vendorData(cloudInit, nics),
   ]);
+}
+
+/** What the user data defines has precedence over this file. */
+function vendorData(cloudInit: CloudInit, nics: Guest["nics"]): readonly IsoFile[] {
+  const password = cloudInit.passwordHash === undefined ? [] : [passwordConfig(cloudInit.passwordHash)];
+  const origin = originOf(cloudInit);
+  if (origin === undefined || nics.length === 0) return password.map((content) => file("vendor-data", content));
+  const macs = nics.map(({ mac }) => mac);
+  const parts = [
+    { type: "text/cloud-boothook", filename: "blixard-network", content: renewalScript(origin.macs, macs) },
+    ...password.map((content) => ({ type: "text/cloud-config", content })),
+  ];
+  return [file("vendor-data", `#cloud-config-archive\n${JSON.stringify(parts)}\n`)];
+}
+
+/**
+ * Returns a script for each boot of a restored guest. If its network was configured for other MAC addresses, the script
+ * makes cloud-init configure it once more, and nothing else.
+ *
+ * The setting `updates` cannot simply be in the seed. cloud-init configures the network before it reads user data and
+ * vendor data, so the first boot would have no network, and all later ones would overwrite changes in the guest.
+ */
+function renewalScript(originMacs: readonly string[], macs: readonly string[]): string {
+  return `#!/bin/sh
+set -e
+instance=/var/lib/cloud/instance
+renewal=/etc/cloud/cloud.cfg.d/99-blixard-network.cfg
+macs='${macs.join(" ")}'
+configured=$(cat $instance/blixard-macs 2>/dev/null || echo '${originMacs.join(" ")}')
+rm -f $renewal
+[ "$configured" != "$macs" ] || exit 0
+# If no module has run yet, this is the first boot, which has configured the network.
+if ls $instance/sem/config_* >/dev/null 2>&1; then echo 'updates: {network: {when: [boot]}}' >$renewal; fi
+echo "$macs" >$instance/blixard-macs
+[ -e $renewal ] || exit 0
+sync
+echo 'blixard: the MAC addresses have changed; rebooting to configure the network' >/dev/console || true
+systemctl --no-block reboot || reboot
+# The shutdown must not interrupt the modules that follow.
+sleep 60
+`;
 }
 
 /** Without DHCP, the guest gets no second name server, which would not know the names of VMs. */

@@ -52,7 +52,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "node open": "Carry MirrorDisk ReadDisk LinkCopy ExtendDisk",
     [`node ${users}`]: "Logs Inspect ListSnapshots",
     [`node ${operators}`]:
-      "Exec Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ChangeSnapshot",
+      "Exec Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ReplaceDisk ChangeSnapshot",
     [users]: "List Get Plan ListVolumes",
     [operators]:
       "Create Start Stop Delete Pause Resume Restart Migrate ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",

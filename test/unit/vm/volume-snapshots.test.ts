@@ -1,11 +1,18 @@
 /** Snapshots are complete copies, and going back to one loses nothing (row D6). */
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { createSnapshot, listSnapshots, removeSnapshot, revertVolume } from "../../../src/vm/volume-snapshots.ts";
+import {
+  createSnapshot,
+  listSnapshots,
+  removeSnapshot,
+  replaceVolume,
+  revertVolume,
+  undoReplacements,
+} from "../../../src/vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../../src/vm/held-volume.ts";
 
 const mib = 1024 * 1024;
@@ -73,4 +80,14 @@ test("a failed operation changes neither the disk nor the snapshots", async () =
   await snapshot("one");
   await expect(snapshot("one")).rejects.toThrow("there is a snapshot one already");
   expect(readFileSync(disk, "utf8")).toBe("precious");
+});
+
+test("a replacement that fails or crashes before its rename leaves no snapshot that would change with the disk", async () => {
+  writeFileSync(disk, "present");
+  await snapshot("one");
+  await expect(replaceVolume(dir, join(root, "missing"), "failed")).rejects.toThrow(/ENOENT/);
+  linkSync(disk, join(dir.path, "snapshots/crashed.raw"));
+  expect(await names()).toEqual(["crashed", "one"]);
+  await undoReplacements(root);
+  expect([await names(), readFileSync(disk, "utf8")]).toEqual([["one"], "present"]);
 });

@@ -1,6 +1,11 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { compareSync, hashSync } from "bcryptjs";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 
+import { withOrigin } from "../../../../src/machine/model/guest-identity.ts";
 import { seedImage } from "../../../../src/vm/qemu/seed.ts";
 
 const sector = 2_048;
@@ -111,5 +116,53 @@ describe("the settings for cloud-init", () => {
     const { password } = JSON.parse(files["vendor-data;1"]!.replace("#cloud-config", ""));
     expect(password).toMatch(/^\$2y\$/);
     expect(compareSync("secret", password)).toBe(true);
+  });
+});
+
+describe("the settings of a restored VM", () => {
+  const origin = { uuid: "11111111-1111-4111-8111-111111111111", macs: [mac] };
+  const cloudInit = withOrigin({ hostname: "db", passwordHash: "$2y$10$abcdefghijklmnopqrstuv" }, origin);
+  const otherMac = "52:54:00:00:00:02";
+  const filesWith = (address: string) => filesIn(seedImage({ ...guest, nics: [{ mac: address }], cloudInit })).files;
+  const partsWith = (address: string): { type: string; content: string }[] =>
+    JSON.parse(filesWith(address)["vendor-data;1"]!.replace("#cloud-config-archive\n", ""));
+
+  test("have the identity and the password of the original, and the present MAC address", () => {
+    const files = filesWith(otherMac);
+    expect(files["meta-data;1"]).toContain(`instance-id: "${origin.uuid}"\nlocal-hostname: "db"\n`);
+    expect(files["network-config;1"]).toContain(otherMac);
+    expect(partsWith(otherMac)).toMatchObject([
+      { type: "text/cloud-boothook" },
+      { type: "text/cloud-config", content: expect.stringContaining(cloudInit.passwordHash!) },
+    ]);
+  });
+
+  /** Returns a function that runs the script of a boot on files in a directory, with commands that only print. */
+  function guestFiles(hasBooted: boolean): (address: string) => { reboots: boolean; renews: boolean } {
+    const root = mkdtempSync(join(tmpdir(), "blixard-seed-"));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    for (const folder of ["var/lib/cloud/instance/sem", "etc/cloud/cloud.cfg.d", "dev", "bin"])
+      mkdirSync(join(root, folder), { recursive: true });
+    if (hasBooted) writeFileSync(join(root, "var/lib/cloud/instance/sem/config_ssh"), "");
+    for (const name of ["systemctl", "reboot", "sync", "sleep"])
+      writeFileSync(join(root, "bin", name), `#!/bin/sh\necho ${name} "$@"\n`, { mode: 0o755 });
+    for (const name of ["cat", "rm", "ls"]) symlinkSync(`/bin/${name}`, join(root, "bin", name));
+    return (address) => {
+      const script = partsWith(address)[0]!.content.replaceAll(/\/(var|etc|dev\/console)/g, `${root}$&`);
+      const output = execFileSync("/bin/sh", ["-c", script], { env: { PATH: join(root, "bin") }, encoding: "utf8" });
+      const renewal = join(root, "etc/cloud/cloud.cfg.d/99-blixard-network.cfg");
+      const renews = existsSync(renewal) && readFileSync(renewal, "utf8").includes("network: {when: [boot]}");
+      return { reboots: output.includes("reboot"), renews };
+    };
+  }
+  const [nothing, renewal] = [false, true].map((is) => ({ reboots: is, renews: is }));
+
+  test("renew the network once after each change of the MAC address", () => {
+    const bootWith = guestFiles(true);
+    expect([mac, otherMac, otherMac, mac, mac].map(bootWith)).toEqual([nothing, renewal, nothing, renewal, nothing]);
+  });
+
+  test("do not interrupt a first boot", () => {
+    expect([otherMac, otherMac].map(guestFiles(false))).toEqual([nothing, nothing]);
   });
 });

@@ -1,0 +1,94 @@
+/** `vm restore --in-place`: gives the disks of a stopped VM the content that they have in an archive. */
+
+import { UserError } from "../base/errors.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { withSentVolume } from "../cli/work/volume-sending.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import { disksOf, type Volume } from "../machine/model/volume-layout.ts";
+import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
+import type { VmArchive } from "./vm-archive.ts";
+import { dataPlaces } from "./vm-restore.ts";
+
+/** The worker syncs the last pieces, and writes up to three entries. */
+const replaceMs = 60_000;
+
+/** Returns the present name of the VM of an archive. */
+export async function presentName(daemon: DaemonSession, { uuid, spec }: ArchiveHead): Promise<string> {
+  const { vms } = await listWorkloads(daemon, "vm", true);
+  return vms.find((vm) => vm.uuid === uuid)?.name ?? spec.name;
+}
+
+export interface ReplacedDisks {
+  /** The snapshot that has the former content. */
+  readonly former: string;
+  readonly notes: readonly string[];
+}
+
+/** `confirm` is called when the cluster has accepted the plan, and before anything is sent. */
+export async function restoreInPlace(
+  daemon: DaemonSession,
+  archive: VmArchive,
+  name: string,
+  confirm: () => Promise<void>,
+  progress = new Progress(),
+): Promise<ReplacedDisks> {
+  const { spec, uuid: savedUuid } = archive.head;
+  const savedBytes = archive.fileOf("disk")?.bytes ?? 0;
+  if (savedBytes === 0)
+    throw new UserError("INVALID_ARGUMENT", `${archive.path} has no disk: its VM had none, or had never started`, {
+      next: "Use another backup.",
+    });
+  const asked = { name, spec: JSON.stringify(spec), savedUuid };
+  const { nodeId, layout } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
+  await confirm();
+  const wanted = JSON.parse(layout) as Volume;
+  const placeOf = placeMapping(spec, savedBytes / pieceBytes, wanted);
+  const places = dataPlaces(archive).filter((place) => placeOf(place) !== null);
+  const dataBytes = places.length * pieceBytes;
+  const { former } = await withSentVolume(
+    daemon,
+    { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true },
+    async (send) => {
+      for (const [done, place] of places.entries()) {
+        progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
+        const [data, to] = [await archive.read("disk", place), placeOf(place)];
+        if (data === null || to === null) continue;
+        const piece = data.length === pieceBytes ? data : Buffer.concat([data], pieceBytes);
+        await send(to, sha256Of(piece), piece);
+      }
+      progress.end();
+    },
+    ({ uuid, chunks }) =>
+      daemon.once((worker, options) => worker.vm.replaceDisk({ ...asked, layout, uuid, chunks }, options), replaceMs),
+  );
+  return { former, notes: diskNotes(spec, wanted) };
+}
+
+/**
+ * Returns a function that maps a MiB of the saved volume to its place in the layout `wanted`, or to null if no disk has
+ * it. A disk that had grown before the backup may still be in a former range (`relocationsOf`).
+ */
+function placeMapping(saved: Volume, savedMib: number, wanted: Volume): (place: number) => number | null {
+  const ranges = disksOf(saved).flatMap((disk) => {
+    const { offsetMib, diskMib } = disk.former?.find(({ untilMib }) => savedMib < untilMib) ?? disk;
+    const target = disksOf(wanted).find(({ name }) => name === disk.name);
+    return target === undefined ? [] : [{ offsetMib, diskMib, toMib: target.offsetMib }];
+  });
+  return (place) => {
+    const range = ranges.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
+    return range === undefined ? null : range.toMib + place - range.offsetMib;
+  };
+}
+
+/** Says how the disks of the VM differ from those of the backup. */
+function diskNotes(saved: Volume, wanted: Volume): readonly string[] {
+  return disksOf(wanted).flatMap(({ name, diskMib, isDetached }) => {
+    const was = disksOf(saved).find((disk) => disk.name === name);
+    if (was === undefined) return [`disk ${name} is not in the backup, and is empty`];
+    return [
+      ...(was.diskMib < diskMib ? [`disk ${name} keeps its ${diskMib} MiB; the backup has ${was.diskMib} MiB`] : []),
+      ...(isDetached === true && was.isDetached !== true ? [`disk ${name} stays detached`] : []),
+    ];
+  });
+}

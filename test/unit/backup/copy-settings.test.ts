@@ -1,0 +1,89 @@
+/** The settings of clones and of restored VMs (row D6). */
+
+import { expect, test } from "vitest";
+import { type Copying, copyOf, withIdentity } from "../../../src/backup/copy-settings.ts";
+import { UserError } from "../../../src/base/errors.ts";
+import { commandProblem } from "../../../src/machine/check-command.ts";
+import { planVm } from "../../../src/machine/decisions/plan.ts";
+import type { Command } from "../../../src/machine/model/commands.ts";
+import { guestNics, instanceIdOf, originOf, withoutOrigin } from "../../../src/machine/model/guest-identity.ts";
+import { newestLevel } from "../../../src/machine/model/level.ts";
+import type { VmSpec } from "../../../src/machine/model/records.ts";
+import { MachineLog, uuidFor, worker } from "../machine/machine-log.ts";
+
+const boot = { firmware: "bios", machine: "pc-q35-7.2" };
+const plain = { name: "db", driver: "qemu", cpus: 1, memoryMib: 128, diskMib: 8, image: "default", boot };
+const exclusive = {
+  ...plain,
+  nics: [{}, { bridge: "br0", mac: "52:54:00:aa:bb:cc", addresses: ["10.0.0.5/24"] }],
+  publish: [{ protocol: "tcp", address: "127.0.0.1", port: 8081, guestPort: 80 }],
+  health: { probe: { kind: "http", port: 80, path: "/" }, intervalMs: 1_000, timeoutMs: 1_000, threshold: 3 },
+  ...{ labels: ["app=db"], place: { strategy: "bin-pack", apart: ["app=db"] }, devices: ["0000:01:00.0"] },
+  cloudInit: { hostname: "shop", userData: "#!/bin/sh", networkConfig: "{}", metaData: '{"instance-id":"i-1","a":1}' },
+} as unknown as VmSpec;
+const creation = (spec: VmSpec): Command => ({ kind: "vm-create", spec, uuid: uuidFor(spec.name), start: false });
+
+/** Creates a copy in a cluster with so many workers. Returns the settings that it lacks. */
+async function lacking(workers: number, asked: Partial<Copying>, hasOriginal = true): Promise<readonly string[]> {
+  const log = new MachineLog();
+  log.accept({ kind: "cluster-init", clusterId: "c", level: newestLevel });
+  for (let place = 1; place <= workers; place += 1)
+    log.accept({ ...worker(`n${place}`), drivers: ["qemu"], bridges: ["br0"] } as Command);
+  if (hasOriginal) log.accept(creation(exclusive));
+  const { spec, leftOut } = await copyOf({ ...exclusive, name: "copy" } as VmSpec, {
+    isClone: false,
+    isBeside: async () => hasOriginal,
+    refusalOf: async (wanted) => {
+      expect(commandProblem(creation(wanted), newestLevel)).toBeNull();
+      const { refusal } = planVm(log.state, wanted);
+      return refusal && new UserError(refusal.code, refusal.message);
+    },
+    ...asked,
+  });
+  log.accept(creation(spec));
+  return leftOut.map(({ setting }) => setting);
+}
+
+test("without its original, a restored VM has all settings but those that the user leaves out", async () => {
+  expect(await lacking(1, {}, false)).toEqual([]);
+  expect(await lacking(1, { publish: false }, false)).toEqual(["publish", "health"]);
+  expect(await lacking(1, { address: false }, false)).toEqual(["network", "network-config"]);
+});
+
+test("beside its original, a restored VM keeps what a worker has a place for", async () => {
+  expect(await lacking(2, {})).toEqual(["network", "device", "network-config"]);
+  expect((await lacking(1, {})).join(" ")).toBe("network label placement publish health device network-config");
+});
+
+test("a setting that the user asks for is not left out", async () => {
+  await expect(lacking(1, { publish: true })).rejects.toThrow(/8081/);
+  await expect(lacking(2, { address: true })).rejects.toThrow(/52:54:00:aa:bb:cc/);
+});
+
+test("a clone also lacks the identity of the guest, and user data that has run", async () => {
+  const clone = { isClone: true, address: false };
+  const lacks = "network device network-config hostname meta-data";
+  expect((await lacking(2, clone)).join(" ")).toBe(lacks);
+  expect((await lacking(2, { ...clone, skipsUserData: true })).join(" ")).toBe(`${lacks} user-data`);
+});
+
+const [first, second, third] = ["1", "2", "3"].map((digit) => `00000000-0000-4000-8000-00000000000${digit}`) as [
+  string,
+  string,
+  string,
+];
+
+test("every restore in a row has the identity of the first VM, and its MAC address on the user network", () => {
+  const spec = { ...plain, nics: [{}, { bridge: "br0" }] } as unknown as VmSpec;
+  const again = withIdentity({ ...withIdentity(spec, first), name: "other" } as VmSpec, second);
+  expect([instanceIdOf(again, third), again.cloudInit?.hostname]).toEqual([first, "db"]);
+  expect(originOf(again.cloudInit)).toEqual({ uuid: first, macs: ["52:54:00:00:00:01", "52:54:01:00:00:01"] });
+  expect(guestNics(again, third).map(({ mac }) => mac)).toEqual(["52:54:00:00:00:01", "52:54:01:00:00:03"]);
+  expect(withoutOrigin(again.cloudInit ?? {})).toEqual({ hostname: "db" });
+});
+
+test("an identity that the user has given stays", () => {
+  const restored = withIdentity(exclusive, first);
+  expect(instanceIdOf(restored, second)).toBe("i-1");
+  expect(withoutOrigin(restored.cloudInit ?? {})).toEqual(exclusive.cloudInit);
+});
