@@ -67,8 +67,10 @@ import {
   readSnapshot,
   receiveSnapshot,
   removeSnapshot,
+  replaceVolume,
   revertVolume,
   revertVolumeFrom,
+  undoReplacements,
 } from "../../vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
@@ -298,7 +300,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,
-    removeIncoming: () => removeIncomingVolumes(parent),
+    removeIncoming: () => removeIncomingVolumes(parent).then(() => undoReplacements(parent)),
     requireVolume,
   };
 }
@@ -361,6 +363,7 @@ export const snapshotFiles = {
   revertFrom: revertVolumeFrom,
   receive: receiveSnapshot,
   read: readSnapshot,
+  replace: replaceVolume,
   remove: removeSnapshot,
 };
 

@@ -1,19 +1,21 @@
 /** Snapshots are complete copies, and going back to one loses nothing (row D6). */
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import {
   createSnapshot,
   listSnapshots,
+  type SnapshotSource,
   readSnapshot,
   receiveSnapshot,
   removeSnapshot,
+  replaceVolume,
   revertVolume,
   revertVolumeFrom,
-  type SnapshotSource,
+  undoReplacements,
 } from "../../../src/vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../../src/vm/held-volume.ts";
 
@@ -140,4 +142,14 @@ test("another worker neither reads nor deletes a later snapshot with the same na
   );
   await expect(removeSnapshot(dir, "one", 5)).rejects.toThrow("no snapshot");
   expect(await names()).toEqual(["one"]);
+});
+
+test("a replacement that fails or crashes before its rename leaves no snapshot that would change with the disk", async () => {
+  writeFileSync(disk, "present");
+  await snapshot("one");
+  await expect(replaceVolume(dir, join(root, "missing"), "failed")).rejects.toThrow(/ENOENT/);
+  linkSync(disk, join(dir.path, "snapshots/crashed.raw"));
+  expect(await names()).toEqual(["crashed", "one"]);
+  await undoReplacements(root);
+  expect([await names(), readFileSync(disk, "utf8")]).toEqual([["one"], "present"]);
 });
