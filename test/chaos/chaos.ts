@@ -1,9 +1,9 @@
 /**
  * Chaos test with real daemons: `npm run chaos -- --minutes N --seed S`. Hosts are network namespaces, disks are small
  * file systems, and the seed selects the faults. With `--volumes --deaths N`, VMs with disks move while daemons and
- * guests die; with `--replicas`, a disk has a second copy. These two need no namespaces.
- * The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a
- * requirement.
+ * guests die; with `--replicas`, a disk has a second copy. With `--operator`, random commands of operators run between
+ * kills and restarts. These three need no namespaces.
+ * The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a requirement.
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -16,6 +16,7 @@ import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
 import { ChaosNode, canSkewClocks } from "./chaos-node.ts";
 import { type ChaosReport, ChaosRun } from "./chaos-run.ts";
 import { Hosts, clientHost, whyNoHosts } from "./hosts.ts";
+import { runOperator } from "./operator.ts";
 import { type FaultKind, faultKinds } from "./schedule.ts";
 import { runVolumes } from "./volumes.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
@@ -30,6 +31,8 @@ const { values } = parseArgs({
     json: { type: "boolean", default: false },
     volumes: { type: "boolean", default: false },
     replicas: { type: "boolean", default: false },
+    operator: { type: "boolean", default: false },
+    commands: { type: "string", default: "240" },
     deaths: { type: "string", default: "100" },
     driver: { type: "string" },
     vms: { type: "string", default: "2" },
@@ -202,5 +205,11 @@ function volumes(): Promise<number> {
   return runVolumes({ seed: Number(seed), deaths: Number(deaths), vms: Number(vms), driver, replicas, json });
 }
 
-if (values.volumes || values.replicas) process.exitCode = await volumes();
+function operator(): Promise<number> {
+  const [seed, minutes, commands] = [Number(values.seed), Number(values.minutes), Number(values.commands)];
+  return runOperator({ seed, minutes, commands, json: values.json, isInside: values.inside !== undefined });
+}
+
+if (values.operator) process.exitCode = await operator();
+else if (values.volumes || values.replicas) process.exitCode = await volumes();
 else process.exitCode = values.inside === undefined ? await outside() : await inside(values.inside);
