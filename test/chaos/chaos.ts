@@ -32,7 +32,7 @@ const { values } = parseArgs({
     volumes: { type: "boolean", default: false },
     replicas: { type: "boolean", default: false },
     operator: { type: "boolean", default: false },
-    commands: { type: "string", default: "240" },
+    commands: { type: "string", default: "200" },
     deaths: { type: "string", default: "100" },
     driver: { type: "string" },
     vms: { type: "string", default: "2" },

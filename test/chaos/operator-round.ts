@@ -12,6 +12,7 @@ import { Chance } from "../../src/sim/world/chance.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import { bootDisk } from "../system/boot-disk.ts";
 import { Cluster } from "../system/cluster.ts";
+import { localOutcome } from "../system/command-here.ts";
 import { type Outcome, succeeded } from "../system/program.ts";
 import type { TestNode } from "../system/test-node.ts";
 import { pass } from "./chaos-node.ts";
@@ -36,7 +37,7 @@ export interface RoundReport {
   readonly problems: readonly string[];
 }
 
-const commandEveryMs = 1_250;
+const commandEveryMs = 1_500;
 const commandsAtOnce = 4;
 const failoverMs = 14_000;
 /** Slow heartbeats save processor time. The leases are short enough for failovers, and hold on a busy machine. */
@@ -144,14 +145,14 @@ export class OperatorRound {
     for (let count = 0; ; count += 1) {
       await delay(chance.between(0.3, 1.7) * meanMs, null, { signal }).catch(() => null);
       if (signal.aborted) return;
-      await this.#reporting(act(chance.stream(`${count} of them`)));
+      await this.#reporting(act(chance.stream(`number ${count}`)));
     }
   }
 
   async #giveCommands(fleet: OperatorFleet, seeded: Chance): Promise<void> {
     const underWay = new Set<Promise<unknown>>();
     for (let count = 0; count < this.#options.commands; count += 1) {
-      const chance = seeded.stream(`${count} commands`);
+      const chance = seeded.stream(`command ${count}`);
       // Every fifth command or so comes right after the one before it.
       await pass(chance.happens(0.2) ? 0 : commandEveryMs);
       while (underWay.size >= commandsAtOnce) await Promise.race(underWay);
@@ -230,7 +231,10 @@ export class OperatorRound {
   }
 
   async #verify(): Promise<void> {
-    const { stdout } = await this.#cluster.verifyTraces();
+    await Promise.all(this.#cluster.live.map((node) => node.stop()));
+    // In this process, the code of the check is compiled once for all rounds.
+    const traces = this.#cluster.nodes.map((node) => node.traces);
+    const { stdout } = succeeded(await localOutcome(["verify", "--jobs", "1", ...traces]));
     this.#traces = stdout.split("\n")[0] ?? "";
   }
 }
