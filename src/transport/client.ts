@@ -89,38 +89,23 @@ export interface Connection {
 }
 
 /**
- * Methods that change nothing, or that can be repeated safely. If the response is lost, the outcome is not in doubt.
+ * Methods that change nothing, or that can be repeated safely, besides those that a viewer may call. If the response is
+ * lost, the outcome is not in doubt.
  */
 const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
-  clusterMethods.nodeStatus,
-  clusterMethods.clusterStatus,
   clusterMethods.identify,
-  clusterMethods.events,
   clusterMethods.backup,
   clusterMethods.trace,
   clusterMethods.readCheckpoint,
+  clusterMethods.readScheduleKey,
   kvMethods.get,
   kvMethods.list,
   kvMethods.watch,
-  vmMethods.list,
-  vmMethods.get,
-  vmMethods.inspect,
-  vmMethods.logs,
-  vmMethods.plan,
-  vmMethods.listVolumes,
   vmMethods.feed, // a repeated part is ignored
   vmMethods.holdDisk,
   vmMethods.readHeldDisk,
   vmMethods.receiveDisk,
   vmMethods.writeDisk, // a repeated chunk is written again
-  serviceMethods.list,
-  serviceMethods.get,
-  serviceMethods.logs,
-  taskMethods.list,
-  taskMethods.get,
-  taskMethods.logs,
-  workerMethods.list,
-  imageMethods.list,
   imageMethods.upload, // a repeated part is ignored
   imageMethods.fetch,
 ]);
@@ -323,7 +308,7 @@ class Line {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
     if (!this.#connected) return this.#refusal ?? this.#unreachable(reasonOf(error.details));
-    const isRead = reads.has(method);
+    const isRead = method.may.includes("viewer") || reads.has(method);
     switch (error.code) {
       case status.DEADLINE_EXCEEDED:
         return this.#timedOut(timeoutMs, isRead);

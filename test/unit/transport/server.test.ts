@@ -99,6 +99,24 @@ test("a call without an answer in time fails with TIMEOUT, and the text for a wr
   expect([read.code, read.message]).toEqual(["TIMEOUT", expect.stringMatching(/within 50 ms$/)]);
 });
 
+test("no call that a viewer may make has an unknown outcome", async () => {
+  const never = (): Promise<never> => new Promise(() => {});
+  const cluster = { listBackups: never, listProjects: never, listNetworks: never, listUsers: never };
+  const client = await served({ cluster, vm: { listSnapshots: never }, worker: { reservations: never } });
+  expect((await errorOf(client.vm.list({}))).code).toBe("NOT_IMPLEMENTED");
+  const { listBackups, listProjects, listNetworks, listUsers } = client.cluster;
+  const calls = [
+    listBackups,
+    listProjects,
+    listNetworks,
+    listUsers,
+    client.vm.listSnapshots,
+    client.worker.reservations,
+  ];
+  const errors = await Promise.all(calls.map((call) => errorOf(call({}, { timeoutMs: 50 }))));
+  for (const { message } of errors) expect(message).toMatch(/within 50 ms$/);
+});
+
 test("when the daemon stops, calls in progress end at once with an unknown outcome", async () => {
   let calls = 0;
   const never = (): Promise<never> => {
