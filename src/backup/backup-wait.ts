@@ -1,6 +1,7 @@
 /** `backup run --wait`. */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { UserError } from "../base/errors.ts";
 import type { BackupView, ListBackupsResponse } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress } from "../cli/terminal/progress.ts";
@@ -13,15 +14,27 @@ export async function waitForRun(daemon: DaemonSession, name: string): Promise<L
   const progress = new Progress();
   const isOpen = ({ state, isBlocked }: BackupView): boolean =>
     state === "running" || (state === "waiting" && !isBlocked);
+  let state = "no answer has come";
   for (; ; await delay(pauseMs)) {
-    const listed = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
+    const listed = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` }).catch(
+      (error: unknown) => {
+        progress.end();
+        throw error instanceof UserError && error.code === "TIMEOUT" ? timedOut(name, state) : error;
+      },
+    );
     const { schedules, backups } = listed;
     if (schedules.every((schedule) => schedule.name !== name)) throw noSchedule(name);
     const open = backups.filter(isOpen).length;
-    if (open > 0) progress.show(`schedule ${name}`, `${backups.length - open} of ${backups.length} have ended`);
+    state = `${backups.length - open} of ${backups.length} have ended`;
+    if (open > 0) progress.show(`schedule ${name}`, state);
     else {
       progress.end();
       return listed;
     }
   }
+}
+
+function timedOut(name: string, state: string): UserError {
+  const message = `the wait for the run of schedule ${name} has timed out; the last known state: ${state}`;
+  return new UserError("TIMEOUT", message, { next: "The run continues; see `blixard backup list`." });
 }

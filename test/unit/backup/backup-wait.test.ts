@@ -1,0 +1,24 @@
+import { expect, onTestFinished, test } from "vitest";
+import { waitForRun } from "../../../src/backup/backup-wait.ts";
+import { UserError } from "../../../src/base/errors.ts";
+import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { connectClient } from "../../../src/transport/client.ts";
+import { errorOf, handlersOf, startServer } from "../transport/loopback.ts";
+
+test("a wait that ends with --timeout says how far the run is, and that it continues", async () => {
+  let nowMs = 0;
+  let calls = 0;
+  const listBackups = async () => {
+    calls += 1;
+    if (calls === 1) return { schedules: [{ name: "nightly" }], backups: [{ state: "done" }, { state: "running" }] };
+    nowMs = 30_000;
+    throw new UserError("TIMEOUT", "no answer within 44 ms");
+  };
+  const { address } = await startServer(handlersOf({ cluster: { listBackups } }));
+  const clock = { now: () => nowMs, sleep: async () => undefined };
+  const daemon = new DaemonSession({ address, timeoutMs: 30_000, notify: () => {}, clock, connect: connectClient });
+  onTestFinished(() => daemon.close());
+  const { code, message, place } = await errorOf(waitForRun(daemon, "nightly"));
+  expect([code, message]).toEqual(["TIMEOUT", expect.stringMatching(/run of schedule nightly.*1 of 2 have ended$/)]);
+  expect(place.next).toMatch(/^The run continues/);
+});
