@@ -99,10 +99,18 @@ export class QemuGuestAgent implements Agent {
   /** Calls `hold` while the file systems are frozen, or as well if they cannot be. */
   async whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
     let problem: string | null = null;
-    const frozen = await this.#ask("guest-fsfreeze-freeze", {}, freezeMs).catch((error: Error) => {
-      problem = error.message;
-      return 0;
-    });
+    let wasSent = false;
+    const frozen = await this.#ask("guest-fsfreeze-freeze", {}, freezeMs, () => (wasSent = true)).catch(
+      (error: Error) => {
+        problem = error.message;
+        return 0;
+      },
+    );
+    if (!wasSent) {
+      // Nothing is frozen, and a request to thaw would wait for the missing agent once more.
+      await hold();
+      return freezeResult(problem);
+    }
     const early = setTimeout(() => {
       problem ??= "they were thawed too early";
       this.thaw();
@@ -137,13 +145,13 @@ export class QemuGuestAgent implements Agent {
   }
 
   /** Sends a request after those before. Throws `AgentError` if the agent refuses it. */
-  #ask(execute: string, args: object, withinMs: number): Promise<unknown> {
-    const request = this.#last.then(() => this.#exchange(execute, args, withinMs));
+  #ask(execute: string, args: object, withinMs: number, onSent?: () => void): Promise<unknown> {
+    const request = this.#last.then(() => this.#exchange(execute, args, withinMs, onSent));
     this.#last = request.catch(() => undefined);
     return request;
   }
 
-  async #exchange(execute: string, args: object, withinMs: number): Promise<unknown> {
+  async #exchange(execute: string, args: object, withinMs: number, onSent?: () => void): Promise<unknown> {
     if (this.#isClosed) throw new UserError("WRONG_STATE", `VM ${this.#name} has ended`);
     const socket = connectIn(this.#dir, guestAgentSocket);
     this.#socket = socket;
@@ -162,6 +170,7 @@ export class QemuGuestAgent implements Agent {
       // Answers to former requests may come before this one.
       while ((await answers()).return !== id);
       if (!isSentAtOnce) socket.write(request);
+      onSent?.();
       const { error, return: result } = await answers();
       if (error !== undefined) throw new AgentError(error.desc);
       return result;

@@ -157,3 +157,21 @@ test("a guest without an agent does not answer, though its socket accepts connec
   serve({});
   expect(await agent.answers(50)).toBe(false);
 });
+
+test("a guest whose agent never got the request to freeze is not asked to thaw", async () => {
+  let received = "";
+  const server = createServer((socket) => {
+    socket.on("error", () => undefined).on("data", (data) => (received += data.toString("latin1")));
+  }).listen(join(directory, guestAgentSocket));
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    server.close();
+  });
+  let freeze: unknown;
+  void agent.whileFrozen(async () => undefined).then((result) => (freeze = result));
+  await vi.waitFor(() => expect(received).toContain("guest-sync-delimited"));
+  await vi.advanceTimersByTimeAsync(10_000);
+  await vi.waitFor(() => expect(freeze).toMatchObject({ warning: expect.stringContaining("no guest agent answers") }));
+  expect(received).not.toContain("guest-fsfreeze");
+});
