@@ -2,6 +2,7 @@
 
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
+import { transitionText } from "./transition-text.ts";
 
 export const refusalWordings = {
   "session-displaced": (client: string) =>
@@ -110,7 +111,7 @@ export const refusalWordings = {
   "bridge-without-live-move": (bridge: string) =>
     `is on the bridge ${bridge} of its worker, which cannot be moved with its memory`,
   "vm-without-memory": (vm: string, observed: string, desired: string) =>
-    `${titleOf(vm)} is ${observed}, wanted ${desired}: only one that runs has a memory to move`,
+    `${transitionText(vm, observed, desired, "running")}: only one that runs has a memory to move`,
   "move-ended": (vm: string, move: number) => `${titleOf(vm)} is not moved by the move of entry ${move} any more`,
   "move-differs": (vm: string, generation: number, node: string) =>
     `${titleOf(vm)} is at generation ${generation} and moves to node ${node}`,

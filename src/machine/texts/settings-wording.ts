@@ -2,12 +2,13 @@
 
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
+import { transitionText } from "./transition-text.ts";
 
 export const settingsWordings = {
   "vm-in-transition": (vm: string, observed: string, desired: string) =>
-    `${titleOf(vm)} is ${observed}, wanted ${desired}; its CPUs and memory can be changed when it runs or has stopped`,
+    `${transitionText(vm, observed, desired)}; its CPUs and memory can be changed when it runs or has stopped`,
   "vm-not-stopped": (vm: string, observed: string, desired: string) =>
-    `${titleOf(vm)} is ${observed}, wanted ${desired}; only a stopped VM can be renamed`,
+    `${transitionText(vm, observed, desired, "stopped")}; only a stopped VM can be renamed`,
   "vm-without-iso": (vm: string) => `${titleOf(vm)} has no ISO image`,
   "vm-only-with-iso": (vm: string) => `${titleOf(vm)} has no disk, and boots only from its ISO image`,
   "iso-in-use": (vm: string) => `${titleOf(vm)} has a process; its ISO image can be removed when it has stopped`,
@@ -37,7 +38,7 @@ export const settingsWordings = {
   "vm-relabelled": (labels: string) => (labels === "" ? "no labels" : `labels ${labels}`),
   "vm-restart-changed": (when: string) => `restart ${when}`,
   "settings-in-transition": (vm: string, observed: string, desired: string, settings: string) =>
-    `${titleOf(vm)} is ${observed}, wanted ${desired}; ${settings} can be changed when it runs or has stopped`,
+    `${transitionText(vm, observed, desired)}; ${settings} can be changed when it runs or has stopped`,
   "settings-contradict": (vm: string, problem: string) => `${titleOf(vm)} cannot have these settings: ${problem}`,
   "settings-without-place": (vm: string, worker: string, why: string) =>
     `${titleOf(vm)} cannot have these settings on its worker: ${worker} ${why}; choose others, or move it first`,

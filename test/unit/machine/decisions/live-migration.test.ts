@@ -133,3 +133,10 @@ test("a live migration that is not possible is refused with advice", () => {
   log.accept(create("idle", { node: "n1", driver: "qemu", start: false }));
   expect(log.refuse({ kind: "vm-carry", name: name("idle") })).toMatch(/WRONG_STATE.*only one that runs/);
 });
+
+test("a refusal during a restart does not say that the VM is running as wanted", () => {
+  log.accept({ kind: "vm-restart", name: name("web"), force: false });
+  expect(log.refuse(migrateLive("n2"))).toMatch(
+    /VM web is not running yet after its latest change: only one that runs/,
+  );
+});
