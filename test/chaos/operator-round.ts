@@ -104,7 +104,8 @@ export class OperatorRound {
     // The guest is a boot sector, which takes almost no processor time.
     const image = join(this.#files, "tiny.raw");
     writeFileSync(image, bootDisk("\r\nlogin: "));
-    await this.#cluster.form(3, { flags: daemonFlags });
+    // Linux shares the processor between sessions. In a single one, the daemons would starve on a busy machine.
+    await this.#cluster.form(3, { flags: daemonFlags, under: ["setsid"] });
     await this.#cluster.work(...workerSizes);
     // Without these, many commands would not find their subject.
     for (const words of [
@@ -183,7 +184,10 @@ export class OperatorRound {
   }
 
   async #give(words: readonly string[], through: TestNode, mustSucceed = (): boolean => false): Promise<Outcome> {
-    const outcome = await through.cli(withFlags(words, ["--timeout", "30s"]));
+    const attempt = (): Promise<Outcome> => through.cli(withFlags(words, ["--timeout", "30s"]));
+    const first = await attempt();
+    // A command waits only 2 s for its connection, which is not always enough on a busy machine.
+    const outcome = mustSucceed() && first.stderr.includes(": it does not answer\n") ? await attempt() : first;
     const { status, stderr, stdout, tookMs } = outcome;
     const counts = (this.#commands[findCommand(words).id ?? ""] ??= { done: 0, given: 0 });
     counts.given += 1;
