@@ -110,6 +110,8 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   imageMethods.fetch,
 ]);
 
+const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
+
 /**
  * Creates a client for the daemon at `address`. It connects when it is first used. Throws `UserError` if the address is
  * malformed.
@@ -274,7 +276,7 @@ class Line {
         channel.watchConnectivityState(state, patienceEnd, (error) => {
           if (error === undefined || client !== this.#client) check();
           else if (Date.now() < deadline && this.#tryNext()) resolve(this.#connect(deadline));
-          else reject(this.#unreachable("it does not answer"));
+          else reject(this.#unreachable("it does not answer", adviceIfSilent));
         });
       };
       check();
@@ -335,13 +337,12 @@ class Line {
     }
   }
 
-  #unreachable(reason: string): UserError {
-    const next = "Start it with 'blixard node start', or name another with --addr.";
+  #unreachable(reason: string, next = "Start it with 'blixard node start', or name another with --addr."): UserError {
     return new UserError("UNREACHABLE", `no daemon can be reached at ${this.#address}: ${reason}`, { next });
   }
 
   #timedOut(timeoutMs: number, isRead: boolean): UserError {
-    const message = `the daemon at ${this.#address} did not answer within ${timeoutMs} ms`;
+    const message = `the daemon at ${this.#address} did not answer within ${Math.ceil(timeoutMs)} ms`;
     if (isRead) return new UserError("TIMEOUT", message, { next: "Try again, or give more time with --timeout." });
     const next = "Check whether the change was made before you repeat it.";
     return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
