@@ -11,7 +11,7 @@ export const volumeWordings = {
   "disk-copying": (vm: string, worker: string) => `the disk of ${titleOf(vm)} is being copied to worker ${worker}`,
   "disk-worker-answers": (vm: string, node: string) =>
     `node ${node}, which has the disk of ${titleOf(vm)}, has not lost its lease`,
-  "vm-without-disk": (vm: string) => `${titleOf(vm)} has no disk that could move`,
+  "vm-without-disk": (vm: string) => `${titleOf(vm)} has no disk; \`blixard vm set --disk SIZE\` gives it one`,
   "copy-in-deletion": (vm: string, node: string) =>
     `node ${node} is deleting an older copy of the disk of ${titleOf(vm)}`,
   "copy-is-only": (vm: string, node: string) =>

@@ -216,3 +216,10 @@ test("a VM with a folder of its worker boots like a PC, and does not move with i
   const migrateLive = { kind: "vm-carry", name: name("box"), to: "n2", disk: true } as const;
   expect(log.refuse(migrateLive)).toContain("uses folders or devices of its worker");
 });
+
+test("a VM without a disk cannot be resized, and the refusal says how it gets one", () => {
+  log.accept(create("web", { driver: "qemu", node: "n1", cpus: 1, memoryMib: 100, diskMib: 0 }));
+  expect(log.refuse({ kind: "volume-grow", name: name("web"), diskMib: 10 })).toBe(
+    "WRONG_STATE VM web has no disk; `blixard vm set --disk SIZE` gives it one",
+  );
+});
