@@ -89,25 +89,18 @@ export interface Connection {
 }
 
 /**
- * Methods that change nothing, or that can be repeated safely. If the response is lost, the outcome is not in doubt.
+ * Methods that change nothing, or that can be repeated safely, besides those that a viewer may call. If the response is
+ * lost, the outcome is not in doubt.
  */
 const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
-  clusterMethods.nodeStatus,
-  clusterMethods.clusterStatus,
   clusterMethods.identify,
-  clusterMethods.events,
   clusterMethods.backup,
   clusterMethods.trace,
   clusterMethods.readCheckpoint,
+  clusterMethods.readScheduleKey,
   kvMethods.get,
   kvMethods.list,
   kvMethods.watch,
-  vmMethods.list,
-  vmMethods.get,
-  vmMethods.inspect,
-  vmMethods.logs,
-  vmMethods.plan,
-  vmMethods.listVolumes,
   vmMethods.listLocalSnapshots,
   vmMethods.readLocalSnapshot,
   vmMethods.feed, // a repeated part is ignored
@@ -115,17 +108,11 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   vmMethods.readHeldDisk,
   vmMethods.receiveDisk,
   vmMethods.writeDisk, // a repeated chunk is written again
-  serviceMethods.list,
-  serviceMethods.get,
-  serviceMethods.logs,
-  taskMethods.list,
-  taskMethods.get,
-  taskMethods.logs,
-  workerMethods.list,
-  imageMethods.list,
   imageMethods.upload, // a repeated part is ignored
   imageMethods.fetch,
 ]);
+
+const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
 
 /**
  * Creates a client for the daemon at `address`. It connects when it is first used. Throws `UserError` if the address is
@@ -291,7 +278,7 @@ class Line {
         channel.watchConnectivityState(state, patienceEnd, (error) => {
           if (error === undefined || client !== this.#client) check();
           else if (Date.now() < deadline && this.#tryNext()) resolve(this.#connect(deadline));
-          else reject(this.#unreachable("it does not answer"));
+          else reject(this.#unreachable("it does not answer", adviceIfSilent));
         });
       };
       check();
@@ -325,7 +312,7 @@ class Line {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
     if (!this.#connected) return this.#refusal ?? this.#unreachable(reasonOf(error.details));
-    const isRead = reads.has(method);
+    const isRead = method.may.includes("viewer") || reads.has(method);
     switch (error.code) {
       case status.DEADLINE_EXCEEDED:
         return this.#timedOut(timeoutMs, isRead);
@@ -352,13 +339,12 @@ class Line {
     }
   }
 
-  #unreachable(reason: string): UserError {
-    const next = "Start it with 'blixard node start', or name another with --addr.";
+  #unreachable(reason: string, next = "Start it with 'blixard node start', or name another with --addr."): UserError {
     return new UserError("UNREACHABLE", `no daemon can be reached at ${this.#address}: ${reason}`, { next });
   }
 
   #timedOut(timeoutMs: number, isRead: boolean): UserError {
-    const message = `the daemon at ${this.#address} did not answer within ${timeoutMs} ms`;
+    const message = `the daemon at ${this.#address} did not answer within ${Math.ceil(timeoutMs)} ms`;
     if (isRead) return new UserError("TIMEOUT", message, { next: "Try again, or give more time with --timeout." });
     const next = "Check whether the change was made before you repeat it.";
     return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
