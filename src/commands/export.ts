@@ -2,6 +2,7 @@ import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
 import { clusterYaml, exportCluster, omissionsOf } from "../cli/work/cluster-export.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
 
 export default class Export extends DaemonCommand {
   static override summary = "Print all VMs and services as YAML for `apply`.";
@@ -12,10 +13,9 @@ export default class Export extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(Export);
-    const read = { consistent: flags.consistent };
     const daemon = this.daemon(flags);
-    const { vms } = await daemon.read((asked, options) => asked.vm.list({ read }, options));
-    const { vms: services } = await daemon.read((asked, options) => asked.service.list({ read }, options));
+    const { vms } = await listWorkloads(daemon, "vm", flags.consistent);
+    const { vms: services } = await listWorkloads(daemon, "service", flags.consistent);
     const cluster = exportCluster(vms, services);
     if (secretsIn(cluster).includes(hidden))
       this.notify(`viewers cannot read secrets: replace each ${hidden} by its value before you apply this file`);

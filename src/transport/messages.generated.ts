@@ -8550,41 +8550,50 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
 
 export interface VolumeListRequest {
   readonly read: Read | null;
+  readonly after: string | null;
 }
 
 export function writeVolumeListRequest(writer: Writer, message: Init<VolumeListRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.after !== undefined && message.after !== null) writer.string(18, message.after);
 }
 
 export function readVolumeListRequest(reader: Reader, end: number): VolumeListRequest {
   let read: Read | null = null;
+  let after: string | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         read = reader.nested(readRead);
         break;
+      case 18:
+        after = reader.string("after");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read };
+  return { read, after };
 }
 
 export interface VolumeListResponse {
   readonly freshness: Freshness | null;
   readonly volumes: readonly VolumeView[];
+  readonly truncated: boolean;
 }
 
 export function writeVolumeListResponse(writer: Writer, message: Init<VolumeListResponse>): void {
   if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
   for (const item of message.volumes ?? []) writer.nested(18, writeVolumeView, item);
+  if (message.truncated) writer.bool(24, message.truncated);
 }
 
 export function readVolumeListResponse(reader: Reader, end: number): VolumeListResponse {
   let freshness: Freshness | null = null;
   let volumes: VolumeView[] | undefined;
+  let truncated: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -8594,12 +8603,15 @@ export function readVolumeListResponse(reader: Reader, end: number): VolumeListR
       case 18:
         (volumes ??= []).push(reader.nested(readVolumeView));
         break;
+      case 24:
+        truncated = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { freshness, volumes: volumes ?? none };
+  return { freshness, volumes: volumes ?? none, truncated };
 }
 
 export interface VolumeView {

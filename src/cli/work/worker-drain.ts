@@ -6,8 +6,11 @@ import type { WorkerResponse } from "../../transport/messages.generated.ts";
 import { userName } from "../../system/user-account.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { confirmByTyping, type ConfirmFlags, inCluster } from "../terminal/confirm.ts";
+import { listWorkloads } from "./workload-list.ts";
 
 const assertionLimit = 160;
+/** A question or a note names so many bound VMs, and counts the others. */
+const mostNamed = 20;
 
 /** Parses the operator's statement that a machine is off. Throws `UserError INVALID_ARGUMENT`. */
 export function parseAssertion(text: string): string {
@@ -50,12 +53,13 @@ export async function confirmOff(
 
 /** Returns the bound VMs of the worker as text, each with its state. */
 async function boundVms(daemon: DaemonSession, node: string): Promise<string> {
-  const { vms } = await daemon.read((asked, options) => asked.vm.list({ read: { consistent: true } }, options));
-  return vms
+  const { vms } = await listWorkloads(daemon, "vm", true);
+  const bound = vms
     .filter(({ ownerId, ownerName }) => ownerId === node || ownerName === node)
     .filter(({ details }) => (JSON.parse(details || "{}") as { failover?: string }).failover === "never")
-    .map(({ name, desired }) => `${name} (wanted ${desired})`)
-    .join(", ");
+    .map(({ name, desired }) => `${name} (wanted ${desired})`);
+  const more = bound.length - mostNamed;
+  return `${bound.slice(0, mostNamed).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** Explains the consequences of the statement that a machine is off. */

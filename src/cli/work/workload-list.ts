@@ -1,6 +1,6 @@
-/** `vm list`, `service list`, `task list`: fetch all pages. */
+/** `vm list`, `service list`, `task list`, `volume list`: fetch all pages. */
 
-import type { VmListResponse } from "../../transport/messages.generated.ts";
+import type { VmListResponse, VolumeListResponse } from "../../transport/messages.generated.ts";
 import type { WorkloadKind } from "../../base/workload-name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
@@ -17,4 +17,15 @@ export async function listWorkloads(
   for (let page = first; page.truncated && page.vms.length > 0; vms.push(...page.vms))
     page = await ask(vms.at(-1)?.name ?? "");
   return { ...first, vms, truncated: false };
+}
+
+/** Does the same for the disks of VMs and their copies. */
+export async function listVolumes(daemon: DaemonSession, consistent: boolean): Promise<VolumeListResponse> {
+  const ask = (after: string): Promise<VolumeListResponse> =>
+    daemon.read((asked, options) => asked.vm.listVolumes({ read: { consistent }, after }, options));
+  const first = await ask("");
+  const volumes = [...first.volumes];
+  for (let page = first; page.truncated && page.volumes.length > 0; volumes.push(...page.volumes))
+    page = await ask(volumes.at(-1)?.vm ?? "");
+  return { ...first, volumes, truncated: false };
 }

@@ -2,6 +2,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { volumeList, volumeListing } from "../../cli/views/volume-view.ts";
+import { listVolumes } from "../../cli/work/workload-list.ts";
 
 export default class VolumeList extends ListCommand {
   static override summary = "List the disks of VMs, and the copies that workers keep.";
@@ -15,12 +16,6 @@ export default class VolumeList extends ListCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(VolumeList);
-    const { consistent } = flags;
-    await this.show(flags, async () => {
-      const volumes = await this.daemon(flags).read((daemon, options) =>
-        daemon.vm.listVolumes({ read: { consistent } }, options),
-      );
-      return volumeList(volumes, flags);
-    });
+    await this.show(flags, async () => volumeList(await listVolumes(this.daemon(flags), flags.consistent), flags));
   }
 }

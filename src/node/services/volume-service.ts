@@ -50,7 +50,7 @@ export function volumeHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"
 
 async function listVolumes(
   parts: VmServiceParts,
-  { read }: VolumeListRequest,
+  { read, after }: VolumeListRequest,
   context: CallContext,
 ): Promise<Init<VolumeListResponse>> {
   const freshness = await readAs(parts, read, context);
@@ -70,7 +70,19 @@ async function listVolumes(
       if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
     }
   }
-  return { freshness, volumes: [...volumes, ...copies].sort((one, other) => compare(one.vm, other.vm)) };
+  const sorted = [...volumes, ...copies].sort((one, other) => compare(one.vm, other.vm));
+  return { freshness, ...volumePage(sorted, after) };
+}
+
+/** With the longest names, so many copies take little more than half of a message. */
+const pageLength = 10_000;
+
+/** Returns the page that follows a name. The next request names a VM, so a page ends with the last copy of a VM. */
+export function volumePage(sorted: readonly Init<VolumeView>[], after: string | null): Init<VolumeListResponse> {
+  if (after === null) return { volumes: sorted };
+  const rest = sorted.filter(({ vm = "" }) => vm > after);
+  const end = rest.findIndex(({ vm }, at) => at >= pageLength && vm !== rest[at - 1]?.vm);
+  return end < 0 ? { volumes: rest } : { volumes: rest.slice(0, end), truncated: true };
 }
 
 function stateOf({ isForgotten, isOnly, state }: CopyRecord): string {
