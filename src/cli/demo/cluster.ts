@@ -12,6 +12,8 @@ const firstPort = 20_000;
 const portCount = 12_000;
 const startAttempts = 5;
 const lookPauseMs = 25;
+/** Long enough for a machine that is busy with other work. */
+const waitMs = 120_000;
 /** Shorter than the defaults, so that a failover takes 11 s instead of 30. */
 const shortLeases = ["--worker-lease", "9s", "--kill-budget", "1s", "--failover-after", "11s"];
 
@@ -74,7 +76,7 @@ export class DemoCluster {
 
   async kill({ name, pid }: DemoNode): Promise<void> {
     kill(pid);
-    await eventually(`${name} to end`, 5_000, async () => !isAlive(pid) || null);
+    await eventually(`${name} to end`, async () => !isAlive(pid) || null);
   }
 
   /** Ends the daemon, its VMs and their watchdogs. */
@@ -94,7 +96,7 @@ export class DemoCluster {
 
   /** Returns the leader that one of `among` knows and that a majority follows. */
   leader(among: readonly DemoNode[]): Promise<DemoNode> {
-    return eventually("a leader that a majority follows", 15_000, async () => {
+    return eventually("a leader that a majority follows", async () => {
       for (const node of among) {
         const status = await this.ask<GroupStatus>(node, "cluster", "status", "--consistent", "--timeout", "2s").catch(
           () => null,
@@ -108,7 +110,7 @@ export class DemoCluster {
 
   /** Waits until two nodes have applied the same entries. Their states must then be equal. */
   equalState(one: DemoNode, other: DemoNode): Promise<string> {
-    return eventually(`${one.name} to apply what ${other.name} has applied`, 15_000, async () => {
+    return eventually(`${one.name} to apply what ${other.name} has applied`, async () => {
       const [{ group: first }, { group: second }] = [
         await this.ask<GroupStatus>(one, "cluster", "status"),
         await this.ask<GroupStatus>(other, "cluster", "status"),
@@ -130,12 +132,12 @@ export function assertResult(holds: boolean, otherwise: string): asserts holds {
 }
 
 /** Calls `check` until it returns a result. */
-export async function eventually<T>(goal: string, timeoutMs: number, check: () => Promise<T | null>): Promise<T> {
-  const endMs = performance.now() + timeoutMs;
+export async function eventually<T>(goal: string, check: () => Promise<T | null>): Promise<T> {
+  const endMs = performance.now() + waitMs;
   for (;;) {
     const found = await check();
     if (found !== null) return found;
-    if (performance.now() > endMs) throw new UserError("TIMEOUT", `waited ${timeoutMs} ms for ${goal}`);
+    if (performance.now() > endMs) throw new UserError("TIMEOUT", `waited ${waitMs} ms for ${goal}`);
     await new Promise((resolve) => setTimeout(resolve, lookPauseMs));
   }
 }

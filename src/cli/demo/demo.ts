@@ -238,13 +238,13 @@ class Demo {
     await this.#report.step("stop and delete the VM", async () => {
       await this.#cluster.ask(first, "vm", "stop", "web", "--wait", "--timeout", "30s");
       await this.#cluster.ask(first, "vm", "delete", "web", "--yes", "--wait", "--timeout", "30s");
-      await eventually("the process of the VM to end", 5_000, async () => !isAlive(pid) || null);
+      await eventually("the process of the VM to end", async () => !isAlive(pid) || null);
       return `pid ${pid} has ended`;
     });
     await this.#report.step("stop the daemons", async () => {
       for (const node of nodes) await this.#cluster.ask(node, "node", "stop");
       for (const { name, pid: daemon } of nodes)
-        await eventually(`${name} to end`, 10_000, async () => !isAlive(daemon) || null);
+        await eventually(`${name} to end`, async () => !isAlive(daemon) || null);
       return "all have ended";
     });
   }

@@ -12,8 +12,6 @@ export interface VmStatus {
   readonly secondCopy?: { readonly worker: string; readonly state: string };
 }
 
-const waitMs = 120_000;
-
 /** Returns whether this machine can receive the second copy of a disk. */
 export function hasCopyServer(): boolean {
   return spawnSync("qemu-nbd", ["--version"], { stdio: "ignore" }).status === 0;
@@ -35,7 +33,7 @@ export async function loseMachine(
   const text = randomUUID();
   await report.step("the guest writes to its disk, and flushes it", async () => {
     await inGuest(`echo ${text} | dd of=/dev/vda conv=fsync`);
-    const { worker } = await eventually("the second copy to be in sync", waitMs, async () => {
+    const { worker } = await eventually("the second copy to be in sync", async () => {
       const copy = (await status())?.secondCopy;
       return copy?.state === "in-sync" ? copy : null;
     });
@@ -47,7 +45,7 @@ export async function loseMachine(
   });
   let pid = 0;
   await report.step("the VM runs elsewhere, with its data", async () => {
-    const vm = await eventually("the VM to run on another worker", waitMs, async () => {
+    const vm = await eventually("the VM to run on another worker", async () => {
       const now = await status();
       if (now?.observed === "running" && now.ownerName !== owner.name) return now;
       return new Promise<null>((resolve) => setTimeout(resolve, 300, null));

@@ -60,6 +60,8 @@ const firstWordings: Readonly<Record<string, Wording | undefined>> = {
     `${titleOf(vm)} is there and is being deleted; its name is free when its worker has done so`,
   "vm-changed-since-end": (vm: string) => `${titleOf(vm)} is not what it was when it ended`,
   "vm-not-running": (vm: string, action: string) => `${titleOf(vm)} does not run and cannot be ${action}`,
+  "vm-without-memory": (vm: string, observed: string, desired: string) =>
+    `${titleOf(vm)} is ${observed}, wanted ${desired}: only one that runs has a memory to move`,
   "key-exists": (key: string, version: number) => `${key} is already there, at version ${version}`,
   "key-missing": (key: string) => `${key} is not there`,
   "vm-exists": (vm: string) => `${titleOf(vm)} is there`,

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { textOf } from "../../../../src/machine/texts/wording.ts";
 import { arrivalsAt } from "../../../../src/machine/decisions/live-migration.ts";
 import { latestOf } from "../../../../src/machine/state/vm-mismatch.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
@@ -138,5 +139,11 @@ test("a refusal during a restart does not say that the VM is running as wanted",
   log.accept({ kind: "vm-restart", name: name("web"), force: false });
   expect(log.refuse(migrateLive("n2"))).toMatch(
     /VM web is not running yet after its latest change: only one that runs/,
+  );
+});
+
+test("at level 1 this refusal has the text of the first release, because sessions store it", () => {
+  expect(textOf(["vm-without-memory", "web", "running", "running"], 1)).toBe(
+    "VM web is running, wanted running: only one that runs has a memory to move",
   );
 });
