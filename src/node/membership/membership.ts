@@ -84,7 +84,7 @@ export interface Joined {
   readonly isSpare: boolean;
 }
 
-const dialBackMs = 2_000;
+const dialBackMs = 10_000;
 const joinPauseMs = 100;
 
 export class Membership {

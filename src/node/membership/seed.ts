@@ -10,7 +10,7 @@ import type { Clock } from "../../shell/ports.ts";
 import { pinOf } from "./join-token.ts";
 import type { Security } from "../../transport/security.ts";
 
-const explainMs = 2_000;
+const explainMs = 10_000;
 /** A seed that restarts is back before this. */
 const seedPatienceMs = 5_000;
 
