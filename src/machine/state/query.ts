@@ -150,8 +150,7 @@ export function listCheckpoints(state: MachineState): readonly (CheckpointRecord
 export function listCopies(state: MachineState, uuid?: string): readonly CopyRecord[] {
   if (state.copies.size === 0) return [];
   if (uuid === undefined) return recordsOf(state.copies);
-  const prefix = copyKey(uuid, "");
-  return state.copies.keys().flatMap((key) => (key.startsWith(prefix) && state.copies.get(key)) || []);
+  return (state.copyHolders.get(uuid) ?? []).flatMap((node) => state.copies.get(copyKey(uuid, node)) ?? []);
 }
 
 /** Returns the copy that a VM writes besides its volume, in whatever state. */

@@ -120,6 +120,8 @@ export interface MachineState {
   readonly networkVms: ReadonlyMap<string, ReadonlySet<string>>;
   /** The worker that has the second copy of a volume, by uuid of the VM. */
   readonly secondCopies: ReadonlyMap<string, NodeId>;
+  /** View: the workers that have any copy of a volume, in order, by uuid of the VM. */
+  readonly copyHolders: ReadonlyMap<string, readonly NodeId[]>;
   /** View: names of the VMs with a move in progress. */
   readonly migrating: ReadonlySet<string>;
   /** View: names of the tasks that wait for a place, and of those that have ended. */
@@ -176,6 +178,7 @@ export interface Store extends MachineState {
   readonly connected: Map<string, Set<string>>;
   readonly networkVms: Map<string, Set<string>>;
   readonly secondCopies: Map<string, NodeId>;
+  readonly copyHolders: Map<string, readonly NodeId[]>;
   readonly migrating: Set<string>;
   readonly waiting: Set<string>;
   readonly finished: Set<string>;
@@ -340,6 +343,7 @@ function emptyStore(): Store {
     connected: new Map(),
     networkVms: new Map(),
     secondCopies: new Map(),
+    copyHolders: new Map(),
     migrating: new Set(),
     waiting: new Set(),
     finished: new Set(),

@@ -65,9 +65,14 @@ export function viewReservation(
   }
 }
 
+interface CopyViews extends Pick<VmViews, "usage"> {
+  readonly secondCopies: Map<string, NodeId>;
+  readonly copyHolders: Map<string, readonly NodeId[]>;
+}
+
 /** Updates the usage after a change of a copy. A copy takes room until its worker has deleted it. */
 export function viewCopy(
-  { usage, secondCopies }: Pick<VmViews, "usage"> & { readonly secondCopies: Map<string, NodeId> },
+  { usage, secondCopies, copyHolders }: CopyViews,
   before: CopyRecord | undefined,
   after: CopyRecord | undefined,
 ): void {
@@ -75,6 +80,12 @@ export function viewCopy(
   if (after !== undefined) addUsage(usage, after.node, { ...noUsage, diskMib: after.diskMib });
   if (before !== undefined && secondCopies.get(before.uuid) === before.node) secondCopies.delete(before.uuid);
   if (after?.state !== undefined) secondCopies.set(after.uuid, after.node);
+  const copy = after ?? before;
+  if (copy === undefined) return;
+  const others = (copyHolders.get(copy.uuid) ?? []).filter((node) => node !== copy.node);
+  const holders = after === undefined ? others : [...others, copy.node].sort();
+  if (holders.length === 0) copyHolders.delete(copy.uuid);
+  else copyHolders.set(copy.uuid, holders);
 }
 
 /** Updates the usage for a volume that moves: it needs room on both workers. `countVm` counts live migrations. */

@@ -14,7 +14,13 @@ const namesOf = (count: number): readonly string[] =>
 const details = JSON.stringify({ failover: "never", description: "d".repeat(4_000) });
 const vms = namesOf(1_100).map((name) => ({ name, driver: "qemu", ownerName: "n2", desired: "running", details }));
 const volumes = namesOf(7_000).flatMap((vm) =>
-  ["disk", "in-sync", "kept"].map((state) => ({ vm, state, uuid: "u".repeat(36), nodeId: "i".repeat(36), nodeName: vm })),
+  ["disk", "in-sync", "kept"].map((state) => ({
+    vm,
+    state,
+    uuid: "u".repeat(36),
+    nodeId: "i".repeat(36),
+    nodeName: vm,
+  })),
 );
 
 async function listVms({ after }: VmListRequest) {

@@ -1,6 +1,6 @@
 /** The second copy of a volume in the replicated state (row D5). */
 
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { failsOverToCopy, volumeWait } from "../../../../src/machine/decisions/local-volume.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
@@ -158,4 +158,14 @@ test("after a recovery the copy neither takes over nor is replaced", () => {
   const members = ["n1", "n2", "n3"].map((id) => ({ id, name: id, address: id, role: "voter" }));
   applyRecovery(log.state, { index: log.index + 1, timeMs: 0 }, 2, members as never, members[0] as never);
   expect([copies(), log.state.secondCopies.size]).toEqual([["n2 only"], 0]);
+});
+
+test("a command about one VM does not pass over the copies of the others", () => {
+  const keys = vi.spyOn(log.state.copies, "keys");
+  log.accept(create("other", { node: "n1", ...withCopy }));
+  log.accept(inSync());
+  log.accept(setReplicas(1));
+  expect(copies()).toEqual(["n2 kept"]);
+  expect(keys).not.toHaveBeenCalled();
+  expect(stateFromRows(rowsOf(log.state)).copyHolders).toEqual(log.state.copyHolders);
 });
