@@ -207,7 +207,15 @@ function volumes(): Promise<number> {
 
 function operator(): Promise<number> {
   const [seed, minutes, commands] = [Number(values.seed), Number(values.minutes), Number(values.commands)];
-  return runOperator({ seed, minutes, commands, json: values.json, isInside: values.inside !== undefined });
+  const onlyProcesses = values.driver === "process";
+  return runOperator({
+    seed,
+    minutes,
+    commands,
+    onlyProcesses,
+    json: values.json,
+    isInside: values.inside !== undefined,
+  });
 }
 
 if (values.operator) process.exitCode = await operator();

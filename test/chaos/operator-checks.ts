@@ -32,7 +32,9 @@ export function loggedErrors(log: string): readonly string[] {
 
 /** `vm` is the JSON of `vm status`, and `guests` the number of processes in which its guest runs. */
 export function vmProblem(vm: Json, guests: number): string | null {
-  const { name, desired, observed, failure, exit, waiting, advice, move, secondCopy } = vm;
+  const { name, desired, failure, exit, waiting, advice, move, secondCopy } = vm;
+  // A VM that was never started has no report.
+  const observed = vm.observed === "pending" && desired === "stopped" ? "stopped" : vm.observed;
   const state = `VM ${name} is ${observed}, wanted ${desired}`;
   if (guests > 1) return `${state}, and has ${guests} guests`;
   if (["running", "stopped", "failed"].includes(observed) && guests !== Number(observed === "running"))

@@ -17,6 +17,8 @@ export interface OperatorFlags {
   readonly minutes: number;
   /** The number of random commands in a round. */
   readonly commands: number;
+  /** By default, VMs have both drivers if this machine has QEMU. */
+  readonly onlyProcesses: boolean;
   readonly json: boolean;
   /** Whether this process has a network namespace of its own. */
   readonly isInside: boolean;
@@ -53,7 +55,7 @@ async function runInside(): Promise<number> {
 }
 
 /** The data and the list of commands are kept if a check has failed. */
-async function runRound(seed: number, { commands, isInside }: OperatorFlags): Promise<RoundReport> {
+async function runRound(seed: number, { commands, onlyProcesses, isInside }: OperatorFlags): Promise<RoundReport> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), `blixard-operator-${seed}-`)));
   const lastWill = guardProcessesIn(directory);
   const began = performance.now();
@@ -64,7 +66,7 @@ async function runRound(seed: number, { commands, isInside }: OperatorFlags): Pr
     process.stderr.write(line);
   };
   log(`begins at ${new Date().toISOString()}`);
-  const hasQemu = missingProgram("qemu-system-x86_64", "qemu-nbd") === null;
+  const hasQemu = !onlyProcesses && missingProgram("qemu-system-x86_64", "qemu-nbd") === null;
   const report = await new OperatorRound({ seed, commands, directory, log, hasQemu, hasNetworks: isInside }).run();
   await endProcessesIn(directory);
   lastWill();
