@@ -209,7 +209,7 @@ const diskChanges: readonly Row[] = [
 const otherChanges: readonly Row[] = [
   [3, (d) => `project ${d.one("create", "set")} ${project(d)} ${limits(d)}`],
   [1, (d) => `project delete ${project(d)}`],
-  [2, (d) => `network create ${network(d)} ${d.one("", "--internal", "--range 10.100.0.0/29", "--project shop")}`],
+  [2, (d) => `network create ${network(d)} ${d.one("", "--internal", "--range 10.100.0.0/28", "--project shop")}`],
   [1, (d) => `network delete ${network(d)}`],
   [2, (d) => `service start ${service(d)} ${d.maybe(0.2, "--project shop")} ${wait(d)} -- sleep 9000`],
   [
