@@ -12,11 +12,11 @@ import { methodName } from "../../src/transport/call-observer.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import * as generated from "../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../src/transport/wire.ts";
-import { type Cluster, patientLeases } from "./cluster.ts";
-import { type Row, callEverything, newId, putEach, putMany, uploadImage } from "./every-call.ts";
-import { succeeded } from "./program.ts";
-import { useRun } from "./run.ts";
-import type { TestNode } from "./test-node.ts";
+import { type Cluster, patientLeases } from "../system/cluster.ts";
+import { type Row, callEverything, newId, putEach, putMany, uploadImage } from "../system/every-call.ts";
+import { succeeded } from "../system/program.ts";
+import { useRun } from "../system/run.ts";
+import type { TestNode } from "../system/test-node.ts";
 
 const [vms, keys, images, rounds, mostMs] = [5_000, 200_000, 20, 5, 50];
 /** More entries than the log keeps, so that a new member needs a snapshot. */
@@ -27,7 +27,7 @@ const run = useRun();
 run.isVerified = false;
 const launchOptions = {
   flags: [...(patientLeases.flags ?? []), "--heartbeat", "200ms", "--election-timeout", "5s"],
-  environment: { NODE_OPTIONS: `--import=${new URL("turn-probe.mjs", import.meta.url).href}` },
+  environment: { NODE_OPTIONS: `--import=${new URL("../system/turn-probe.mjs", import.meta.url).href}` },
 };
 let cluster: Cluster;
 let node: TestNode;
