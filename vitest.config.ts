@@ -89,7 +89,10 @@ const projects = [
   { name: "quick-isolated", include: isolated, ...computing, isolate: true },
   { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing },
   // With more files at once, idle daemons and needless elections take the processors from the tests.
-  { name: "system", include: tiers.system.files, ...withDaemons, maxWorkers: 3, sequence: { groupOrder: 3 } },
+  {
+    ...{ name: "system", include: tiers.system.files, ...withDaemons },
+    ...{ runner: "test/system/late-runner.ts", maxWorkers: 3, sequence: { groupOrder: 3 } },
+  },
   {
     ...{ name: "proofs", include: tiers.proofs.files, exclude: [...(proofCache?.known.keys() ?? [])], ...computing },
     ...{ maxWorkers: 2, sequence: { groupOrder: 1 } },

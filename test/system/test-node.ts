@@ -176,10 +176,21 @@ export class TestNode {
    * be reached from another one.
    */
   async json(args: readonly string[]): Promise<Json> {
-    if (this.launchOptions.isolated !== true) return answerOf(args, this.address);
+    if (this.launchOptions.isolated !== true) return this.#answerOf(args);
     const outcome = succeeded(await this.cli([...args, "--json"]));
     if (outcome.json === null) throw new Error(`${outcome.command} printed no JSON:\n${outcome.stdout}`);
     return outcome.json;
+  }
+
+  /** A command waits only 2 s for its connection, which a busy machine can exceed. It has then sent nothing. */
+  async #answerOf(args: readonly string[], attemptsLeft = 2): Promise<Json> {
+    try {
+      return await answerOf(args, this.address);
+    } catch (error) {
+      const wasSilent = String(error).includes(`no daemon can be reached at ${this.address}: it does not answer`);
+      if (!wasSilent || attemptsLeft === 0) throw error;
+      return this.#answerOf(args, attemptsLeft - 1);
+    }
   }
 
   /** Returns the status of the group according to this daemon. */
