@@ -104,9 +104,10 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     expectRefusal(await n1.cli(["vm", "set", "web", ...publish]), 6, "ALREADY_EXISTS", /daemon of node n2/);
   });
 
-  test("after one failed flush, a VM runs on the worker of its copy", async () => {
+  test("after one failed flush, a VM runs on the worker of its copy, and keeps its snapshot", async () => {
     const [n1, n2] = cluster.nodes as [TestNode, TestNode];
     const uuid = await createWriter("db", "2");
+    await n1.json(["snapshot", "create", "db", "early", "--timeout", `${waitMs}ms`]);
     failFlush(uuid);
     const runsOnCopy = async (): Promise<boolean> => {
       const { ownerName, observed } = await cluster.vm("db");
@@ -116,6 +117,8 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     expect(n2.log).toContain("is here as its second copy");
     expect(succeeded(await n1.cli(["events"])).stdout).toContain("its disk fails, so it restarts from its second copy");
     await writesOn(n2, uuid);
+    const listed = async () => (await n2.json(["snapshot", "list", "db"])).snapshots[0];
+    expect(await eventually(listed, waitMs, "n1 answers")).toMatchObject({ snapshot: "early", nodeName: "n1" });
     await n1.json(["vm", "delete", "db", "--yes", "--wait"]);
   });
 
