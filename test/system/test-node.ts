@@ -176,20 +176,20 @@ export class TestNode {
    * be reached from another one.
    */
   async json(args: readonly string[]): Promise<Json> {
-    if (this.launchOptions.isolated !== true) return this.#answerOf(args);
+    if (this.launchOptions.isolated !== true) return this.#patiently(() => answerOf(args, this.address));
     const outcome = succeeded(await this.cli([...args, "--json"]));
     if (outcome.json === null) throw new Error(`${outcome.command} printed no JSON:\n${outcome.stdout}`);
     return outcome.json;
   }
 
-  /** A command waits only 2 s for its connection, which a busy machine can exceed. It has then sent nothing. */
-  async #answerOf(args: readonly string[], attemptsLeft = 2): Promise<Json> {
+  /** A client waits only 2 s for its connection, which a busy machine can exceed. It has then sent nothing. */
+  async #patiently<T>(attempt: () => Promise<T>, attemptsLeft = 2): Promise<T> {
     try {
-      return await answerOf(args, this.address);
+      return await attempt();
     } catch (error) {
       const wasSilent = String(error).includes(`no daemon can be reached at ${this.address}: it does not answer`);
       if (!wasSilent || attemptsLeft === 0) throw error;
-      return this.#answerOf(args, attemptsLeft - 1);
+      return this.#patiently(attempt, attemptsLeft - 1);
     }
   }
 
@@ -205,14 +205,17 @@ export class TestNode {
    * Makes a direct request, for what tests ask repeatedly. All these requests share a connection, because a new one
    * takes more processor time than a request.
    */
-  async ask<T>(request: (client: Connection) => Promise<T>): Promise<T> {
-    this.#client ??= connectClient(this.address, { timeoutMs: 60_000 });
-    try {
-      return await request(this.#client);
-    } catch (error) {
-      this.#disconnect();
-      throw error;
-    }
+  ask<T>(request: (client: Connection) => Promise<T>): Promise<T> {
+    return this.#patiently(async () => {
+      const client = (this.#client ??= connectClient(this.address, { timeoutMs: 60_000 }));
+      try {
+        return await request(client);
+      } catch (error) {
+        // Another request may have made a new connection already.
+        if (client === this.#client) this.#disconnect();
+        throw error;
+      }
+    });
   }
 
   #disconnect(): void {
