@@ -209,6 +209,8 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     file: "shell/shards/shard-calls.ts",
     right: "{ question, atLeast: known.written }",
     wrong: "{ question: { ...question, read: null }, atLeast: 0 }",
+    nodes: 6,
+    seed: 31,
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
   },
   "a listing has the keys that its shard has given away": {
