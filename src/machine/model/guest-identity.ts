@@ -1,7 +1,7 @@
 /**
- * Who a guest with cloud-init is. cloud-init repeats its first boot when the id of the instance changes, which is the
- * uuid of the VM by default. A restored VM has a new uuid, so its metadata names its origin. The metadata is a part of
- * the specification at every level that has disk images, so the origin follows the VM to each worker and backup.
+ * The identity of a guest for cloud-init, which repeats the first boot when the instance id changes. By default, this
+ * id is the uuid of the VM. A restored VM has a new uuid, so its metadata names the original VM. The metadata is a part
+ * of the specification, so it follows the VM to each worker and backup.
  */
 
 import type { CloudInit } from "./cloud-init.ts";
