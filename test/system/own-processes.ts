@@ -39,11 +39,14 @@ export function processesIn(directory: string, elsewhere = new Set<number>()): r
 
 /** Kills every process that works in `directory`, by its id, and waits until all have exited. */
 export async function endProcessesIn(directory: string): Promise<void> {
+  let ending: readonly number[] = [];
   await eventually(
     () => {
-      const left = processesIn(directory);
-      for (const { pid } of left) killIfThere(pid, "SIGKILL");
-      return left.length === 0;
+      const left = processesIn(directory).map(({ pid }) => pid);
+      for (const pid of left) killIfThere(pid, "SIGKILL");
+      // A process has no working directory any more before it has closed its sockets.
+      ending = [...new Set([...ending, ...left])].filter(isAlive);
+      return left.length === 0 && ending.length === 0;
     },
     90_000,
     `no process left in ${directory}`,
@@ -84,7 +87,10 @@ function checkedPid(pid: number): number {
 /** Returns false for an unused process id, and for a process that has ended but was not yet reaped. */
 export function isAlive(pid: number): boolean {
   const stat = readFileIfThere(`/proc/${checkedPid(pid)}/stat`);
-  return stat !== "" && !/\) [ZX] /.test(stat);
+  // The first thread becomes a zombie while the others may still have the sockets and files open.
+  const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const threads = Number(fields[20 - 4]); // proc(5): field 20
+  return stat !== "" && (!/[ZX]/.test(state!) || threads > 1);
 }
 
 export function killIfThere(pid: number, signal: NodeJS.Signals): void {

@@ -22,7 +22,7 @@ import { Namespace } from "../../../src/vm/network/namespace.ts";
 import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
 import { eventually } from "../eventually.ts";
 import { freeAddress } from "../free-port.ts";
-import { endProcessesIn, guardProcessesIn, processesIn } from "../own-processes.ts";
+import { endProcessesIn, guardProcessesIn, isAlive, processesIn } from "../own-processes.ts";
 import { lonePlan } from "../../unit/vm/network/plan.ts";
 
 const reason = await overlayObstacle();
@@ -142,8 +142,9 @@ describe.skipIf(reason !== null)("the network process", () => {
   });
 
   test("ends with its network", async () => {
+    const pids = processesIn(directory).map(({ pid }) => pid);
     await Namespace.remove(directory);
-    await eventually(() => processesIn(directory).length === 0, waitMs, "all processes end");
+    await eventually(() => !pids.some(isAlive) && processesIn(directory).length === 0, waitMs, "all processes end");
     await expect(buffer(client())).rejects.toMatchObject({ code: "ECONNREFUSED" });
   });
 });
