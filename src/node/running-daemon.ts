@@ -84,12 +84,16 @@ const housekeepingEveryMs = 100;
 const lastResponseMs = 200;
 /** Time for open calls to end when the daemon stops. */
 const openCallsMs = 300;
+/** A daemon that has not closed everything by then ends as in a crash, which loses no data. */
+const longestStopMs = 60_000;
 
 export class RunningDaemon implements Daemon {
   readonly #parts: RunningParts;
   #isLeaving = false;
   #endHousekeeping = (): void => {};
   #ending: Promise<void> | null = null;
+  /** What the end of the daemon is waiting for. */
+  #closing = "";
   #resolveStopped: (ended: Ended) => void = () => undefined;
   readonly stopped = new Promise<Ended>((resolve) => (this.#resolveStopped = resolve));
 
@@ -222,23 +226,38 @@ export class RunningDaemon implements Daemon {
     const { log, storage, trace, loop, shards, executor, leases, network } = this.#parts;
     const { checkDuty, traceReading, monitoring } = this.#parts;
     log.info("stopping", { reason: ended.reason });
+    this.#limitEnd(ended);
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     executor.stop();
     this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
     network.server.setServing(false);
-    await shards.handOver();
+    await this.#close("its leadership", shards.handOver());
     leases.stop();
     this.#endHousekeeping();
     monitoring.close();
-    await network.server.close(openCallsMs);
-    await Promise.all([traceReading.close(), checkEnded]);
-    await network.transport.close();
-    await Promise.all([new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches()]);
-    await this.#parts.networks.stop();
+    await this.#close("the connections of clients", network.server.close(openCallsMs));
+    await this.#close("the check of traces", traceReading.close(), checkEnded);
+    await this.#close("the connections to peers", network.transport.close());
+    await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches());
+    await this.#close("the networks of VMs", this.#parts.networks.stop());
     trace.close();
-    await storage.close();
+    await this.#close("the storage", storage.close());
     this.#resolveStopped(ended);
+  }
+
+  async #close(what: string, ...closed: readonly unknown[]): Promise<void> {
+    this.#closing = what;
+    await Promise.all(closed);
+  }
+
+  #limitEnd({ reason, exit }: Ended): void {
+    const timer = setTimeout(() => {
+      const cause = `closing ${this.#closing} took more than ${longestStopMs / 1000} s`;
+      this.#parts.log.error(`${cause}; the daemon ends without it`);
+      this.#resolveStopped({ reason: `${reason}; ${cause}`, exit: exit === exitStatus.ok ? exitStatus.failed : exit });
+    }, longestStopMs);
+    void this.stopped.then(() => clearTimeout(timer));
   }
 
   /** Ends the daemon after an error with which it cannot continue. First of all it stops writing and sending. */
@@ -251,13 +270,14 @@ export class RunningDaemon implements Daemon {
     const ended = this.#report(error);
     if (this.#ending !== null) return;
     this.#ending = Promise.resolve();
+    this.#limitEnd(ended);
     this.#endHousekeeping();
     leases.stop();
-    await new Promise<void>((idle) => loop.stop(idle));
-    await network.transport.close();
-    await network.server.close(0);
-    await Promise.all([traceReading.close(), checkEnded]);
-    await storage.close().catch(() => undefined);
+    await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)));
+    await this.#close("the connections to peers", network.transport.close());
+    await this.#close("the connections of clients", network.server.close(0));
+    await this.#close("the check of traces", traceReading.close(), checkEnded);
+    await this.#close("the storage", storage.close()).catch(() => undefined);
     this.#resolveStopped(ended);
   }
 

@@ -28,7 +28,9 @@ async function roles(node: TestNode): Promise<Record<string, string>> {
 }
 
 async function expectEnds(node: TestNode, said: RegExp): Promise<void> {
-  const end = await within(node.ended, 90_000, `${node.name}, removed, stops itself`);
+  const end = await within(node.ended, 90_000, `${node.name}, removed, stops itself`).catch((error: Error) => {
+    throw new Error(`${error.message}; its log ends with ${node.log.slice(-250)}\n${node.log}`);
+  });
   expect(end, node.log).toEqual({ status: 6, signal: null });
   expect(node.log).toMatch(said);
   expect(node.log).not.toMatch(/^\s+at /m);

@@ -3,15 +3,26 @@
  * own log may not contain the removal. So it asks them.
  */
 
-import type { Member } from "../../raft/configuration.ts";
+import type { Configuration, Member } from "../../raft/configuration.ts";
 import { isMember, members } from "../../raft/configuration.ts";
-import { committedConfiguration } from "../../raft/state.ts";
+import type { NodeId } from "../../raft/message.ts";
+import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Connection } from "../../transport/client.ts";
 import { dial } from "../host/concrete.ts";
 import type { MembershipOptions } from "./membership.ts";
 
 const answerWithinMs = 2_000;
 const askAgainMs = 1_000;
+
+/**
+ * Returns the other members in the `known` configurations. After a crash, the committed one can be older than the log,
+ * and may name nobody who is still there.
+ */
+export function membersToAsk(known: readonly Configuration[], self: NodeId, leader: NodeId | null): readonly Member[] {
+  // Hundreds of learners must not all ask each other when the voters are gone.
+  const all = known.flatMap((one) => (leader !== null && isMember(one, self) ? one.voters : members(one)));
+  return [...new Map(all.map((member) => [member.id, member])).values()].filter(({ id }) => id !== self);
+}
 
 export class RemovalCheck {
   readonly #options: MembershipOptions;
@@ -35,9 +46,7 @@ export class RemovalCheck {
     if (this.#isAsking || index === 0 || clusterId() === "") return;
     if (isMember(configuration, self.id) && !lacksLeader) return;
     this.#isAsking = true;
-    // Hundreds of learners must not all ask each other when the voters are gone.
-    const asked = leader !== null && isMember(configuration, self.id) ? configuration.voters : members(configuration);
-    const others = asked.filter(({ id }) => id !== self.id);
+    const others = membersToAsk([configuration, configurationInForce(replica.raft).configuration], self.id, leader);
     this.#ask(others).finally(() => setTimeout(() => (this.#isAsking = false), askAgainMs).unref());
   }
 
