@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { connect } from "node:net";
+import { type Socket, connect } from "node:net";
 import { join } from "node:path";
 
 import type { VmSpec } from "../../machine/model/records.ts";
@@ -57,25 +57,43 @@ export function guestWatch(dir: RunDir): () => Promise<boolean> {
   if (silent) return async () => true;
   const hasPrompt = loginWatch(dir);
   const agent = new QemuGuestAgent("", dir);
+  const greets = ssh === undefined ? null : greetingWatch(ssh.host, ssh.port);
   return async () => {
-    if (ssh !== undefined && (await greets(ssh.host, ssh.port))) return true;
+    if (await greets?.()) return true;
     if (ssh !== undefined && sinceBootMs() < ssh.untilMs) return false;
     return (await hasPrompt()) || agent.answers(agentMs);
   };
 }
 
-const greetingMs = 1_000;
+const checkMs = 1_000;
+/** A slow guest needs seconds to start a process for a connection. Giving up earlier would only start more of them. */
+const greetingMs = 30_000;
 
-/** Returns whether an SSH server sends its greeting. QEMU accepts connections also if the guest does not. */
-function greets(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port });
-    const end = (found: boolean): void => {
-      socket.destroy();
-      resolve(found);
-    };
-    socket.setTimeout(greetingMs, () => end(false));
-    socket.once("data", (data: Buffer) => end(data.toString("latin1").startsWith("SSH-")));
-    for (const event of ["error", "close"]) socket.once(event, () => end(false));
-  });
+/**
+ * Returns a function that checks whether an SSH server has sent its greeting, also on the connection of an earlier
+ * check. QEMU accepts connections also if the guest does not.
+ */
+function greetingWatch(host: string, port: number): () => Promise<boolean> {
+  const waiting = new Set<Socket>();
+  let hasGreeted = false;
+  const check = (): Promise<void> =>
+    new Promise((resolve) => {
+      const timer = setTimeout(resolve, checkMs);
+      const socket = connect({ host, port, timeout: greetingMs }).unref();
+      waiting.add(socket);
+      socket.on("error", () => undefined).once("timeout", () => socket.destroy());
+      socket.once("data", (data: Buffer) => {
+        hasGreeted ||= data.toString("latin1").startsWith("SSH-");
+        for (const ended of hasGreeted ? waiting : [socket]) ended.destroy();
+      });
+      socket.once("close", () => {
+        waiting.delete(socket);
+        clearTimeout(timer);
+        resolve();
+      });
+    });
+  return async () => {
+    if (!hasGreeted) await check();
+    return hasGreeted;
+  };
 }
