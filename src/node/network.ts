@@ -41,6 +41,7 @@ import { askVmHere, peerHandlers, type VmHere } from "./peers.ts";
 import type { Attempts } from "../shell/attempts.ts";
 import { Followers } from "./requests/followers.ts";
 import type { Requests } from "./requests/requests.ts";
+import { withNodeNames } from "./services/node-names.ts";
 import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
@@ -130,6 +131,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     handlers: serviceHandlers(servicePartsOf(parts, network)),
     readerPatienceMs: config.readerPatienceMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),
+    reword: (error) => withNodeNames(error, () => members(configurationInForce(replica.raft).configuration)),
   });
   const port = new DaemonPort(config.listen, server);
   const bound = await port.start({ isMember: identity.clusterId !== "", hasKeys: keys.own !== null });

@@ -59,6 +59,8 @@ export interface ServerOptions {
   readonly observer?: CallObserver;
   /** Called with errors of handlers that are not a `UserError`. They are bugs; the client gets a general message. */
   readonly report?: (method: string, error: unknown) => void;
+  /** Improves the error of a unary call before the client gets it. */
+  readonly reword?: (error: UserError) => UserError;
   readonly sessionLimits?: SessionLimits;
   /** A client that reads nothing from a stream for this time is disconnected. Default: 10 s. */
   readonly readerPatienceMs?: number;
@@ -172,6 +174,7 @@ type Handle<Request, Response> = (
 
 interface Context {
   readonly report: Report;
+  readonly reword: (error: UserError) => UserError;
   /** Unary calls may finish while the daemon stops; streams are ended at once. */
   readonly calls: OpenCalls;
   readonly streams: OpenCalls;
@@ -188,7 +191,7 @@ interface Context {
 function serveUnary<Request, Response>(
   method: Method<Request, Response, false, false>,
   handle: Handle<Request, Response>,
-  { report, calls, observer }: Context,
+  { report, reword, calls, observer }: Context,
 ): UnaryMethod["handle"] {
   const begin = measured(method.path, observer);
   return async (call, callback) => {
@@ -207,7 +210,7 @@ function serveUnary<Request, Response>(
       const result = handle(method.requestDeserialize(call.request), new ServedCall(call));
       answer(null, await (isInParts(result) ? joined(method, result) : result));
     } catch (error) {
-      answer(statusOf(error, method.path, report));
+      answer(statusOf(error instanceof UserError ? reword(error) : error, method.path, report));
     }
   };
 }
@@ -357,6 +360,7 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
   const { report = () => {}, readerPatienceMs: patienceMs = 10_000, pages = [], observer = () => () => {} } = options;
   const context: Context = {
     report,
+    reword: options.reword ?? ((error) => error),
     calls: new OpenCalls(),
     streams: new OpenCalls(),
     patienceMs,

@@ -134,9 +134,14 @@ export async function makeChanges(daemon: DaemonSession, changes: readonly Chang
       made.set(change, await makeChange(daemon, change));
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
-      throw new UserError(error.code, `${titleIn(change)}: ${error.message}`, {
-        next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
-      });
+      const title = titleIn(change);
+      throw new UserError(
+        error.code,
+        error.message.startsWith(`${title} `) ? error.message : `${title}: ${error.message}`,
+        {
+          next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
+        },
+      );
     }
   }
   return changes.map((change) => made.get(change) ?? change);

@@ -186,8 +186,8 @@ class QemuHold {
 }
 
 function refused(command: string): UserError {
-  return new UserError("DRIVER_FAILED", `QEMU cannot hold the disk of the VM: it refused ${command}`, {
-    next: "If the VM was started by an older version of blixard, restart it. Otherwise stop it, and try again.",
+  return new UserError("DRIVER_FAILED", `QEMU cannot hold the disk of the VM: it has ended, or refused ${command}`, {
+    next: "If the VM has just stopped or restarted, give the command again. If that fails, too, stop the VM first.",
   });
 }
 
