@@ -36,20 +36,9 @@ async function create(name: string, ...flags: readonly string[]): Promise<number
   const greeting = greetingAt(port, bootMs);
   const limits = ["--boot-deadline", "15m", "--timeout", "15m"];
   const memory = ["--memory", "512"];
-  succeeded(
-    await node.process([
-      "vm",
-      "create",
-      name,
-      ...memory,
-      ...publish,
-      "--ssh-key",
-      `${key}.pub`,
-      ...flags,
-      "--wait",
-      ...limits,
-    ]),
-  );
+  const settings = [...memory, ...publish, "--ssh-key", `${key}.pub`, ...flags];
+  const options = { environment: { BLIXARD_ADDR: node.address }, deadlineMs: 16 * 60_000 };
+  succeeded(await run.cli(["vm", "create", name, ...settings, "--wait", ...limits], options));
   const [returned, greeted] = [Date.now(), await greeting];
   const { pid } = await cluster.vmWithPid(name);
   const { startTime } = processState(pid)!;
@@ -71,7 +60,7 @@ beforeAll(async () => {
 
 /** Imports an image, and waits until the disk for the first VM is ready. */
 async function importImage(path: string, name: string): Promise<void> {
-  await node.json(["image", "import", path, "--name", name]);
+  await node.json(["image", "import", path, "--name", name, "--timeout", "15m"]);
   const { manifest } = await node.json(["image", "inspect", name]);
   const spare = join(node.dataDir, "images/spare", manifest.disk.sha256);
   await eventually(() => existsSync(spare), 300_000, `a disk for the first VM of ${name}`);
@@ -122,3 +111,45 @@ test("a disk without a boot loader for a BIOS starts by UEFI, and mounts a folde
   await ssh(key, port, "echo from the guest | sudo tee /mnt/note");
   expect(readFileSync(join(folder, "note"), "utf8")).toBe("from the guest\n");
 });
+
+test("a restored system keeps its identity and renews its network, and a clone is a new machine", async () => {
+  await importImage(debianImage(), "cloud");
+  const userData = file("counting", "#cloud-config\nruncmd: ['echo ran >> /etc/first-boots']\n");
+  const settings = ["--user-data", userData, "--password-file", file("secret", "correct horse\n")];
+  const port = await create("db", "--image", "cloud", ...settings, "--network", "user,mac=52:54:00:aa:bb:cc");
+  const facts = async () => {
+    const commands = [
+      ...["cloud-init status --wait | tail -1", "hostname", "cat /var/lib/cloud/data/instance-id"],
+      ...["cat /etc/ssh/ssh_host_ed25519_key.pub", "wc -l < /etc/first-boots", "cat /sys/class/net/[ei]*/address"],
+      "ls /etc/cloud/cloud.cfg.d | grep -c blixard; sync",
+    ];
+    const output = await eventually(() => ssh(key, port, commands.join("; ")), bootMs, "cloud-init has ended");
+    report(output);
+    const [status, hostname, id, hostKey, runs, mac, remains] = output.split("\n");
+    return { status, hostname, id, hostKey, runs, mac, remains };
+  };
+  const original = await facts();
+  expect(original).toMatchObject({ status: "status: done", hostname: "db", runs: "1" });
+  const backup = join(run.directory, "db.vmbackup");
+  await node.json(["vm", "backup", "db", backup, "--timeout", "15m"]);
+  await node.json(["vm", "stop", "db", "--force", "--wait"]);
+  const start = ["--start", "--wait", "--timeout", "20m"];
+  /** The next VM gets the port. */
+  const unpublish = (name: string) => node.json(["vm", "set", name, "--unset", "publish"]);
+  await unpublish("db");
+
+  // The guest has configured its network for a MAC address that it does not get.
+  await node.json(["vm", "restore", backup, "--name", "restored", "--no-address", ...start]);
+  const restored = await facts();
+  expect(restored).toEqual({ ...original, mac: expect.not.stringContaining("aa:bb:cc") });
+  await node.json(["vm", "stop", "restored", "--force", "--wait"]);
+
+  const { vm } = await node.json(["vm", "clone", "restored", "twin", "--timeout", "15m"]);
+  await unpublish("restored");
+  await node.json(["vm", "set", "twin", "--publish", `127.0.0.1:${port}:22`]);
+  await node.json(["vm", "start", "twin", ...start.slice(1)]);
+  const clone = await facts();
+  expect(clone).toMatchObject({ status: "status: done", hostname: "twin", id: vm.uuid, runs: "1" });
+  expect(clone.hostKey).not.toBe(original.hostKey);
+  await node.json(["vm", "delete", "db", "restored", "twin", "--wait"]);
+}, 3_600_000);
