@@ -35,6 +35,6 @@ export const tiers = {
 /** Tests that are too slow for CI. */
 export const slowTests: Tier = {
   command: "npm run test:slow",
-  content: "whole operating systems, moves under KVM, large states, a long partition; not part of CI",
+  content: "a week of VMs, whole systems, moves under KVM, large states, a long partition; not in CI",
   files: below("slow"),
 };

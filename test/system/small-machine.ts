@@ -28,6 +28,8 @@ cat >/dev/null`;
 export class SmallMachine {
   readonly name: string;
   readonly host: string;
+  /** The time after which its daemon takes its turn in the permanent check. */
+  checkAfter = "1h";
   readonly #network: string;
   readonly #directory: string;
   #init: ChildProcess | null = null;
@@ -75,7 +77,7 @@ export class SmallMachine {
   /** Starts a daemon, and resolves when it answers. Its data directory is `id` in that of the run. */
   async startDaemon(flags: readonly string[], id = this.name, listen = this.address): Promise<void> {
     const place = ["--id", id, "--listen", listen, "--data-dir", join(this.#directory, id)];
-    const environment = { BLIXARD_CHECK_AFTER: "1h" };
+    const environment = { BLIXARD_CHECK_AFTER: this.checkAfter };
     const started = await blixard(["node", "start", ...place, "--daemon", "--json", ...flags], {
       under: this.under,
       environment,

@@ -1,0 +1,58 @@
+/**
+ * A week of a small site (row X2): VMs that have every feature at once go through every command, and through reboots,
+ * a partition, a power cut and the death of a machine. `week/inspection.ts` says what must hold after each step.
+ */
+
+import { afterAll, expect } from "vitest";
+import { registry } from "../../src/program/registry.ts";
+import { missingProgram } from "../optional-programs.ts";
+import { missingForQemu } from "../system/qemu-here.ts";
+import { useRun } from "../system/run.ts";
+import { missingForSmallMachines } from "../system/small-machine.ts";
+import { story } from "../system/story.ts";
+import { audit, deleteEverything } from "./week/closing.ts";
+import { clusterWork } from "./week/cluster-work.ts";
+import { failures } from "./week/failures.ts";
+import { founding } from "./week/founding.ts";
+import { missingForShares } from "./week/guests.ts";
+import { Inspection } from "./week/inspection.ts";
+import { omittedCommands } from "./week/places.ts";
+import { Site } from "./week/site.ts";
+import { vmWork } from "./week/vm-work.ts";
+
+const reason =
+  missingForQemu("qemu-nbd") ??
+  missingProgram("ip", "nft", "busybox") ??
+  missingForShares() ??
+  missingForSmallMachines();
+if (reason !== null) process.stdout.write(`no week is lived: ${reason}\n`);
+
+const run = useRun();
+let site: Site;
+let inspection: Inspection;
+
+afterAll(() => site?.end());
+
+const step = story("VMs with every feature live through a week", { skip: reason !== null });
+
+step("the machines are cabled", () => {
+  site = new Site(run.directory);
+  inspection = new Inspection(site);
+});
+
+for (const one of [...founding, ...vmWork, ...clusterWork, ...failures])
+  step(one.name, async () => {
+    await one.run(site, inspection);
+    await inspection.after(one);
+  });
+
+step("everything is deleted, and leaves nothing behind", () => deleteEverything(site));
+step("the traces of the whole week are accepted", () => audit(site));
+
+step("every command has succeeded", () => {
+  expect(
+    Object.keys(registry)
+      .filter((id) => !site.given.has(id))
+      .sort(),
+  ).toEqual(Object.keys(omittedCommands).sort());
+});

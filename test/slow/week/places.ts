@@ -1,0 +1,65 @@
+/**
+ * The place of each setting and each command in the week. `test/unit/program/week-places.test.ts` fails if one has
+ * neither a place nor a reason.
+ */
+
+import type { SettingName } from "../../../src/machine/model/vm-settings.ts";
+
+export type Workload = "db" | "pc" | "api";
+
+/** The flags with which workloads are created, or why none has the setting. `$SITE` is the directory of the site. */
+type Place = Readonly<Partial<Record<Workload, string>>> | { readonly reason: string };
+
+const both = (flags: string): Place => ({ db: flags, pc: flags });
+const health = "--health-interval 5s --health-timeout 60s";
+
+export const settingPlaces: Readonly<Record<SettingName, Place>> = {
+  description: both("--description of-the-week"),
+  driver: both("--driver qemu"),
+  image: { db: "--image linux", pc: "--image loader" },
+  cpus: { db: "--cpus 1", pc: "--cpus 2" },
+  cpu: { pc: "--cpu host" },
+  memory: { db: "--memory 96", pc: "--memory 32" },
+  disk: both("--disk 4"),
+  volume: both("--volume data=2"),
+  replicas: both("--replicas 2"),
+  network: both("--network lan"),
+  publish: { db: "--publish 0.0.0.0:8080:80", pc: "--publish 0.0.0.0:2323:23" },
+  offline: { reason: "It excludes a network and a port. The copy that `backup test` boots has it." },
+  share: { pc: "--share files=$SITE/shared" },
+  device: { reason: "It needs a PCI device and an IOMMU, which the machines of a test lack." },
+  restart: { ...both("--restart always"), api: "--restart always" },
+  failover: { db: "--failover lease", pc: "--failover never" },
+  health: { db: `--health http:80/ ${health}`, pc: `--health console:login ${health}` },
+  "boot-deadline": both("--boot-deadline 4m"),
+  "start-within": both("--start-within 10m"),
+  project: { ...both("--project shop"), api: "--project shop" },
+  label: { db: "--label app=db", pc: "--label app=pc" },
+  placement: { db: "--strategy most-available --prefer-apart app=pc", pc: "--prefer-apart app=db" },
+  priority: both("--priority 5"),
+  preempt: both("--preempt"),
+  hostname: { pc: "--hostname desktop" },
+  "ssh-key": { pc: "--ssh-key key.pub" },
+  "password-file": { pc: "--password-file password" },
+  "user-data": { pc: "--user-data user-data" },
+  "meta-data": { pc: "--meta-data meta-data" },
+  "network-config": { pc: "--network-config network-config" },
+  // All words after `--` belong to the program, so this row is the last.
+  program: { api: "-- tail -f /etc/passwd" },
+};
+
+/** Returns the settings that a workload has, each with its flags. */
+export function settingsOf(workload: Workload): readonly (readonly [SettingName, string])[] {
+  return Object.entries(settingPlaces).flatMap(([name, place]) =>
+    "reason" in place || place[workload] === undefined ? [] : [[name as SettingName, place[workload]] as const],
+  );
+}
+
+/** Why the week does not give a command, by its id. All other commands must succeed in it. */
+export const omittedCommands: Readonly<Record<string, string>> = {
+  completion: "It prints a script, and asks no cluster.",
+  demo: "It founds a cluster of its own.",
+  model: "It explores a specification, and asks no cluster.",
+  simulate: "It runs simulated clusters only.",
+  "node:unfence": "It undoes the first half of an upgrade. The week has one version, at the newest level.",
+};

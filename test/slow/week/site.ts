@@ -1,0 +1,142 @@
+/** The machines of the week, the switch between them, and the workstation of their operator. */
+
+import { type ChildProcess, execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { findCommand } from "../../../src/program/program.ts";
+import { atThisPace } from "../../system/eventually.ts";
+import { makeNetwork } from "../../system/machine-network.ts";
+import { type Json, type Outcome, succeeded } from "../../system/program.ts";
+import { SmallMachine } from "../../system/small-machine.ts";
+import { Workstation } from "./workstation.ts";
+
+/** The time limit of each command and each wait. It only ends a test that hangs. */
+export const waitMs = 200_000;
+
+/** Errors of a command that has met an election, or a daemon that a busy machine delays. It had no effect. */
+const passing = ["NO_LEADER", "UNREACHABLE"];
+const mayRepeat = ({ json }: Outcome): boolean => passing.includes(json?.error?.code) && json.error.retrySafe;
+
+/** The first three form the cluster. The others join it at the end of the week. */
+const names = ["n1", "n2", "n3", "n4", "n5", "n6"];
+
+/** The week waits for the end of two leases. A busy machine does not renew short ones in time. */
+function daemonFlags(): readonly string[] {
+  const pace = Math.min(2.5, atThisPace(1));
+  const [lease, budget, failover] = [14_000, 1_500, 16_500].map((ms) => `${Math.ceil(ms * pace)}ms`);
+  const leases = `--worker-lease ${lease} --kill-budget ${budget} --failover-after ${failover}`;
+  return `--heartbeat 400ms --election-timeout 2s ${leases}`.split(" ");
+}
+
+export class Site {
+  readonly directory: string;
+  readonly machines: readonly SmallMachine[];
+  readonly workstation: Workstation;
+  /** The ids of the commands that have succeeded. */
+  readonly given = new Set<string>();
+  /** The machines that belong to the cluster. */
+  members: readonly SmallMachine[];
+  /** The member that is off or cut off. */
+  absent: SmallMachine | null = null;
+  readonly #flags = daemonFlags();
+  readonly #prefix = `blixard-week-${process.pid}`;
+  readonly #removeNetwork: () => void;
+
+  constructor(directory: string) {
+    this.directory = directory;
+    const [desk, deskHost] = [`${this.#prefix}-desk`, "192.0.2.9"];
+    this.machines = names.map(
+      (name, at) => new SmallMachine(name, `192.0.2.${at + 1}`, `${this.#prefix}-${name}`, directory, deskHost),
+    );
+    const hosts = Object.fromEntries(this.machines.map(({ name, host }) => [`${this.#prefix}-${name}`, host]));
+    this.#removeNetwork = makeNetwork({ ...hosts, [desk]: deskHost });
+    this.members = this.machines.slice(0, 3);
+    this.workstation = new Workstation(desk, directory);
+  }
+
+  /** The members that the operator can reach. */
+  get present(): readonly SmallMachine[] {
+    return this.members.filter((one) => one !== this.absent);
+  }
+
+  machine(name: string): SmallMachine {
+    const found = this.machines.find((one) => one.name === name);
+    if (found === undefined) throw new Error(`there is no machine ${name}`);
+    return found;
+  }
+
+  path(...parts: readonly string[]): string {
+    return join(this.directory, ...parts);
+  }
+
+  /** Gives a command at the workstation, or as root `on` a machine. Spaces separate its words. */
+  async outcome(line: string, on?: SmallMachine): Promise<Outcome> {
+    const patience = line.includes("--timeout") ? [] : ["--timeout", `${waitMs}ms`];
+    const { id, args } = this.#wordsOf(line, ["--json", ...patience], on);
+    const outcome = await (on === undefined ? this.workstation.cli(args) : on.cli(...args));
+    if (outcome.status === 0) this.given.add(id);
+    return outcome;
+  }
+
+  /** Gives a command that must succeed. Returns its JSON; for a stream, a list with that of each line. */
+  async give(line: string, on?: SmallMachine): Promise<Json> {
+    const start = performance.now();
+    let outcome = await this.outcome(line, on);
+    while (mayRepeat(outcome) && performance.now() - start < waitMs) outcome = await this.outcome(line, on);
+    const { json, stdout } = succeeded(outcome);
+    return json ?? stdout.match(/.+/g)?.map((text) => JSON.parse(text) as Json) ?? [];
+  }
+
+  /** Starts a command that reads input or goes on, and ends it after `use`. */
+  async during(line: string, use: (command: ChildProcess, output: () => string) => Promise<unknown>): Promise<void> {
+    const { id, args } = this.#wordsOf(line, []);
+    const command = this.workstation.start(args);
+    let output = "";
+    for (const stream of [command.stdout!, command.stderr!]) stream.on("data", (text: Buffer) => (output += text));
+    try {
+      await use(command, () => output);
+      this.given.add(id);
+    } catch (error) {
+      throw new Error(`${line} has printed: ${output}`, { cause: error });
+    } finally {
+      command.kill("SIGKILL");
+    }
+  }
+
+  #wordsOf(line: string, flags: readonly string[], on?: SmallMachine): { id: string; args: readonly string[] } {
+    const words = line.split(" ");
+    const { id, rest } = findCommand(words);
+    if (id === null) throw new Error(`there is no command ${line}`);
+    // An operator knows which machine is off, and does not wait for it.
+    const asked = on !== undefined || line.includes("--addr") ? [] : ["--addr", this.present[0]!.address];
+    const context = asked.length === 0 || id === "login" ? [] : ["--context", "site"];
+    return { id, args: [...id.split(":"), ...flags, ...asked, ...context, ...rest] };
+  }
+
+  /** Boots a machine, and starts its daemon. */
+  async switchOn(machine: SmallMachine): Promise<void> {
+    await machine.switchOn();
+    // The network namespace has outlived the last boot.
+    machine.do("nft flush ruleset");
+    this.setCable(machine, "up");
+    machine.checkAfter = "3s";
+    await machine.startDaemon(this.#flags);
+    this.given.add("node:start");
+  }
+
+  /** The cable is cut first, because a machine without power closes no connection and refuses none. */
+  async switchOff(machine: SmallMachine): Promise<void> {
+    this.setCable(machine, "down");
+    await machine.switchOff();
+  }
+
+  setCable(machine: SmallMachine, state: "up" | "down"): void {
+    const port = `port${this.machines.indexOf(machine)}`;
+    execFileSync("ip", ["-n", `${this.#prefix}-n1-bridge`, "link", "set", port, state]);
+  }
+
+  async end(): Promise<void> {
+    this.workstation.end();
+    await Promise.all(this.machines.map((machine) => machine.switchOff()));
+    this.#removeNetwork();
+  }
+}

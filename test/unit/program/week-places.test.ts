@@ -1,0 +1,31 @@
+/**
+ * Each setting of VMs and each command has its place in test/slow/week.test.ts, or a reason why it has none. The week
+ * itself checks that the VMs get these settings, and that the commands succeed.
+ */
+
+import { readFileSync, readdirSync } from "node:fs";
+import { expect, test } from "vitest";
+import { settingNames } from "../../../src/machine/model/vm-settings.ts";
+import { registry } from "../../../src/program/registry.ts";
+import { omittedCommands, settingPlaces } from "../../slow/week/places.ts";
+
+const folder = new URL("../../slow/week/", import.meta.url);
+const source = readdirSync(folder)
+  .filter((file) => file !== "places.ts")
+  .map((file) => readFileSync(new URL(file, folder), "utf8"))
+  .join("\n");
+
+/** A text of the source begins with the words of the command. A key of an object may lack the quotes. */
+const isGiven = (id: string): boolean =>
+  new RegExp(`["\`]${id.replace(":", "[ :]")}["\` ]|^ +${id}: `, "m").test(source);
+
+test("each setting has a row in test/slow/week/places.ts", () => {
+  expect(Object.keys(settingPlaces).sort()).toEqual([...settingNames].sort());
+  expect(Object.entries(settingPlaces).filter(([, place]) => Object.values(place).join("") === "")).toEqual([]);
+});
+
+test("each command is given in test/slow/week, or has a reason in places.ts", () => {
+  const absent = Object.keys(registry).filter((id) => !isGiven(id));
+  expect(absent.sort()).toEqual(Object.keys(omittedCommands).sort());
+  expect(Object.values(omittedCommands)).not.toContain("");
+});
