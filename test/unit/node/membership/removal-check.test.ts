@@ -1,9 +1,14 @@
 import { expect, test } from "vitest";
 import { membersToAsk } from "../../../../src/node/membership/removal-check.ts";
+import type { Configuration } from "../../../../src/raft/configuration.ts";
 
-const member = (id) => ({ id, name: id, address: `${id}:7001` });
-const configuration = (voters, learners = []) => ({ voters: voters.map(member), learners: learners.map(member) });
-const asked = (leader, ...known) => membersToAsk(known, "n1", leader).map(({ id }) => id);
+const member = (id: string) => ({ id, name: id, address: `${id}:7001` });
+const configuration = (voters: string[], learners: string[] = []) => ({
+  voters: voters.map(member),
+  learners: learners.map(member),
+});
+const asked = (leader: string | null, ...known: Configuration[]) =>
+  membersToAsk(known, "n1", leader).map(({ id }) => id);
 
 test("a node also asks the members that only its log names, because its committed state can be older", () => {
   expect(asked(null, configuration(["n1"]), configuration(["n1", "n2"], ["n3"]))).toEqual(["n2", "n3"]);
