@@ -119,10 +119,11 @@ function renaming(item: Wanted, plan: PlannedCreate): Change {
 }
 
 function refused(item: Wanted, { code, message, next }: NonNullable<PlannedChange["refusal"]>): UserError {
-  const title = titleIn(item);
-  return new UserError(code, message.startsWith(title) ? message : `${title}: ${message}`, {
-    next: `Nothing was changed. ${next ?? ""}`.trim(),
-  });
+  return new UserError(code, titled(titleIn(item), message), { next: `Nothing was changed. ${next ?? ""}`.trim() });
+}
+
+function titled(title: string, message: string): string {
+  return message.startsWith(title) ? message : `${title}: ${message}`;
 }
 
 /** Returns the changes with what the daemon has answered. */
@@ -134,14 +135,9 @@ export async function makeChanges(daemon: DaemonSession, changes: readonly Chang
       made.set(change, await makeChange(daemon, change));
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
-      const title = titleIn(change);
-      throw new UserError(
-        error.code,
-        error.message.startsWith(`${title} `) ? error.message : `${title}: ${error.message}`,
-        {
-          next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
-        },
-      );
+      throw new UserError(error.code, titled(titleIn(change), error.message), {
+        next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
+      });
     }
   }
   return changes.map((change) => made.get(change) ?? change);
