@@ -4,7 +4,14 @@
  */
 
 import type { Duplex } from "node:stream";
-import { type Client, Metadata, type ServiceError, connectivityState, status } from "@grpc/grpc-js";
+import {
+  type Client,
+  type ClientUnaryCall,
+  Metadata,
+  type ServiceError,
+  connectivityState,
+  status,
+} from "@grpc/grpc-js";
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
@@ -45,6 +52,11 @@ export interface ClientOptions {
 
 export interface CallOptions {
   readonly timeoutMs?: number;
+  /**
+   * If the daemon falls silent or the connection breaks, the call fails at once and later calls go to the `others`. A
+   * connection moves only once, so that a slow network does not use up the time of a command.
+   */
+  readonly mayMove?: boolean;
 }
 
 export interface StreamOptions {
@@ -112,6 +124,9 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   imageMethods.fetch,
 ]);
 
+/** Pause between the questions whether a daemon is alive, during a call that may move. */
+const probePauseMs = 1_000;
+
 const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
 
 /**
@@ -168,13 +183,17 @@ interface Target {
 
 /** One channel, and the translation of its errors. */
 class Line {
-  #address: string;
   readonly #timeoutMs: number;
   /** Tried one after the other, until one of them is connected. */
   readonly #targets: Target[];
   readonly #metadata = new Metadata();
+  #target: Target;
   #client: Client;
   #connected = false;
+  /** False after a move, and after `close`. */
+  #mayMove = true;
+  /** The calls that a move ends. */
+  readonly #movable = new Set<ClientUnaryCall>();
   /** Why the server was not accepted at the last attempt to connect. grpc-js passes on only the text of an error. */
   #refusal: UserError | undefined;
 
@@ -183,7 +202,6 @@ class Line {
     { timeoutMs, security = insecure, node, socket, others = [], silenceMs, client }: ClientOptions,
   ) {
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
-    this.#address = address;
     this.#timeoutMs = timeoutMs;
     const targets = [address, ...others].map((to): Target => {
       return { address: to, open: () => openChannel(to, this.#notingRefusals(security), silenceMs, { node }) };
@@ -191,24 +209,32 @@ class Line {
     if (socket !== undefined)
       targets.unshift({ address, open: () => openChannel(address, insecure, silenceMs, { socket }) });
     const [first, ...more] = targets;
-    this.#client = present(first, "there is an address").open();
+    this.#target = present(first, "there is an address");
+    this.#client = this.#target.open();
     this.#targets = more;
   }
 
   async call<Request, Response>(
     method: Method<Request, Response, false, false>,
     request: Init<Request>,
-    { timeoutMs = this.#timeoutMs }: CallOptions = {},
+    { timeoutMs = this.#timeoutMs, mayMove = false }: CallOptions = {},
   ): Promise<Response> {
     const deadline = Date.now() + timeoutMs;
     await this.#connect(deadline);
     const { path, requestSerialize, responseDeserialize } = method;
+    const [client, address] = [this.#client, this.#address];
+    const isMovable = mayMove && this.#connected && this.#canMove();
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, response?: Response): void => {
-        if (error !== null) reject(this.#explain(error, method, timeoutMs));
-        else resolve(response as Response);
+        stopWatching?.();
+        this.#movable.delete(call);
+        if (error === null) return resolve(response as Response);
+        const isLost = isMovable && isConnectionLost(error);
+        if (isLost) this.#move();
+        const hasMoved = isLost && client !== this.#client;
+        reject(hasMoved ? connectionLost(address, method) : this.#explain(error, method, timeoutMs));
       };
-      this.#client.makeUnaryRequest(
+      const call = client.makeUnaryRequest(
         path,
         requestSerialize,
         responseDeserialize,
@@ -217,6 +243,8 @@ class Line {
         { deadline },
         done,
       );
+      if (isMovable) this.#movable.add(call);
+      const stopWatching = isMovable ? watchSilence(client, () => this.#move()) : undefined;
     });
   }
 
@@ -252,6 +280,7 @@ class Line {
   }
 
   close(): void {
+    this.#mayMove = false;
     this.#client.close();
   }
 
@@ -303,16 +332,34 @@ class Line {
     const next = this.#targets.shift();
     if (next === undefined) return false;
     this.#client.close();
+    this.#target = next;
     this.#client = next.open();
-    this.#address = next.address;
     return true;
+  }
+
+  #canMove(): boolean {
+    return this.#mayMove && this.#targets.some(({ address }) => address !== this.#address);
+  }
+
+  /** Leaves a daemon that was connected. It is tried again if no other one can be reached. */
+  #move(): void {
+    if (!this.#canMove()) return;
+    this.#mayMove = false;
+    this.#connected = false;
+    this.#targets.push(this.#target);
+    this.#tryNext();
+    for (const call of this.#movable) call.cancel();
+  }
+
+  get #address(): string {
+    return this.#target.address;
   }
 
   #explain(error: ServiceError, method: AnyMethod, timeoutMs: number): UserError {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
     if (!this.#connected) return this.#refusal ?? this.#unreachable(reasonOf(error.details));
-    const isRead = method.may.includes("viewer") || reads.has(method);
+    const isRead = isRepeatable(method);
     switch (error.code) {
       case status.DEADLINE_EXCEEDED:
         return this.#timedOut(timeoutMs, isRead);
@@ -334,7 +381,7 @@ class Line {
         // Errors of the daemon were handled above. So this status comes from gRPC and means that the connection broke
         // (UNAVAILABLE, CANCELLED, INTERNAL).
         const reason = `the connection broke before the answer came (${error.details})`;
-        return isRead ? this.#unreachable(reason) : this.#unknown(reason);
+        return isRead ? this.#unreachable(reason) : unknownOutcome(this.#address, reason);
       }
     }
   }
@@ -349,11 +396,52 @@ class Line {
     const next = "Check whether the change was made before you repeat it.";
     return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
   }
+}
 
-  #unknown(reason: string): UserError {
-    const next = "Check whether the change was made before you repeat it.";
-    return new UserError("OUTCOME_UNKNOWN", `outcome unknown: ${reason} (daemon at ${this.#address})`, { next });
-  }
+function isRepeatable(method: AnyMethod): boolean {
+  return method.may.includes("viewer") || reads.has(method);
+}
+
+function unknownOutcome(address: string, reason: string): UserError {
+  const next = "Check whether the change was made before you repeat it.";
+  return new UserError("OUTCOME_UNKNOWN", `outcome unknown: ${reason} (daemon at ${address})`, { next });
+}
+
+function isConnectionLost(error: ServiceError): boolean {
+  return (
+    fromStatus(error) === undefined && [status.UNAVAILABLE, status.CANCELLED, status.INTERNAL].includes(error.code)
+  );
+}
+
+/** Returns an error after which the call is repeated. */
+function connectionLost(address: string, method: AnyMethod): UserError {
+  if (!isRepeatable(method)) return unknownOutcome(address, "the connection was lost before the answer came");
+  return new UserError("TIMEOUT", `the daemon at ${address} has stopped answering`, { next: adviceIfSilent });
+}
+
+/**
+ * Asks the daemon again and again who it is, and calls `onSilence` if no answer comes. Returns a function that ends
+ * this. The keepalive of the channel cannot serve, because it would also end calls that cannot be repeated.
+ */
+function watchSilence(client: Client, onSilence: () => void): () => void {
+  const { path, requestSerialize, responseDeserialize } = clusterMethods.identify;
+  let probe: ClientUnaryCall | undefined;
+  let isWatching = true;
+  const answered = (error: ServiceError | null): void => {
+    if (!isWatching) return;
+    if (error?.code === status.DEADLINE_EXCEEDED) onSilence();
+    else timer.refresh();
+  };
+  const timer = setTimeout(() => {
+    if (client.getChannel().getConnectivityState(false) === connectivityState.SHUTDOWN) return;
+    const limit = { deadline: Date.now() + connectTimeoutMs };
+    probe = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, limit, answered);
+  }, probePauseMs);
+  return () => {
+    isWatching = false;
+    clearTimeout(timer);
+    probe?.cancel();
+  };
 }
 
 function isServiceError(error: unknown): error is ServiceError {

@@ -54,6 +54,8 @@ export class DaemonSession {
   readonly #clock: Clock;
   readonly #startMs: number;
   readonly #notify: (line: string) => void;
+  /** Until a node has answered, another one can take its place. Later requests may depend on it, as an upload does. */
+  #mayMove = true;
 
   constructor({ address, timeoutMs, notify, clock = realClock, connect = connectCommand }: SessionOptions) {
     this.address = address;
@@ -100,7 +102,7 @@ export class DaemonSession {
     try {
       const { groups, opened } = await this.#connection.cluster.nodeStatus(
         { keys },
-        { timeoutMs: Math.ceil(timeoutMs) },
+        { timeoutMs: Math.ceil(timeoutMs), mayMove: this.#mayMove },
       );
       return opened ?? groups[0]?.appliedIndex ?? 0;
     } catch {
@@ -113,6 +115,7 @@ export class DaemonSession {
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,
     defaultMs = defaultRequestMs,
   ): Promise<T> {
+    this.#mayMove = false;
     return this.#send("once", ask, this.#requestMs(defaultMs));
   }
 
@@ -122,6 +125,7 @@ export class DaemonSession {
     goal: string,
     next?: PollOptions["next"],
   ): Promise<T> {
+    this.#mayMove = false;
     const options = {
       goal,
       timeoutMs: Math.max(1, this.#leftMs(defaultWaitMs)),
@@ -139,6 +143,7 @@ export class DaemonSession {
     open: (daemon: Connection, options: StreamOptions) => AsyncIterable<T>,
     { next = moreTime, graceMs = 0 }: LimitOptions = {},
   ): AsyncIterable<T> {
+    this.#mayMove = false;
     if (this.#timeoutMs === null) return yield* open(this.#connection, {});
     try {
       yield* open(this.#connection, { timeoutMs: Math.ceil(this.#requestMs(0) + graceMs) });
@@ -183,16 +188,20 @@ export class DaemonSession {
     return `the command took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of --timeout`;
   }
 
-  #send<T>(
+  async #send<T>(
     kind: RequestKind,
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,
     timeoutMs: number,
   ): Promise<T> {
-    return withRetries((leftMs) => ask(this.#connection, { timeoutMs: Math.ceil(leftMs) }), {
+    const attempt = (leftMs: number): Promise<T> =>
+      ask(this.#connection, { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
+    const answer = await withRetries(attempt, {
       kind,
       timeoutMs: Math.max(1, timeoutMs),
       clock: this.#clock,
       onWait: (error: UserError) => this.#notify(`waiting: ${error.message}`),
     });
+    this.#mayMove = false;
+    return answer;
   }
 }
