@@ -3,11 +3,13 @@
  * client wants.
  */
 
+import type { X509Certificate } from "node:crypto";
 import { type Server, type Socket, createServer } from "node:net";
 import { type Server as TlsServer, type TLSSocket, createServer as createTlsServer } from "node:tls";
 import type { Caller } from "../caller.ts";
 import { endsOf } from "../strangers.ts";
 import type { Limits } from "../limits.ts";
+import { subjectOf } from "./certificate.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { protocol } from "./protocol.ts";
 import type { TlsKeys, TlsSecurity } from "../security.ts";
@@ -21,7 +23,10 @@ export interface HandshakeCounts {
   failed: number;
 }
 
-/** Creates the server. `accept` gets connections by TLS and the identity of the other side, `plain` gets the others. */
+/**
+ * Creates the server. `accept` gets connections by TLS and the identity of the other side. `plain` gets the others, and
+ * those by TLS that count as plain.
+ */
 export function createGate(
   security: TlsSecurity,
   limits: Limits,
@@ -29,7 +34,10 @@ export function createGate(
   accept: (socket: Socket, caller: Caller) => void,
   plain: (socket: Socket) => void,
 ): Server {
-  const handshakes = new Handshakes(security, limits, counts, accept);
+  const handshakes = new Handshakes(security, limits, counts, (socket, caller) => {
+    if (caller.kind === "stranger" && namesPlainMember(security, socket.getPeerX509Certificate())) plain(socket);
+    else accept(socket, caller);
+  });
   return createServer({ noDelay: true }, (socket) => {
     socket.on("error", () => {});
     socket.setTimeout(limits.handshakeMs, () => socket.destroy());
@@ -42,6 +50,15 @@ export function createGate(
       else plain(socket);
     });
   });
+}
+
+/**
+ * While a cluster gets keys, a node that is behind may not know the key of the leader, which already refuses plain
+ * connections. It can catch up only if it accepts the leader's connection as it would accept a plain one.
+ */
+function namesPlainMember(security: TlsSecurity, certificate: X509Certificate | undefined): boolean {
+  const subject = certificate === undefined ? undefined : subjectOf(certificate);
+  return subject?.kind === "node" && security.isPlain(subject.id);
 }
 
 class Handshakes {
@@ -58,7 +75,7 @@ class Handshakes {
     security: TlsSecurity,
     limits: Limits,
     counts: HandshakeCounts,
-    accept: (socket: Socket, caller: Caller) => void,
+    accept: (socket: TLSSocket, caller: Caller) => void,
   ) {
     this.#security = security;
     this.#queue = new HandshakeQueue(limits, (socket) => this.#begin(socket));

@@ -168,6 +168,30 @@ test("an older cluster gets keys and another authority, also while one of its no
   await until(() => n1.kv.put(put));
 });
 
+test("the only node that can sign returns after the others have got keys, and does not know that of the leader", async () => {
+  await cluster(3);
+  await Promise.all([...running.values()].map((daemon) => daemon.stop()));
+  const until = <T>(work: () => T | Promise<T>): Promise<T> => vi.waitFor(work, { timeout: 60_000, interval: 100 });
+  const n1 = await start("n1");
+  const n2 = await start("n2");
+  await until(() => n1.cluster.raiseLevel({ without: ["n3"] }));
+  await until(async () => expect(await n1.cluster.secure({})).toEqual({ without: ["n3"] }));
+  const [signer, other] = (await n1.cluster.nodeStatus({})).canSign ? (["n1", n2] as const) : (["n2", n1] as const);
+  await running.get(signer)!.stop();
+
+  // Nobody can certify n3, so only its key proves who it is.
+  const n3 = await start("n3");
+  const closed = (name: string): boolean => readFileSync(fileOf(name, "ca.pem"), "utf8").startsWith("-----BEGIN");
+  await until(() => expect([...running.keys()].filter((name) => !closed(name))).toEqual([signer]));
+  await until(() => other.cluster.transferLeadership({ node: "n3" }));
+  expect(existsSync(fileOf("n3", "node.pem"))).toBe(false);
+
+  await start(signer);
+  await until(async () => expect((await n3.cluster.nodeStatus({})).canSign).toBe(true));
+  await until(() => expect([...running.keys()].filter(closed)).toEqual(["n1", "n2", "n3"]));
+  await until(() => expect(existsSync(fileOf("n3", "node.pem"))).toBe(true));
+});
+
 test("a cluster whose seal key is lost, as after a restored backup, gets another authority", async () => {
   await (await start("n1")).cluster.initialize({});
   const former = readFileSync(fileOf("n1", "ca.pem"), "utf8");

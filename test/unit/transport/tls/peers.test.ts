@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect } from "node:net";
 import { type TLSSocket, connect as connectTls, createServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { local, stranger } from "../../../../src/transport/caller.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import { insecure } from "../../../../src/transport/credentials.ts";
 import { hashOfKey } from "../../../../src/transport/tls/certificate.ts";
@@ -98,6 +99,31 @@ describe("nodes with certificates", () => {
     const to = await startNode("n2", { security: other });
     plain.peers.setMembers([to.member]);
     await exchange([plain, to]);
+  });
+
+  test("accept a member whose key they do not know yet only where they would accept its plain connection", async () => {
+    const leader = keysOf("n1", createAuthority());
+    const behind = (identify: KeysOfTest["identify"]): KeysOfTest => {
+      const keys = { ...keysOf("n2", authority), identify };
+      keys.plain.add("n1");
+      leader.known.set("n2", [...(leader.known.get("n2") ?? []), keys.hash]);
+      return keys;
+    };
+    await exchange(
+      await pair(
+        leader,
+        behind(() => local),
+      ),
+    );
+
+    const anotherIsPlain = behind(() => local);
+    anotherIsPlain.plain.clear();
+    anotherIsPlain.plain.add("n3");
+    for (const keys of [behind(() => stranger), anotherIsPlain]) {
+      const [from, to] = await pair(leader, keys);
+      await until(() => expect(refusals(from).join()).toContain("does not know you"));
+      expect(to.received).toEqual([]);
+    }
   });
 
   test("connect while other connections begin a handshake and do not finish it", async () => {
