@@ -27,11 +27,12 @@ export interface CallParts {
 
 /**
  * `read` changes nothing. `input` goes to a guest. `write` has a request id, so it can be repeated. `once` has none:
- * the server remembers its outcome.
+ * the server remembers its outcome. `may` is the lowest role; by default viewer for `read`, and otherwise operator.
  */
-export type Call =
+export type Call = { readonly may?: "operator" | "admin" } & (
   | { readonly is: "read" | "input" | "write" | "once"; readonly run: (parts: CallParts) => Promise<unknown> }
-  | { readonly is: "read" | "input"; readonly stream: (parts: CallParts) => AsyncIterable<unknown> };
+  | { readonly is: "read" | "input"; readonly stream: (parts: CallParts) => AsyncIterable<unknown> }
+);
 
 type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOptions) => Promise<VmResponse>;
 

@@ -1,0 +1,49 @@
+/** Reads the body of a request, with limits for its size and its speed. */
+
+import type { IncomingMessage } from "node:http";
+import { UserError } from "../../base/errors.ts";
+
+/** A client has this much time. It earns more by sending, so only a stalled or trickling request runs out of it. */
+const firstPatienceMs = 10_000;
+const mostPatienceMs = 60_000;
+const leastBytesPerMs = 8;
+/** So much is read beyond the limit. Otherwise a client that is still sending would get a reset, not the refusal. */
+const surplusBytes = 1024 * 1024;
+
+/** Throws at once if the request announces far more than `mostBytes`. */
+export function bodyOf(request: IncomingMessage, mostBytes: number): AsyncIterable<Buffer> {
+  const announced = Number(request.headers["content-length"] ?? 0);
+  if (announced > mostBytes + surplusBytes) throw tooLarge(mostBytes);
+  return chunksOf(request, mostBytes, announced > mostBytes);
+}
+
+async function* chunksOf(request: IncomingMessage, mostBytes: number, isTooLarge: boolean): AsyncGenerator<Buffer> {
+  // Not `for await`, which would destroy the connection before the refusal is sent.
+  const chunks = request[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
+  let [bytes, patienceMs] = [0, firstPatienceMs];
+  while (bytes <= mostBytes + surplusBytes) {
+    const beganMs = performance.now();
+    const next = await within(chunks.next(), patienceMs);
+    if (next.done === true) break;
+    const earnedMs = next.value.length / leastBytesPerMs;
+    patienceMs = Math.min(mostPatienceMs, patienceMs - (performance.now() - beganMs) + earnedMs);
+    bytes += next.value.length;
+    if (bytes <= mostBytes && !isTooLarge) yield next.value;
+  }
+  if (bytes > mostBytes) throw tooLarge(mostBytes);
+}
+
+function within<T>(promise: Promise<T>, patienceMs: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const late = (): void =>
+      reject(
+        new UserError("SLOW_READER", "the request came too slowly", { next: "Check the network, and try again." }),
+      );
+    const timer = setTimeout(late, Math.max(0, patienceMs));
+    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+function tooLarge(mostBytes: number): UserError {
+  return new UserError("MESSAGE_TOO_LARGE", `a request may have ${mostBytes} bytes`);
+}

@@ -1,0 +1,48 @@
+/** What the server keeps for one user. All of it comes from calls that the daemon has allowed this user. */
+
+import { setMaxListeners } from "node:events";
+import type { WebSettings } from "../views/cluster-state.ts";
+import { Actions } from "./actions.ts";
+import { ClusterMirror } from "./cluster-mirror.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+import { Pages } from "./pages.ts";
+import { TraceReadings } from "./trace-readings.ts";
+
+/** Its parts are made when they are first used, because a program that makes single calls needs no mirror. */
+export class Visitor {
+  readonly link: DaemonLink;
+  readonly #settings: WebSettings;
+  readonly #closed = new AbortController();
+  #mirror: ClusterMirror | undefined;
+  #pages: Pages | undefined;
+  #actions: Actions | undefined;
+
+  constructor(link: DaemonLink, settings: WebSettings) {
+    this.link = link;
+    this.#settings = settings;
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  /** Aborted by `close`. */
+  get signal(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  get mirror(): ClusterMirror {
+    return (this.#mirror ??= new ClusterMirror(this.link, this.signal));
+  }
+
+  get pages(): Pages {
+    const { link, mirror, signal } = this;
+    return (this.#pages ??= new Pages(mirror, new TraceReadings(link, mirror.changed, signal), this.#settings));
+  }
+
+  get actions(): Actions {
+    return (this.#actions ??= new Actions(this.link, this.mirror.workloads));
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.link.close();
+  }
+}
