@@ -10432,16 +10432,19 @@ export function readVmGetRequest(reader: Reader, end: number): VmGetRequest {
 export interface VmListRequest {
   readonly read: Read | null;
   readonly after: string | null;
+  readonly typed: boolean;
 }
 
 export function writeVmListRequest(writer: Writer, message: Init<VmListRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
   if (message.after !== undefined && message.after !== null) writer.string(18, message.after);
+  if (message.typed) writer.bool(24, message.typed);
 }
 
 export function readVmListRequest(reader: Reader, end: number): VmListRequest {
   let read: Read | null = null;
   let after: string | null = null;
+  let typed: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10451,12 +10454,15 @@ export function readVmListRequest(reader: Reader, end: number): VmListRequest {
       case 18:
         after = reader.string("after");
         break;
+      case 24:
+        typed = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read, after };
+  return { read, after, typed };
 }
 
 export interface VmListResponse {
@@ -10553,6 +10559,13 @@ export interface VmView {
   readonly doing: string;
   readonly movingTo: string;
   readonly advice: string;
+  readonly settings: VmCreateRequest | null;
+  readonly nextSettings: VmCreateRequest | null;
+  readonly pendingSettings: readonly string[];
+  readonly hiddenSettings: readonly string[];
+  readonly ended: VmEnd | null;
+  readonly placed: VmPlacement | null;
+  readonly status: VmStatus | null;
 }
 
 export function writeVmView(writer: Writer, message: Init<VmView>): void {
@@ -10577,6 +10590,13 @@ export function writeVmView(writer: Writer, message: Init<VmView>): void {
   if (message.doing) writer.string(322, message.doing);
   if (message.movingTo) writer.string(330, message.movingTo);
   if (message.advice) writer.string(338, message.advice);
+  if (message.settings !== undefined && message.settings !== null) writer.nested(402, writeVmCreateRequest, message.settings);
+  if (message.nextSettings !== undefined && message.nextSettings !== null) writer.nested(410, writeVmCreateRequest, message.nextSettings);
+  for (const item of message.pendingSettings ?? []) writer.string(418, item);
+  for (const item of message.hiddenSettings ?? []) writer.string(426, item);
+  if (message.ended !== undefined && message.ended !== null) writer.nested(434, writeVmEnd, message.ended);
+  if (message.placed !== undefined && message.placed !== null) writer.nested(442, writeVmPlacement, message.placed);
+  if (message.status !== undefined && message.status !== null) writer.nested(450, writeVmStatus, message.status);
 }
 
 export function readVmView(reader: Reader, end: number): VmView {
@@ -10601,6 +10621,13 @@ export function readVmView(reader: Reader, end: number): VmView {
   let doing: string = "";
   let movingTo: string = "";
   let advice: string = "";
+  let settings: VmCreateRequest | null = null;
+  let nextSettings: VmCreateRequest | null = null;
+  let pendingSettings: string[] | undefined;
+  let hiddenSettings: string[] | undefined;
+  let ended: VmEnd | null = null;
+  let placed: VmPlacement | null = null;
+  let status: VmStatus | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10667,12 +10694,459 @@ export function readVmView(reader: Reader, end: number): VmView {
       case 338:
         advice = reader.string("advice");
         break;
+      case 402:
+        settings = reader.nested(readVmCreateRequest);
+        break;
+      case 410:
+        nextSettings = reader.nested(readVmCreateRequest);
+        break;
+      case 418:
+        (pendingSettings ??= []).push(reader.string("pending_settings"));
+        break;
+      case 426:
+        (hiddenSettings ??= []).push(reader.string("hidden_settings"));
+        break;
+      case 434:
+        ended = reader.nested(readVmEnd);
+        break;
+      case 442:
+        placed = reader.nested(readVmPlacement);
+        break;
+      case 450:
+        status = reader.nested(readVmStatus);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, uuid, driver, cpus, memoryMib, diskMib, image, ownerId, ownerName, desired, observed, generation, failure, exit, placement, pid, changedIndex, details, doing, movingTo, advice };
+  return { name, uuid, driver, cpus, memoryMib, diskMib, image, ownerId, ownerName, desired, observed, generation, failure, exit, placement, pid, changedIndex, details, doing, movingTo, advice, settings, nextSettings, pendingSettings: pendingSettings ?? none, hiddenSettings: hiddenSettings ?? none, ended, placed, status };
+}
+
+export interface VmEnd {
+  readonly how: string;
+  readonly code: number | null;
+  readonly signal: string;
+}
+
+export function writeVmEnd(writer: Writer, message: Init<VmEnd>): void {
+  if (message.how) writer.string(10, message.how);
+  if (message.code !== undefined && message.code !== null) writer.uint(16, message.code);
+  if (message.signal) writer.string(26, message.signal);
+}
+
+export function readVmEnd(reader: Reader, end: number): VmEnd {
+  let how: string = "";
+  let code: number | null = null;
+  let signal: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        how = reader.string("how");
+        break;
+      case 16:
+        code = reader.uint();
+        break;
+      case 26:
+        signal = reader.string("signal");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { how, code, signal };
+}
+
+export interface VmPlacement {
+  readonly strategy: string;
+  readonly nodeId: string;
+  readonly freeMemoryMib: number;
+  readonly rejected: readonly RejectedWorker[];
+  readonly preempts: readonly PreemptedVm[];
+}
+
+export function writeVmPlacement(writer: Writer, message: Init<VmPlacement>): void {
+  if (message.strategy) writer.string(10, message.strategy);
+  if (message.nodeId) writer.string(18, message.nodeId);
+  if (message.freeMemoryMib) writer.uint(24, message.freeMemoryMib);
+  for (const item of message.rejected ?? []) writer.nested(34, writeRejectedWorker, item);
+  for (const item of message.preempts ?? []) writer.nested(42, writePreemptedVm, item);
+}
+
+export function readVmPlacement(reader: Reader, end: number): VmPlacement {
+  let strategy: string = "";
+  let nodeId: string = "";
+  let freeMemoryMib: number = 0;
+  let rejected: RejectedWorker[] | undefined;
+  let preempts: PreemptedVm[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        strategy = reader.string("strategy");
+        break;
+      case 18:
+        nodeId = reader.string("node_id");
+        break;
+      case 24:
+        freeMemoryMib = reader.uint();
+        break;
+      case 34:
+        (rejected ??= []).push(reader.nested(readRejectedWorker));
+        break;
+      case 42:
+        (preempts ??= []).push(reader.nested(readPreemptedVm));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { strategy, nodeId, freeMemoryMib, rejected: rejected ?? none, preempts: preempts ?? none };
+}
+
+export interface RejectedWorker {
+  readonly nodeId: string;
+  readonly reason: string;
+  readonly freeMemoryMib: number | null;
+}
+
+export function writeRejectedWorker(writer: Writer, message: Init<RejectedWorker>): void {
+  if (message.nodeId) writer.string(10, message.nodeId);
+  if (message.reason) writer.string(18, message.reason);
+  if (message.freeMemoryMib !== undefined && message.freeMemoryMib !== null) writer.uint(24, message.freeMemoryMib);
+}
+
+export function readRejectedWorker(reader: Reader, end: number): RejectedWorker {
+  let nodeId: string = "";
+  let reason: string = "";
+  let freeMemoryMib: number | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        nodeId = reader.string("node_id");
+        break;
+      case 18:
+        reason = reader.string("reason");
+        break;
+      case 24:
+        freeMemoryMib = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { nodeId, reason, freeMemoryMib };
+}
+
+export interface PreemptedVm {
+  readonly vm: string;
+  readonly uuid: string;
+  readonly priority: number;
+}
+
+export function writePreemptedVm(writer: Writer, message: Init<PreemptedVm>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.uuid) writer.string(18, message.uuid);
+  if (message.priority) writer.uint(24, message.priority);
+}
+
+export function readPreemptedVm(reader: Reader, end: number): PreemptedVm {
+  let vm: string = "";
+  let uuid: string = "";
+  let priority: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        uuid = reader.string("uuid");
+        break;
+      case 24:
+        priority = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, uuid, priority };
+}
+
+export interface VmStatus {
+  readonly addresses: readonly string[];
+  readonly health: string;
+  readonly healthDetail: string;
+  readonly waiting: string;
+  readonly isolated: string;
+  readonly state: string;
+  readonly start: boolean | null;
+  readonly attempts: number;
+  readonly rollbacks: number;
+  readonly output: string;
+  readonly createdIndex: number;
+  readonly observedGeneration: number;
+  readonly secondCopy: VmSecondCopy | null;
+  readonly move: VmMove | null;
+  readonly guest: VmGuestMachine | null;
+  readonly boot: VmDiskBoot | null;
+}
+
+export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
+  for (const item of message.addresses ?? []) writer.string(10, item);
+  if (message.health) writer.string(18, message.health);
+  if (message.healthDetail) writer.string(26, message.healthDetail);
+  if (message.waiting) writer.string(34, message.waiting);
+  if (message.isolated) writer.string(42, message.isolated);
+  if (message.state) writer.string(50, message.state);
+  if (message.start !== undefined && message.start !== null) writer.bool(56, message.start);
+  if (message.attempts) writer.uint(64, message.attempts);
+  if (message.rollbacks) writer.uint(72, message.rollbacks);
+  if (message.output) writer.string(82, message.output);
+  if (message.createdIndex) writer.uint(88, message.createdIndex);
+  if (message.observedGeneration) writer.uint(96, message.observedGeneration);
+  if (message.secondCopy !== undefined && message.secondCopy !== null) writer.nested(106, writeVmSecondCopy, message.secondCopy);
+  if (message.move !== undefined && message.move !== null) writer.nested(114, writeVmMove, message.move);
+  if (message.guest !== undefined && message.guest !== null) writer.nested(122, writeVmGuestMachine, message.guest);
+  if (message.boot !== undefined && message.boot !== null) writer.nested(130, writeVmDiskBoot, message.boot);
+}
+
+export function readVmStatus(reader: Reader, end: number): VmStatus {
+  let addresses: string[] | undefined;
+  let health: string = "";
+  let healthDetail: string = "";
+  let waiting: string = "";
+  let isolated: string = "";
+  let state: string = "";
+  let start: boolean | null = null;
+  let attempts: number = 0;
+  let rollbacks: number = 0;
+  let output: string = "";
+  let createdIndex: number = 0;
+  let observedGeneration: number = 0;
+  let secondCopy: VmSecondCopy | null = null;
+  let move: VmMove | null = null;
+  let guest: VmGuestMachine | null = null;
+  let boot: VmDiskBoot | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        (addresses ??= []).push(reader.string("addresses"));
+        break;
+      case 18:
+        health = reader.string("health");
+        break;
+      case 26:
+        healthDetail = reader.string("health_detail");
+        break;
+      case 34:
+        waiting = reader.string("waiting");
+        break;
+      case 42:
+        isolated = reader.string("isolated");
+        break;
+      case 50:
+        state = reader.string("state");
+        break;
+      case 56:
+        start = reader.bool();
+        break;
+      case 64:
+        attempts = reader.uint();
+        break;
+      case 72:
+        rollbacks = reader.uint();
+        break;
+      case 82:
+        output = reader.string("output");
+        break;
+      case 88:
+        createdIndex = reader.uint();
+        break;
+      case 96:
+        observedGeneration = reader.uint();
+        break;
+      case 106:
+        secondCopy = reader.nested(readVmSecondCopy);
+        break;
+      case 114:
+        move = reader.nested(readVmMove);
+        break;
+      case 122:
+        guest = reader.nested(readVmGuestMachine);
+        break;
+      case 130:
+        boot = reader.nested(readVmDiskBoot);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot };
+}
+
+export interface VmSecondCopy {
+  readonly worker: string;
+  readonly state: string;
+  readonly reason: string;
+  readonly lacks: string;
+  readonly awaitsImage: boolean;
+}
+
+export function writeVmSecondCopy(writer: Writer, message: Init<VmSecondCopy>): void {
+  if (message.worker) writer.string(10, message.worker);
+  if (message.state) writer.string(18, message.state);
+  if (message.reason) writer.string(26, message.reason);
+  if (message.lacks) writer.string(34, message.lacks);
+  if (message.awaitsImage) writer.bool(40, message.awaitsImage);
+}
+
+export function readVmSecondCopy(reader: Reader, end: number): VmSecondCopy {
+  let worker: string = "";
+  let state: string = "";
+  let reason: string = "";
+  let lacks: string = "";
+  let awaitsImage: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        worker = reader.string("worker");
+        break;
+      case 18:
+        state = reader.string("state");
+        break;
+      case 26:
+        reason = reader.string("reason");
+        break;
+      case 34:
+        lacks = reader.string("lacks");
+        break;
+      case 40:
+        awaitsImage = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { worker, state, reason, lacks, awaitsImage };
+}
+
+export interface VmMove {
+  readonly to: string;
+  readonly live: boolean;
+}
+
+export function writeVmMove(writer: Writer, message: Init<VmMove>): void {
+  if (message.to) writer.string(10, message.to);
+  if (message.live) writer.bool(16, message.live);
+}
+
+export function readVmMove(reader: Reader, end: number): VmMove {
+  let to: string = "";
+  let live: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        to = reader.string("to");
+        break;
+      case 16:
+        live = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { to, live };
+}
+
+export interface VmGuestMachine {
+  readonly version: string;
+  readonly accelerator: string;
+  readonly machine: string;
+  readonly model: string;
+  readonly uefiBytes: number;
+}
+
+export function writeVmGuestMachine(writer: Writer, message: Init<VmGuestMachine>): void {
+  if (message.version) writer.string(10, message.version);
+  if (message.accelerator) writer.string(18, message.accelerator);
+  if (message.machine) writer.string(26, message.machine);
+  if (message.model) writer.string(34, message.model);
+  if (message.uefiBytes) writer.uint(40, message.uefiBytes);
+}
+
+export function readVmGuestMachine(reader: Reader, end: number): VmGuestMachine {
+  let version: string = "";
+  let accelerator: string = "";
+  let machine: string = "";
+  let model: string = "";
+  let uefiBytes: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        version = reader.string("version");
+        break;
+      case 18:
+        accelerator = reader.string("accelerator");
+        break;
+      case 26:
+        machine = reader.string("machine");
+        break;
+      case 34:
+        model = reader.string("model");
+        break;
+      case 40:
+        uefiBytes = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { version, accelerator, machine, model, uefiBytes };
+}
+
+export interface VmDiskBoot {
+  readonly firmware: string;
+  readonly machine: string;
+}
+
+export function writeVmDiskBoot(writer: Writer, message: Init<VmDiskBoot>): void {
+  if (message.firmware) writer.string(10, message.firmware);
+  if (message.machine) writer.string(18, message.machine);
+}
+
+export function readVmDiskBoot(reader: Reader, end: number): VmDiskBoot {
+  let firmware: string = "";
+  let machine: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        firmware = reader.string("firmware");
+        break;
+      case 18:
+        machine = reader.string("machine");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { firmware, machine };
 }
 
 export interface VmLogsRequest {

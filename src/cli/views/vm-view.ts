@@ -155,9 +155,11 @@ export function networkNotes({ vm }: VmResponse): readonly string[] {
 
 /** Returns a VM for programs. Unknown values are null, and texts that contain JSON are parsed. */
 export function vmJson(vm: VmView): Record<string, unknown> {
-  const { failure, exit, placement, pid, details, ...rest } = vm;
+  const { name, uuid, driver, cpus, memoryMib, diskMib, image, ownerId, ownerName, desired, observed } = vm;
+  const { generation, changedIndex, doing, movingTo, advice, failure, exit, placement, pid, details } = vm;
   return {
-    ...rest,
+    ...{ name, uuid, driver, cpus, memoryMib, diskMib, image, ownerId, ownerName, desired, observed },
+    ...{ generation, changedIndex, doing, movingTo, advice },
     ...parsed<VmDetails>(details),
     pid: pid || null,
     failure: failure || null,

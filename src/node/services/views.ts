@@ -36,6 +36,7 @@ import type {
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
+import { typedFields, type ViewDetails } from "./typed-view.ts";
 import { secondCopyView } from "./second-copy-view.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
@@ -125,12 +126,13 @@ export interface Silence {
 /** States that last only while the worker is alive. */
 const liveStates: ReadonlySet<string> = new Set(["starting", "running", "paused"]);
 
-/** `here`: what the worker of the VM has said, if it was asked. */
+/** `here`: what the worker of the VM has said, if it was asked. `isTyped`: see `VmListRequest.typed`. */
 export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
   here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest" | "isGone"> & Silence,
+  isTyped = true,
 ): Init<VmView> {
   const { pid, blocked, isolated } = here;
   const level = levelOf(machine);
@@ -143,6 +145,12 @@ export function vmView(
   const reported = unseen === null ? observedState(vm, wait, blocked) : "unreachable";
   const doubt = doubtAbout(reported, ownerName, here);
   const isOutdated = doubt !== undefined || unseen !== null || wait !== null;
+  const details: ViewDetails = Object.assign(
+    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
+    isOutdated ? doubtedDetails(vm, doubt) : {},
+    { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest },
+    moveDetails(machine, vm),
+  );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
   return {
     name: shortName(name),
@@ -159,14 +167,8 @@ export function vmView(
     pid,
     changedIndex,
     movingTo: vm.migration?.live === true ? (vm.migration.to ?? "") : "",
-    details: JSON.stringify(
-      Object.assign(
-        detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
-        isOutdated ? doubtedDetails(vm, doubt) : {},
-        { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest },
-        moveDetails(machine, vm),
-      ),
-    ),
+    details: JSON.stringify(details),
+    ...(isTyped ? typedFields(vm, details) : {}),
   };
 }
 
@@ -194,7 +196,7 @@ function doubtAbout(
 }
 
 /** Replaces the details that come from the same outdated report as the observed state. */
-function doubtedDetails({ spec }: VmRecord, doubt: Doubt | undefined): Record<string, unknown> {
+function doubtedDetails({ spec }: VmRecord, doubt: Doubt | undefined): ViewDetails {
   const kind = kindOf(spec.name);
   return {
     ...(spec.health === undefined ? {} : { health: "unknown", healthDetail: undefined }),
@@ -204,7 +206,7 @@ function doubtedDetails({ spec }: VmRecord, doubt: Doubt | undefined): Record<st
   };
 }
 
-function moveDetails(machine: MachineState, { migration }: VmRecord): Record<string, unknown> {
+function moveDetails(machine: MachineState, { migration }: VmRecord): ViewDetails {
   if (migration === undefined) return {};
   const node = migration.disk?.to ?? migration.to;
   const to = node === null ? null : (machine.workers.get(node)?.name ?? node);
@@ -230,7 +232,7 @@ function observedState(vm: VmRecord, wait: string | null, blocked: string | unde
   return blocked === undefined ? vm.observed : "paused";
 }
 
-function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unknown> {
+function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
   const { spec, attempts, graceMs, freshFrom, createdIndex, observedGeneration } = vm;
   const { health: healthCheck, timeoutMs, boot } = spec;
   const healthFields =
@@ -249,7 +251,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): Record<string, unk
     output: vm.output,
     addresses: addresses.length === 0 ? undefined : addresses,
     ...healthFields,
-    waiting: reason ?? vm.waiting?.reason,
+    waiting: reason ?? (vm.waiting?.reason as string | undefined),
     boot,
     rollbacks: vm.rollbacks,
     attempts,

@@ -8,20 +8,21 @@ import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../machine/model/records.ts";
-import type {
-  Read,
-  RequestId,
-  VmCreateRequest,
-  VmListRequest,
-  VmListResponse,
-  VmMigrateRequest,
-  VmRenameRequest,
-  VmResponse,
-  VmStopRequest,
-  VmView,
+import {
+  type Read,
+  type RequestId,
+  type VmCreateRequest,
+  type VmListRequest,
+  type VmListResponse,
+  type VmMigrateRequest,
+  type VmRenameRequest,
+  type VmResponse,
+  type VmStopRequest,
+  type VmView,
+  writeVmView,
 } from "../../transport/messages.generated.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../transport/service.ts";
-import type { Init } from "../../transport/wire.ts";
+import { encode, type Init } from "../../transport/wire.ts";
 import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
 import { ConsoleRecords } from "./access-record.ts";
 import { archiveHandlers } from "./archive-service.ts";
@@ -81,7 +82,7 @@ function nameAfter(command: VmCommand): Name {
 export async function* listKind(
   parts: VmServiceParts,
   kind: WorkloadKind,
-  { read, after }: VmListRequest,
+  { read, after, typed }: VmListRequest,
   context: CallContext,
 ): InParts<VmListResponse> {
   yield { freshness: await readAs(parts, read, context) };
@@ -95,14 +96,14 @@ export async function* listKind(
   for await (const slice of slicesOf(records)) {
     const vms: Init<VmView>[] = [];
     for (const vm of slice.filter(isAsked)) {
-      const view = vmView(machine, vm, names.get(vm.owner) ?? "", knownHere(parts, vm, silenceOf));
-      textBytes += textBytesOf(view);
+      const view = vmView(machine, vm, names.get(vm.owner) ?? "", knownHere(parts, vm, silenceOf), typed);
+      textBytes += typed ? encode(writeVmView, view).length : textBytesOf(view);
       const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
       if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
       vms.push(view);
       count += 1;
     }
-    if (after === null && textBytes > maxMessageBytes)
+    if (after === null && textBytes + (typed ? count * framingBytes : 0) > maxMessageBytes)
       throw new UserError(
         "MESSAGE_TOO_LARGE",
         `the list has ${records.filter(isAsked).length} records and exceeds the size of a message`,
@@ -118,6 +119,8 @@ export async function* listKind(
 const pageLength = 500;
 /** Upper limit for the size of the fixed fields of a VM in a response. */
 const fixedBytes = 2_048;
+/** Upper limit for the tag and the length that precede a VM in a response. */
+const framingBytes = 8;
 
 /** Returns the size of the fields whose length users determine. */
 function textBytesOf({ details = "", placement = "", failure = "", exit = "" }: Init<VmView>): number {

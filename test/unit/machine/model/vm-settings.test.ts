@@ -33,6 +33,7 @@ import { patchFor } from "../../../../src/node/services/vm-settings.ts";
 import {
   readVmCreateRequest,
   readVmResponse,
+  type VmCreateRequest,
   type VmResponse,
   type VmView,
   writeVmCreateRequest,
@@ -134,8 +135,10 @@ class Stage {
     return decode(readVmResponse, encode(writeVmResponse, { vm: vmView(this.log.state, this.vm, "n1", { pid: 0 }) }));
   }
 
+  /** `flags`: those of `vm create`, or a request. */
   command(flags: unknown) {
-    if (!requests.has(flags)) requests.set(flags, encode(writeVmCreateRequest, specOf("web", flags as VmFlags)));
+    const asked = () => ("memoryMib" in Object(flags) ? (flags as VmCreateRequest) : specOf("web", flags as VmFlags));
+    if (!requests.has(flags)) requests.set(flags, encode(writeVmCreateRequest, asked()));
     const request = decode(readVmCreateRequest, requests.get(flags)!);
     const volumes = request.disks.length === 0 ? {} : { volumes: request.disks };
     return {
@@ -203,6 +206,23 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   stage.set(setting, without);
   expect(stage.vm.spec).toEqual(before);
   expect(stage.vm.next).toBeUndefined();
+});
+
+test.each(changeableSettings)("%s is in the typed fields of answers", async (setting) => {
+  const { needs, isSecret } = vmSettings[setting];
+  const [without, flags] = [await parsed(), await parsed(sampleOf(setting))];
+  const [stage, created] = [new Stage().create(without), new Stage().create(flags)];
+  const before = stage.view.settings;
+  expect(created.view).toMatchObject({ nextSettings: null, hiddenSettings: isSecret === true ? [setting] : [] });
+  const copy = new Stage().create(created.view.settings).vm.spec;
+  expect(copy).toEqual(isSecret === true ? stage.vm.spec : created.vm.spec);
+
+  stage.set(setting, flags);
+  const { settings, nextSettings, pendingSettings } = stage.view;
+  expect(nextSettings ?? settings).toEqual(created.view.settings);
+  const waits = needs !== "nothing" && setting !== "failover";
+  expect(pendingSettings).toEqual(waits ? [setting] : []);
+  if (waits) expect(settings).toEqual(before);
 });
 
 test("every field of a specification and every flag of `vm create` belongs to a setting", () => {

@@ -33,7 +33,8 @@ function daemonWith(count: number): ServiceHandlers["task"] {
 
 const whole = async (parts: InParts<VmListResponse>) =>
   taskMethods.list.responseDeserialize(await joined(taskMethods.list, parts));
-const ask = (task: ServiceHandlers["task"], request: VmListRequest) => whole(task.list(request, {} as CallContext));
+const ask = (task: ServiceHandlers["task"], request: Partial<VmListRequest>) =>
+  whole(task.list({ read: null, after: null, typed: false, ...request }, {} as CallContext));
 
 /** Makes the session of a command with this daemon. Requests and answers are encoded and decoded. */
 function sessionWith(list: (request: VmListRequest) => Promise<VmListResponse>): DaemonSession {
@@ -65,6 +66,18 @@ test("a client without support for pages gets the whole list or an error", async
   await expect(ask(daemonWith(250), { read: null, after: null })).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
 });
 
+test("a list has the typed fields only on request, and its pages count their size", async () => {
+  const task = daemonWith(100);
+  const { vms: plain } = await ask(task, {});
+  expect(plain.filter(({ settings, status, placed }) => (settings ?? status ?? placed) !== null)).toEqual([]);
+  await expect(ask(task, { typed: true })).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
+  const session = sessionWith((request) => ask(task, { ...request, typed: true }));
+  const { vms } = await listWorkloads(session, "task", false);
+  expect(vms.map(({ settings }) => [settings?.name, settings?.run?.env.length])).toEqual(
+    plain.map(({ name }) => [name, 10]),
+  );
+});
+
 test("a daemon without support for pages gets one request", async () => {
   const task = daemonWith(3);
   let asked = 0;
@@ -92,7 +105,7 @@ async function rowsReadFor(count: number): Promise<number> {
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
   const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   const parts = { clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts;
-  const { vms } = await whole(listKind(parts, "vm", { read: null, after: "" }, {} as CallContext));
+  const { vms } = await whole(listKind(parts, "vm", { read: null, after: "", typed: true }, {} as CallContext));
   expect(vms).toHaveLength(count);
   return reads.reduce((total, { mock }) => total + mock.calls.length, 0);
 }
