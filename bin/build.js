@@ -37,6 +37,7 @@ const inputs = [
   "package.json",
   "tsconfig.json",
   "tsconfig.build.json",
+  "tsconfig.client.json",
   "node_modules/.package-lock.json",
 ];
 
@@ -102,15 +103,10 @@ async function make() {
   const began = new Date();
   rmSync(next, { recursive: true, force: true });
   // `npm run types` checks the types. An installation need not wait for that.
-  const tsc = [
-    join(root, "node_modules/typescript/bin/tsc"),
-    "-p",
-    "tsconfig.build.json",
-    "--outDir",
-    next,
-    "--noCheck",
-  ];
-  await step("compile", () => runQuietly(process.execPath, tsc));
+  const tsc = join(root, "node_modules/typescript/bin/tsc");
+  const compile = (project) => runQuietly(process.execPath, [tsc, "-p", project, "--outDir", next, "--noCheck"]);
+  await step("compile", () => compile("tsconfig.build.json"));
+  await step("write the types of the client", () => compile("tsconfig.client.json"));
   copyAssets(join(root, "src"), next);
   copyFileSync(grammar, join(next, "verify", basename(grammar)));
   copyFileSync(join(dirname(grammar), "LICENSE"), join(next, "verify", "tree-sitter-tlaplus.LICENSE"));

@@ -60,10 +60,25 @@ use() {
   "$1" demo
 }
 
+# A program of the project imports the client, is checked against its types, and writes to a daemon of this installation.
+use_client() (
+  BLIXARD_ADDR=127.0.0.1:$(node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(`${s.address().port}`); s.close(); })')
+  export BLIXARD_ADDR
+  printf '%s\n' 'import { connect } from "blixard";' 'const client = await connect();' \
+    'await client.session().put("/colour", "blue");' \
+    'console.log((await client.kv.get({ key: "/colour" })).item?.value);' 'client.close();' | tee client.mts >client.mjs
+  "$checkout/node_modules/.bin/tsc" --strict --noEmit --module nodenext client.mts
+  node_modules/.bin/blixard node start --id n1 --listen "$BLIXARD_ADDR" --data-dir "$PWD/n1" --daemon
+  trap 'node_modules/.bin/blixard node stop' EXIT
+  node_modules/.bin/blixard cluster init
+  test "$(node client.mjs)" = blue
+)
+
 in_project() {
   npm init -y >/dev/null
   npm install "$1"
   check_scripts
+  use_client
   use "$PWD/node_modules/.bin/blixard"
 }
 

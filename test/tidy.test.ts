@@ -68,6 +68,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     types: [],
   },
   cli: { uses: ["transport", "metrics", "schedule"], types: ["machine", "node"] },
+  client: { uses: ["cli", "transport"], types: [] },
   backup: { uses: ["cli", "schedule", "transport"], types: ["machine", "node"] },
   importers: { uses: ["cli", "backup"], types: ["machine", "transport"] },
   checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
@@ -104,7 +105,7 @@ const areasWithCycles = ["tla/parse/", "tla/compile/", "machine/state/", "node/"
 
 /** Files from which a process, a thread, a web page or a generator starts, and the client for programs. */
 const entryPoint =
-  /(?:program|-thread|process-guest|program-runner|generate|transport\/session|page\/(?:page|console|screen)|\.d)\.tsx?$/;
+  /(?:program|-thread|process-guest|program-runner|generate|client\/client|page\/(?:page|console|screen)|\.d)\.tsx?$/;
 
 interface Import {
   readonly from: string;

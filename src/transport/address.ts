@@ -12,6 +12,8 @@ export interface Address {
   readonly family: "ipv4" | "ipv6" | "name";
 }
 
+export const defaultAddress = "127.0.0.1:7100";
+
 const form = /^(?:\[([^\]]*)\]|([^:]*)):(.*)$/;
 const label = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 const looksLikeIPv4 = /^[0-9.]+$/;

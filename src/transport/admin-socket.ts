@@ -116,7 +116,7 @@ export function socketDirectories(): readonly string[] {
 }
 
 /** Security of a command at the port of a daemon, which must belong to a user whom the command trusts. */
-function portSecurity(): Security {
+export function portSecurity(): Security {
   const { BLIXARD_DAEMON_UID: trusted = "" } = process.env;
   if (trusted === "any") return insecure;
   if (!/^\d*$/.test(trusted))

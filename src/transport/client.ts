@@ -398,7 +398,7 @@ class Line {
   }
 }
 
-function isRepeatable(method: AnyMethod): boolean {
+export function isRepeatable(method: AnyMethod): boolean {
   return method.may.includes("viewer") || reads.has(method);
 }
 

@@ -34,6 +34,7 @@ const maxBackoffMs = 500;
 const final: ReadonlySet<string> = new Set([
   "SESSION_EXPIRED",
   "INVALID_ARGUMENT",
+  "FORBIDDEN",
   "NOT_IMPLEMENTED",
   "MESSAGE_TOO_LARGE",
 ]);

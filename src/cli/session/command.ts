@@ -14,11 +14,11 @@ import { parseName } from "../flags/name.ts";
 import { sizeNote } from "../flags/size.ts";
 import { notify, print } from "../terminal/output.ts";
 import { UserError } from "../../base/errors.ts";
-import { formatAddress, parseAddress } from "../../transport/address.ts";
+import { defaultAddress, formatAddress, parseAddress } from "../../transport/address.ts";
 import { connectClient } from "../../transport/client.ts";
 import { onlyLocalDaemon } from "../../transport/local-daemons.ts";
 
-export const defaultAddress = "127.0.0.1:7100";
+export { defaultAddress };
 
 /** Parses an address and returns its canonical form. */
 export async function readAddress(text: string): Promise<string> {

@@ -8,6 +8,7 @@ import { UserError } from "../../base/errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
 import type { CallOptions, Connection, StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";
+import { appliedIndex } from "./any-call.ts";
 import { type Clock, realClock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { namesIn, type NodeNames } from "./node-names.ts";
@@ -93,29 +94,14 @@ export class DaemonSession {
   ): Promise<T> {
     const request: RequestId = { client, sequence: 1, acknowledged: 1, opened: null };
     const endMs = this.#clock.now() + this.#requestMs(defaultMs);
-    const opened = await this.#appliedIndex(keys, (endMs - this.#clock.now()) / 2);
+    const halfMs = (endMs - this.#clock.now()) / 2;
+    const opened = await appliedIndex((work) => work(this.#connection), keys, halfMs, this.#mayMove);
     let attempts = 0;
     return this.#send(
       "write",
       (daemon, options) => ask(daemon, attempts++ === 0 ? request : { ...request, opened }, options),
       endMs - this.#clock.now(),
     );
-  }
-
-  /**
-   * Returns an applied index of the group that will decide the request, or 0 if the daemon does not answer. With 0, a
-   * request whose session was deleted is refused, not applied again.
-   */
-  async #appliedIndex(keys: readonly string[], timeoutMs: number): Promise<number> {
-    try {
-      const { groups, opened } = await this.#connection.cluster.nodeStatus(
-        { keys },
-        { timeoutMs: Math.ceil(timeoutMs), mayMove: this.#mayMove },
-      );
-      return opened ?? groups[0]?.appliedIndex ?? 0;
-    } catch {
-      return 0;
-    }
   }
 
   /** Sends a change without a request id. It is sent again only if the first attempt certainly had no effect. */

@@ -18,6 +18,8 @@ export interface RetryOptions {
   readonly kind: RequestKind;
   readonly timeoutMs: number;
   readonly clock: Clock;
+  /** The daemon has answered earlier requests, so if it cannot be reached, it may be restarting. */
+  readonly wasReached?: boolean;
   /** Called once for each new reason for a wait. */
   readonly onWait?: (error: UserError) => void;
 }
@@ -35,7 +37,7 @@ const longestBackoffMs = 1000;
  * of them may have been applied.
  */
 export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>, options: RetryOptions): Promise<T> {
-  const { kind, timeoutMs, clock, onWait = () => {} } = options;
+  const { kind, timeoutMs, clock, wasReached = false, onWait = () => {} } = options;
   const endMs = clock.now() + timeoutMs;
   let mayBeDone = false;
   let lastCode: ErrorCode | null = null;
@@ -48,7 +50,8 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
       mayBeDone ||= kind === "write" && unknown.has(error.code);
       const backoffMs = Math.min(longestBackoffMs, firstBackoffMs * 2 ** Math.min(tries, 10));
       const timeIsUp = clock.now() + backoffMs >= endMs;
-      if (timeIsUp || !mayRepeat(kind, error, tries)) throw verdict(error, mayBeDone, timeIsUp, timeoutMs);
+      if (timeIsUp || !mayRepeat(kind, error, wasReached || tries > 0))
+        throw verdict(error, mayBeDone, timeIsUp, timeoutMs);
       if (error.code !== lastCode) onWait(error);
       lastCode = error.code;
       await clock.sleep(backoffMs);
@@ -56,13 +59,13 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
   }
 }
 
-function mayRepeat(kind: RequestKind, error: UserError, tries: number): boolean {
+function mayRepeat(kind: RequestKind, error: UserError, wasReached: boolean): boolean {
   if (notDone.has(error.code)) return true;
   if (kind === "once") return false;
   if (unknown.has(error.code)) return true;
   // At the first attempt no daemon listens there, so the command fails at once. After that, the daemon may be
   // restarting.
-  return error.code === "UNREACHABLE" && tries > 0;
+  return error.code === "UNREACHABLE" && wasReached;
 }
 
 function verdict(error: UserError, mayBeDone: boolean, timeIsUp: boolean, timeoutMs: number): UserError {

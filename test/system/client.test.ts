@@ -1,0 +1,205 @@
+/**
+ * The client that the package exports, as a project gets it from the archive of `npm pack`. The programs of
+ * docs/how-to/typescript.md run as they are printed. `test/installations.sh` also lets npm install the archive.
+ */
+
+import { execFile } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { type AddressInfo, type Socket, connect as dial, createServer } from "node:net";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import type * as Package from "../../src/client/client.ts";
+import { blocksIn, root } from "../manual.ts";
+import { type Cluster, steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { freeAddress } from "./free-port.ts";
+import { programUnderTest, succeeded } from "./program.ts";
+import { useRun } from "./run.ts";
+
+const page = "docs/how-to/typescript.md";
+const run = useRun();
+const project = join(run.directory, "project");
+const installed = join(project, "node_modules/blixard");
+const environment = { XDG_CONFIG_HOME: join(run.directory, "config") };
+let cluster: Cluster;
+let blixard: typeof Package;
+
+async function inProject(program: string, ...args: readonly string[]): Promise<string> {
+  const options = { cwd: project, env: { ...process.env, ...environment } };
+  return promisify(execFile)(program, args, options).then(
+    ({ stdout }) => stdout,
+    (error: Error & { stdout: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
+  );
+}
+
+/** Unpacks the archive. The project gets only the packages that it declares, and the types that protobufjs brings. */
+async function install(): Promise<void> {
+  mkdirSync(installed, { recursive: true });
+  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
+  const archive = (await inProject("npm", "pack", "--silent", "--ignore-scripts", programUnderTest)).trim();
+  await inProject("tar", "-xzf", archive, "-C", installed, "--strip-components", "1");
+  const { dependencies } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
+  for (const name of [...Object.keys(dependencies), "@types/node", "tsx"]) {
+    mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
+    symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
+  }
+  // Vitest would transform a module that it imports.
+  blixard = createRequire(join(project, "package.json"))("blixard");
+}
+
+async function logIn(name: string, role: string, context: string): Promise<void> {
+  const { token } = await cluster.any.json(["user", "add", name, "--role", role]);
+  succeeded(await run.cli(["login", cluster.any.address, "--token", token, "--context", context], { environment }));
+}
+
+async function connected(options: Package.ConnectOptions): Promise<Package.Client> {
+  const client = await blixard.connect({ timeoutMs: 90_000, ...options });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+beforeAll(async () => {
+  vi.stubEnv("XDG_CONFIG_HOME", environment.XDG_CONFIG_HOME);
+  [cluster] = await Promise.all([run.cluster(3, steadyVms), install()]);
+  await cluster.any.json(["worker", "register"]);
+  // A process stands in for the guest, and only admins may create it.
+  await Promise.all([logIn("deploy", "admin", "prod"), logIn("vera", "viewer", "watch")]);
+});
+
+afterAll(() => void vi.unstubAllEnvs());
+
+test("the programs of the manual print what the page shows", async () => {
+  const [programs, outputs] = [blocksIn(page, "ts"), blocksIn(page, "text")];
+  expect(programs).toHaveLength(3);
+  for (const [at, program] of programs.entries()) {
+    writeFileSync(join(project, `program-${at}.ts`), program.replaceAll('"qemu"', '"process"'));
+    expect(await inProject(process.execPath, "--import", "tsx", `program-${at}.ts`)).toBe(outputs[at]);
+  }
+});
+
+test("the types accept the programs of the manual, and refuse mistakes", async () => {
+  const mistakes = `import { type Messages, connect } from "blixard";
+    const client = await connect();
+    const vms: readonly Messages.VmView[] = (await client.vm.list()).vms;
+    // @ts-expect-error
+    await client.vm.create({ memory: 128 });
+    // @ts-expect-error
+    await client.vm.create({ memoryMib: "128" });
+    // @ts-expect-error
+    await client.kv.put({ request: { client: "mine" } });
+    // @ts-expect-error
+    const name: number = vms[0].name;
+    // @ts-expect-error
+    await client.session().put("/a", 1);`;
+  const files = [mistakes, ...blocksIn(page, "ts")].map((text, at) => {
+    writeFileSync(join(project, `typed-${at}.ts`), text);
+    return `typed-${at}.ts`;
+  });
+  const tsc = join(root, "node_modules/typescript/bin/tsc");
+  expect(await inProject(process.execPath, tsc, "--strict", "--noEmit", "--module", "nodenext", ...files)).toBe("");
+});
+
+test("files of the package can still be imported by their paths", async () => {
+  const script = `require.resolve("blixard/src/transport/blixard.proto"); require.resolve("blixard/dist/base/errors");
+    import("blixard/dist/transport/session.js").then(({ openSession }) =>
+      console.log(typeof openSession, require("blixard/package.json").name));`;
+  expect(await inProject(process.execPath, "--input-type=commonjs", "-e", script)).toBe("function blixard\n");
+});
+
+/** Passes connections on to a daemon. After `loseAnswers`, it drops what the daemon sends about the next change. */
+async function lossyProxy(target: string) {
+  const sockets = new Set<Socket>();
+  let marker: string | null = null;
+  const server = createServer((near) => {
+    const far = dial(Number(target.split(":")[1]), "127.0.0.1");
+    let isLosing = false;
+    for (const socket of [near, far]) sockets.add(socket.on("error", () => undefined));
+    near.on("data", (data) => (isLosing ||= marker !== null && data.includes(marker))).pipe(far);
+    far.on("data", (data) => isLosing || near.write(data));
+  });
+  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  const cut = (): void => {
+    marker = null;
+    for (const socket of sockets) socket.destroy();
+  };
+  onTestFinished(() => void (cut(), server.close()));
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { address, cut, loseAnswers: (text: string) => (marker = text) };
+}
+
+test("a change whose answer is lost is applied once", async () => {
+  const proxy = await lossyProxy(cluster.any.address);
+  const [client, direct] = [await connected({ address: proxy.address }), await connected({ context: "prod" })];
+  proxy.loseAnswers("the value");
+  const written = client.kv.put({ key: "/lost", value: "the value" });
+  const read = () => direct.kv.get({ key: "/lost", read: { consistent: true } });
+  await eventually(read, 60_000, "the first attempt is applied");
+  proxy.cut();
+  expect(await written).toMatchObject({ version: 1 });
+  expect((await read()).item).toMatchObject({ value: "the value", version: 1 });
+});
+
+test("a client and its session go on when their node dies, and apply each write once", async () => {
+  const leader = await cluster.leader();
+  const address = [leader, ...(await cluster.followers())].map((node) => node.address);
+  const client = await connected({ context: "prod", address });
+  const session = client.session();
+  await session.put("/failover/first", "");
+  const keys = Array.from({ length: 200 }, (_, at) => `/failover/${at}`);
+  const writes = keys.map((key, at) => (at % 10 === 0 ? client.kv.put({ key, value: "" }) : session.put(key, "")));
+  await leader.kill9();
+  onTestFinished(() => cluster.revive());
+  expect(new Set((await Promise.all(writes)).map(({ version }) => version))).toEqual(new Set([1]));
+  const { items } = await client.kv.list({ prefix: "/failover/", read: { consistent: true } });
+  expect(items.map(({ version }) => version)).toEqual(Array(201).fill(1));
+
+  // A connection of the command line moves only once.
+  await cluster.revive();
+  const { nodeId } = await client.cluster.nodeStatus();
+  await cluster.node(nodeId).kill9();
+  expect(await client.kv.put({ key: "/failover/first", value: "" })).toMatchObject({ version: 2 });
+});
+
+test("a list has the typed fields of its VMs", async () => {
+  const client = await connected({ context: "prod" });
+  await client.vm.create({ name: "typed", driver: "process", labels: ["app=db"] });
+  onTestFinished(async () => void (await client.vm.delete({ name: "typed" })));
+  const { vms } = await client.vm.list({ read: { consistent: true } });
+  expect(vms.find(({ name }) => name === "typed")?.settings?.labels).toEqual(["app=db"]);
+});
+
+test("a refusal has its code", async () => {
+  const code = (work: Promise<unknown>) =>
+    work.then(
+      () => "accepted",
+      (error: unknown) => (error instanceof blixard.BlixardError ? error.code : error),
+    );
+  const [viewer, admin] = [await connected({ context: "watch" }), await connected({ context: "prod" })];
+  expect(await code(viewer.vm.list())).toBe("accepted");
+  expect(await code(viewer.vm.delete({ name: "web" }))).toBe("FORBIDDEN");
+  expect(await code(viewer.session().put("/a", ""))).toBe("FORBIDDEN");
+  await admin.kv.put({ key: "/id", value: "1" }, { requestId: "same" });
+  expect(await code(admin.kv.put({ key: "/id", value: "2" }, { requestId: "same" }))).toBe("REQUEST_ID_REUSED");
+  expect(await code(admin.kv.put({ key: "/id" }, { requestId: "no spaces" }))).toBe("INVALID_ARGUMENT");
+  expect(await code(admin.cluster.promoteMember({ node: "n2" }, { requestId: "a" }))).toBe("INVALID_ARGUMENT");
+  expect(await code(admin.vm.list({}, { timeoutMs: Number.NaN }))).toBe("INVALID_ARGUMENT");
+  expect(await code(blixard.connect({ context: "absent" }))).toBe("NOT_FOUND");
+  expect(await code(blixard.connect({ address: [] }))).toBe("INVALID_ARGUMENT");
+  expect(await code(blixard.connect({ address: await freeAddress() }))).toBe("UNREACHABLE");
+  admin.close();
+  expect(await code(admin.vm.list())).toBe("WRONG_STATE");
+});
+
+test("a stream ends with its signal, and with its client", async () => {
+  const client = await connected({ context: "prod" });
+  const readUntil = async (end: () => void, options: Package.StreamOptions = {}): Promise<string> => {
+    for await (const _ of client.cluster.events({ follow: true }, options)) end();
+    return "ended";
+  };
+  const controller = new AbortController();
+  const abort = () => controller.abort(new Error("enough"));
+  await expect(readUntil(abort, { signal: controller.signal })).rejects.toThrow("enough");
+  expect(await readUntil(() => client.close())).toBe("ended");
+});
