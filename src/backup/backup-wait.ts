@@ -10,7 +10,7 @@ import { listBackups, noSchedule } from "./backup-search.ts";
 const pauseMs = 300;
 
 /** Waits neither for a worker that does not answer, nor for further attempts after a failure. */
-export async function waitForRun(daemon: DaemonSession, name: string): Promise<ListBackupsResponse> {
+export async function waitForRun(daemon: DaemonSession, name: string, vm?: string): Promise<ListBackupsResponse> {
   const progress = new Progress();
   const isOpen = ({ state, isBlocked }: BackupView): boolean =>
     state === "running" || (state === "waiting" && !isBlocked);
@@ -22,14 +22,15 @@ export async function waitForRun(daemon: DaemonSession, name: string): Promise<L
         throw error instanceof UserError && error.code === "TIMEOUT" ? timedOut(name, state) : error;
       },
     );
-    const { schedules, backups } = listed;
+    const { schedules } = listed;
+    const backups = listed.backups.filter((backup) => backup.vm === (vm ?? backup.vm));
     if (schedules.every((schedule) => schedule.name !== name)) throw noSchedule(name);
     const open = backups.filter(isOpen).length;
     state = `${backups.length - open} of ${backups.length} have ended`;
     if (open > 0) progress.show(`schedule ${name}`, state);
     else {
       progress.end();
-      return listed;
+      return { ...listed, backups };
     }
   }
 }

@@ -55,6 +55,7 @@ import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/security.ts";
 import type { Shards } from "./shards/shards.ts";
+import { TargetReadings } from "./worker/target-readings.ts";
 
 export interface NetworkParts {
   readonly config: DaemonConfig;
@@ -207,6 +208,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     sendMemory: (request, signal) => executor.memory.serve(request, signal),
     mirrorDisk: (move, disk) => executor.memory.connectVolume(move, disk),
     sendVolume: (request) => executor.transfers.serve(request),
+    targetReadings: new TargetReadings(() => [...config.targetCommand, network().bound]),
     heldVolumes: executor.heldVolumes,
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,

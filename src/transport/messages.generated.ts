@@ -1059,19 +1059,358 @@ export function readSetScheduleRequest(reader: Reader, end: number): SetSchedule
   return { request, name, schedule, key };
 }
 
+export interface ListBackupFilesRequest {
+  readonly schedule: string;
+  readonly vm: string;
+  readonly after: string;
+  readonly onlyHere: boolean;
+}
+
+export function writeListBackupFilesRequest(writer: Writer, message: Init<ListBackupFilesRequest>): void {
+  if (message.schedule) writer.string(10, message.schedule);
+  if (message.vm) writer.string(18, message.vm);
+  if (message.after) writer.string(26, message.after);
+  if (message.onlyHere) writer.bool(32, message.onlyHere);
+}
+
+export function readListBackupFilesRequest(reader: Reader, end: number): ListBackupFilesRequest {
+  let schedule: string = "";
+  let vm: string = "";
+  let after: string = "";
+  let onlyHere: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        schedule = reader.string("schedule");
+        break;
+      case 18:
+        vm = reader.string("vm");
+        break;
+      case 26:
+        after = reader.string("after");
+        break;
+      case 32:
+        onlyHere = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { schedule, vm, after, onlyHere };
+}
+
+export interface ListBackupFilesResponse {
+  readonly files: readonly BackupFileView[];
+  readonly truncated: boolean;
+  readonly failures: readonly string[];
+}
+
+export function writeListBackupFilesResponse(writer: Writer, message: Init<ListBackupFilesResponse>): void {
+  for (const item of message.files ?? []) writer.nested(10, writeBackupFileView, item);
+  if (message.truncated) writer.bool(16, message.truncated);
+  for (const item of message.failures ?? []) writer.string(26, item);
+}
+
+export function readListBackupFilesResponse(reader: Reader, end: number): ListBackupFilesResponse {
+  let files: BackupFileView[] | undefined;
+  let truncated: boolean = false;
+  let failures: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        (files ??= []).push(reader.nested(readBackupFileView));
+        break;
+      case 16:
+        truncated = reader.bool();
+        break;
+      case 26:
+        (failures ??= []).push(reader.string("failures"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { files: files ?? none, truncated, failures: failures ?? none };
+}
+
+export interface BackupFileView {
+  readonly key: string;
+  readonly file: string;
+  readonly vm: string;
+  readonly source: string;
+  readonly presentName: string;
+  readonly takenMs: number;
+  readonly bytes: number;
+  readonly worker: string;
+}
+
+export function writeBackupFileView(writer: Writer, message: Init<BackupFileView>): void {
+  if (message.key) writer.string(10, message.key);
+  if (message.file) writer.string(18, message.file);
+  if (message.vm) writer.string(26, message.vm);
+  if (message.source) writer.string(34, message.source);
+  if (message.presentName) writer.string(42, message.presentName);
+  if (message.takenMs) writer.uint(48, message.takenMs);
+  if (message.bytes) writer.uint(56, message.bytes);
+  if (message.worker) writer.string(66, message.worker);
+}
+
+export function readBackupFileView(reader: Reader, end: number): BackupFileView {
+  let key: string = "";
+  let file: string = "";
+  let vm: string = "";
+  let source: string = "";
+  let presentName: string = "";
+  let takenMs: number = 0;
+  let bytes: number = 0;
+  let worker: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        key = reader.string("key");
+        break;
+      case 18:
+        file = reader.string("file");
+        break;
+      case 26:
+        vm = reader.string("vm");
+        break;
+      case 34:
+        source = reader.string("source");
+        break;
+      case 42:
+        presentName = reader.string("present_name");
+        break;
+      case 48:
+        takenMs = reader.uint();
+        break;
+      case 56:
+        bytes = reader.uint();
+        break;
+      case 66:
+        worker = reader.string("worker");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { key, file, vm, source, presentName, takenMs, bytes, worker };
+}
+
+export interface RestoreBackupRequest {
+  readonly request: RequestId | null;
+  readonly schedule: string;
+  readonly file: string;
+  readonly worker: string;
+  readonly name: string;
+  readonly inPlace: boolean;
+  readonly start: boolean;
+}
+
+export function writeRestoreBackupRequest(writer: Writer, message: Init<RestoreBackupRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.schedule) writer.string(18, message.schedule);
+  if (message.file) writer.string(26, message.file);
+  if (message.worker) writer.string(34, message.worker);
+  if (message.name) writer.string(42, message.name);
+  if (message.inPlace) writer.bool(48, message.inPlace);
+  if (message.start) writer.bool(56, message.start);
+}
+
+export function readRestoreBackupRequest(reader: Reader, end: number): RestoreBackupRequest {
+  let request: RequestId | null = null;
+  let schedule: string = "";
+  let file: string = "";
+  let worker: string = "";
+  let name: string = "";
+  let inPlace: boolean = false;
+  let start: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        schedule = reader.string("schedule");
+        break;
+      case 26:
+        file = reader.string("file");
+        break;
+      case 34:
+        worker = reader.string("worker");
+        break;
+      case 42:
+        name = reader.string("name");
+        break;
+      case 48:
+        inPlace = reader.bool();
+        break;
+      case 56:
+        start = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, schedule, file, worker, name, inPlace, start };
+}
+
+export interface RestoreView {
+  readonly id: string;
+  readonly schedule: string;
+  readonly file: string;
+  readonly worker: string;
+  readonly name: string;
+  readonly inPlace: boolean;
+  readonly by: string;
+  readonly begunMs: number;
+  readonly state: string;
+  readonly text: string;
+  readonly notes: readonly string[];
+}
+
+export function writeRestoreView(writer: Writer, message: Init<RestoreView>): void {
+  if (message.id) writer.string(10, message.id);
+  if (message.schedule) writer.string(18, message.schedule);
+  if (message.file) writer.string(26, message.file);
+  if (message.worker) writer.string(34, message.worker);
+  if (message.name) writer.string(42, message.name);
+  if (message.inPlace) writer.bool(48, message.inPlace);
+  if (message.by) writer.string(58, message.by);
+  if (message.begunMs) writer.uint(64, message.begunMs);
+  if (message.state) writer.string(74, message.state);
+  if (message.text) writer.string(82, message.text);
+  for (const item of message.notes ?? []) writer.string(90, item);
+}
+
+export function readRestoreView(reader: Reader, end: number): RestoreView {
+  let id: string = "";
+  let schedule: string = "";
+  let file: string = "";
+  let worker: string = "";
+  let name: string = "";
+  let inPlace: boolean = false;
+  let by: string = "";
+  let begunMs: number = 0;
+  let state: string = "";
+  let text: string = "";
+  let notes: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        id = reader.string("id");
+        break;
+      case 18:
+        schedule = reader.string("schedule");
+        break;
+      case 26:
+        file = reader.string("file");
+        break;
+      case 34:
+        worker = reader.string("worker");
+        break;
+      case 42:
+        name = reader.string("name");
+        break;
+      case 48:
+        inPlace = reader.bool();
+        break;
+      case 58:
+        by = reader.string("by");
+        break;
+      case 64:
+        begunMs = reader.uint();
+        break;
+      case 74:
+        state = reader.string("state");
+        break;
+      case 82:
+        text = reader.string("text");
+        break;
+      case 90:
+        (notes ??= []).push(reader.string("notes"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { id, schedule, file, worker, name, inPlace, by, begunMs, state, text, notes: notes ?? none };
+}
+
+export interface ListRestoresRequest {
+  readonly onlyHere: boolean;
+}
+
+export function writeListRestoresRequest(writer: Writer, message: Init<ListRestoresRequest>): void {
+  if (message.onlyHere) writer.bool(8, message.onlyHere);
+}
+
+export function readListRestoresRequest(reader: Reader, end: number): ListRestoresRequest {
+  let onlyHere: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        onlyHere = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { onlyHere };
+}
+
+export interface ListRestoresResponse {
+  readonly restores: readonly RestoreView[];
+}
+
+export function writeListRestoresResponse(writer: Writer, message: Init<ListRestoresResponse>): void {
+  for (const item of message.restores ?? []) writer.nested(10, writeRestoreView, item);
+}
+
+export function readListRestoresResponse(reader: Reader, end: number): ListRestoresResponse {
+  let restores: RestoreView[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        (restores ??= []).push(reader.nested(readRestoreView));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { restores: restores ?? none };
+}
+
 export interface ScheduleRequest {
   readonly request: RequestId | null;
   readonly name: string;
+  readonly vm: string;
 }
 
 export function writeScheduleRequest(writer: Writer, message: Init<ScheduleRequest>): void {
   if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
   if (message.name) writer.string(18, message.name);
+  if (message.vm) writer.string(26, message.vm);
 }
 
 export function readScheduleRequest(reader: Reader, end: number): ScheduleRequest {
   let request: RequestId | null = null;
   let name: string = "";
+  let vm: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1081,12 +1420,15 @@ export function readScheduleRequest(reader: Reader, end: number): ScheduleReques
       case 18:
         name = reader.string("name");
         break;
+      case 26:
+        vm = reader.string("vm");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name };
+  return { request, name, vm };
 }
 
 export interface ScheduleResponse {
@@ -13062,6 +13404,27 @@ export const clusterMethods = {
     [false, false] as const,
     [writeScheduleRequest, readScheduleRequest],
     [writeScheduleResponse, readScheduleResponse],
+  ),
+  listBackupFiles: method(
+    "/blixard.v1.Cluster/ListBackupFiles",
+    ["node","viewer"],
+    [false, false] as const,
+    [writeListBackupFilesRequest, readListBackupFilesRequest],
+    [writeListBackupFilesResponse, readListBackupFilesResponse],
+  ),
+  restoreBackup: method(
+    "/blixard.v1.Cluster/RestoreBackup",
+    ["node","operator"],
+    [false, false] as const,
+    [writeRestoreBackupRequest, readRestoreBackupRequest],
+    [writeRestoreView, readRestoreView],
+  ),
+  listRestores: method(
+    "/blixard.v1.Cluster/ListRestores",
+    ["node","viewer"],
+    [false, false] as const,
+    [writeListRestoresRequest, readListRestoresRequest],
+    [writeListRestoresResponse, readListRestoresResponse],
   ),
   runSchedule: method(
     "/blixard.v1.Cluster/RunSchedule",

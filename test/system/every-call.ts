@@ -155,6 +155,17 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.SetSchedule", () => cluster.setSchedule({ ...newId(), name, ...target }));
   await row("Cluster.RunSchedule", () => cluster.runSchedule({ ...newId(), name }));
   await row("Cluster.ListBackups", () => cluster.listBackups({ read }));
+  await row("Cluster.ListBackupFiles", () => refused(cluster.listBackupFiles({ schedule: "none" }), "NOT_FOUND"));
+  await row("Cluster.RestoreBackup", () =>
+    refused(
+      cluster.restoreBackup(
+        { ...newId(), schedule: name, worker: node.name, name, file: "x" },
+        { timeoutMs: patienceMs },
+      ),
+      "INVALID_ARGUMENT",
+    ),
+  );
+  await row("Cluster.ListRestores", () => cluster.listRestores({}));
   await row("Cluster.ReadScheduleKey", () => cluster.readScheduleKey({ name }));
   await row("Cluster.RemoveSchedule", () => cluster.removeSchedule({ ...newId(), name }));
   await row("Cluster.GetFailover", () => cluster.getFailover({}));

@@ -1,5 +1,7 @@
 import { Flags } from "@oclif/core";
 import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
+import { completes } from "../../cli/flags/completes.ts";
+import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { runEnded } from "../../backup/schedule-view.ts";
 import { waitForRun } from "../../backup/backup-wait.ts";
@@ -9,9 +11,19 @@ import { exitStatus } from "../../base/errors.ts";
 export default class BackupRun extends DaemonCommand {
   static override summary = "Run a backup schedule now.";
   static override description = "With --wait, the exit status is 1 if a backup has failed or is missing.";
-  static override examples = ["<%= config.bin %> backup run nightly --wait"];
+  static override examples = [
+    "<%= config.bin %> backup run nightly --wait",
+    "<%= config.bin %> backup run nightly --vm db",
+  ];
   static override args = { name: scheduleArgument };
   static override flags = {
+    vm: completes(
+      "vm",
+      Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({
+        description: "Back up only this VM of the schedule.",
+        helpValue: "NAME",
+      }),
+    ),
     wait: Flags.boolean({ description: "Wait until the run has ended, however long that takes." }),
     // A daemon of 0.2.0 starts its backups with this flag, also between an upgrade of its files and its restart.
     "of-daemon": Flags.boolean({ description: "Write the backup that stdin describes.", hidden: true }),
@@ -26,13 +38,13 @@ export default class BackupRun extends DaemonCommand {
       return exitStatus.ok;
     }
     const { index, runMs } = await daemon.write((asked, request, options) =>
-      asked.cluster.runSchedule({ request, name }, options),
+      asked.cluster.runSchedule({ request, name, vm: flags.vm ?? "" }, options),
     );
     if (!flags.wait) {
       await this.print(flags, { json: { name, index, runMs }, text: () => `a run of schedule ${name} has begun` });
       return exitStatus.ok;
     }
-    const ended = await waitForRun(daemon, name);
+    const ended = await waitForRun(daemon, name, flags.vm);
     await this.print(flags, runEnded(ended));
     return ended.backups.some(({ problem }) => problem !== "") ? exitStatus.failed : exitStatus.ok;
   }

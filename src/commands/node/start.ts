@@ -214,6 +214,7 @@ export default class NodeStart extends LocalCommand {
       ...(advertise === undefined ? {} : { advertise }),
       checkCommand,
       backupCommand: programCommand(import.meta.url, "../../backup/backup-program"),
+      targetCommand: programCommand(import.meta.url, "../../backup/target-program"),
       notifyCommand: programCommand(import.meta.url, "../../notify/notify-program"),
       ...(flags.verify ? { traceCheck: checkCommand } : {}),
       ...givenOptions(flags),

@@ -33,6 +33,8 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
   const { name } = command;
   const schedule = state.schedules.get(name);
   if (schedule === undefined) return refuse("NOT_FOUND", "schedule-missing", name);
+  if (command.kind === "backup-run" && command.vm !== undefined)
+    return decideAlone(state, name, command.vm, schedule, moment);
   if (command.kind === "backup-run") return decideRun(state, command, schedule, moment);
   const removed = scheduleEvent(name, "removed", "");
   return accept({}, { table: "schedule", key: name, record: null }, removed, ...rowsExcept(state, name, new Map()));
@@ -81,7 +83,9 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
     const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
     const record: BackupRecord = {
       // A backup that is being written goes on. Its report begins the next one.
-      ...(was?.state === "running" ? was : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
+      ...(was?.state === "running"
+        ? withoutAlone(was)
+        : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
       ...(problem !== undefined && { problem }),
       ...(was?.good !== undefined && { good: was.good }),
     };
@@ -90,8 +94,38 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
   return { accepted: true, value: { runMs }, writes };
 }
 
+function withoutAlone(record: BackupRecord): BackupRecord {
+  const { isAlone: _, ...rest } = record;
+  return rest;
+}
+
+/** The other VMs of the schedule, and the time of its next run, stay as they are. */
+function decideAlone(state: MachineState, name: string, vm: string, schedule: ScheduleRecord, at: Moment): Decision {
+  const subjects = [...subjectsOf(state, name, schedule.settings)];
+  const [key, subject] = subjects.find(([, one]) => one.vm === vm && one.uuid !== "") ?? [];
+  if (key === undefined || subject === undefined) return refuse("NOT_FOUND", "backup-not-covered", name, vm);
+  const was = state.backups.get(key);
+  if (was?.state === "running") return refuse("WRONG_STATE", "backup-in-progress", name, vm);
+  // Files name their run by this time, so it must differ from that of the run before.
+  const runMs = at.dateMs === was?.runMs ? at.dateMs + 1 : at.dateMs;
+  const { retryMs: _, ...kept } = was ?? ({} as Partial<BackupRecord>);
+  const record: BackupRecord = {
+    ...kept,
+    schedule: name,
+    ...subject,
+    runMs,
+    state: "waiting",
+    failures: 0,
+    isAlone: true,
+  };
+  const begun = backupEvent(record, "run-begun", phrase("backup-alone"));
+  return { accepted: true, value: { runMs }, writes: [{ table: "backup", key, record }, begun] };
+}
+
 function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue: boolean): Text | null {
   if (vm !== "" && uuid === "") return phrase("backup-without-vm");
+  // No run was due for it.
+  if (was?.isAlone === true) return null;
   if (!isDue || was?.state !== "waiting") return was?.state === "running" && isDue ? phrase("backup-overtaken") : null;
   return was.problem?.text ?? phrase("backup-overtaken");
 }
@@ -109,7 +143,9 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs 
       : { state: "done" };
   const record: BackupRecord = {
     ...rest,
-    ...(before.runMs === schedule.runMs ? ended : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
+    ...(before.isAlone === true || before.runMs === schedule.runMs
+      ? ended
+      : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
     ...(good !== undefined && { good }),
     ...(failure !== undefined && { problem: { kind: "failed", text: failure } }),
   };

@@ -143,7 +143,13 @@ export const levels: Readonly<Record<number, Level>> = {
       ...(["return-give-up", "worker-shutdown", "failover-set", "terms-set"] as const),
       ...(["maintenance-begin", "maintenance-step", "maintenance-fail", "maintenance-stop"] as const),
     ],
-    fields: ["vm-migrate.rescue", "worker-report.snapshots", "worker-admin.live", "worker-admin.returns"],
+    fields: [
+      "vm-migrate.rescue",
+      "backup-run.vm",
+      "worker-report.snapshots",
+      "worker-admin.live",
+      "worker-admin.returns",
+    ],
     tables: ["round", "acknowledgement", "target", "incident"],
     entryKinds: [],
   },
@@ -196,6 +202,9 @@ export const acknowledgeLevel = 6;
 
 /** From this level on, backups can have schedules (`schedule-record.ts`). */
 export const backupLevel = 5;
+
+/** From this level on, a schedule can back up one of its VMs alone. */
+export const singleBackupLevel = 6;
 
 /** From this level on, workloads can belong to projects (`project-record.ts`). */
 export const projectLevel = 5;

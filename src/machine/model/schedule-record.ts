@@ -70,6 +70,8 @@ export interface BackupRecord {
   readonly uuid: string;
   /** The run to which `state` refers. */
   readonly runMs: number;
+  /** That run is for this VM alone. */
+  readonly isAlone?: true;
   readonly state: "waiting" | "running" | "done" | "failed";
   /** Number of failures in this run. */
   readonly failures: number;
@@ -94,6 +96,8 @@ export type BackupCommand =
   | {
       readonly kind: "backup-run";
       readonly name: Name;
+      /** The user asks for a backup of this VM alone. */
+      readonly vm?: Name;
       readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
     }
   /** Takes and gives turns; see `backup-turns.ts`. */
@@ -145,7 +149,7 @@ const isFile = isShape(shape({ file: isMessage, takenMs: isTime, bytes: isCount(
 export const backupShapes: ReadonlyMap<string, Shape> = new Map([
   ["backup-schedule", shape({ kind: isMessage, name: isName, id: isIdentifier, settings: isSettings })],
   ["backup-remove", shape({ kind: isMessage, name: isName })],
-  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue })],
+  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName })],
   ["backup-advance", shape({ kind: isMessage })],
   [
     "backup-report",

@@ -11,6 +11,11 @@ export const backupWordings = {
   "schedule-to": (to: string) => `to ${to}`,
   "run-outdated": (name: string) => `this run of schedule ${name} has begun already`,
   "run-missed": () => "the cluster had no leader at the time of several runs; one run makes up for all of them",
+  "backup-alone": () => "for this VM alone",
+  "backup-not-covered": (schedule: string, vm: string) =>
+    `schedule ${schedule} has no VM ${vm}; add it with \`blixard backup schedule\`, or use another schedule`,
+  "backup-in-progress": (schedule: string, vm: string) =>
+    `schedule ${schedule} is backing up VM ${vm} now; try again when that has ended`,
   "turn-lost": () => "the worker has lost its turn for this backup",
   "backup-of": (schedule: string, text: string) => `schedule ${schedule}: ${text}`,
   "backup-written": (file: string, note: string) => (note === "" ? file : `${file}; ${note}`),

@@ -85,6 +85,8 @@ export interface DaemonOptions {
   readonly checkAfterMs?: number;
   /** The command that writes a scheduled backup. Default: none, so these backups fail. */
   readonly backupCommand?: readonly string[];
+  /** The command that reads the target of a schedule. Default: none, so that fails. */
+  readonly targetCommand?: readonly string[];
   /** The command that delivers a notification. Default: none, so deliveries fail. */
   readonly notifyCommand?: readonly string[];
   /** Size in MiB at which a trace file is closed and the next one begun. */
@@ -134,6 +136,7 @@ export interface DaemonConfig {
   readonly checkCommand: readonly string[] | null;
   readonly checkAfterMs: number;
   readonly backupCommand: readonly string[];
+  readonly targetCommand: readonly string[];
   readonly notifyCommand: readonly string[];
   readonly traceRotateBytes: number;
   /** Null: a tenth of the file system. */
@@ -180,6 +183,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     traceCheck: options.traceCheck ?? null,
     checkCommand: options.checkCommand ?? null,
     backupCommand: options.backupCommand ?? ["false"],
+    targetCommand: options.targetCommand ?? ["false"],
     notifyCommand: options.notifyCommand ?? ["false"],
     checkAfterMs: options.checkAfterMs ?? 60_000,
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,

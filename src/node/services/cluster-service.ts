@@ -34,6 +34,7 @@ import type { TraceReading } from "./trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
 import type { FailoverHandlers } from "./failover-service.ts";
 import type { MaintenanceHandlers } from "./maintenance-service.ts";
+import type { RestoreHandlers } from "./restore-service.ts";
 import type { ScheduleHandlers } from "./schedule-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { acknowledgeViolation, reportViolation } from "./violation-service.ts";
@@ -69,6 +70,7 @@ export interface ClusterServiceParts extends BackupParts, AddressParts {
 type ClusterHandlers = Omit<
   ServiceHandlers["cluster"],
   | keyof ScheduleHandlers
+  | keyof RestoreHandlers
   | keyof FailoverHandlers
   | keyof NotifyHandlers
   | keyof MaintenanceHandlers

@@ -4,7 +4,7 @@ import { nextRunMs } from "../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../schedule/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
 import { workerFor } from "../../machine/decisions/backup-turns.ts";
-import { backupLevel, levelOf } from "../../machine/model/level.ts";
+import { backupLevel, levelOf, singleBackupLevel } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type {
   BackupCommand,
@@ -47,7 +47,11 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       return { ...answer, schedule: scheduleView(name, settings) };
     },
     removeSchedule: async (asked, context) => execute(asked, { kind: "backup-remove", name: nameOf(asked) }, context),
-    runSchedule: async (asked, context) => execute(asked, { kind: "backup-run", name: nameOf(asked) }, context),
+    async runSchedule(asked, context) {
+      if (asked.vm !== "") requireLevel(parts, singleBackupLevel, "a schedule can back up one VM alone");
+      const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };
+      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone }, context);
+    },
     async listBackups({ read, prefix, after, onlyProblems }, context) {
       const freshness = await readAs(parts, read, context);
       const { machine } = replica;

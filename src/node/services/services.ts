@@ -36,6 +36,8 @@ import type { BackupParts } from "./backup-service.ts";
 import { serviceService, taskService } from "./program-service.ts";
 import type { VmHere } from "../peers.ts";
 import type { TraceReading } from "./trace-reading.ts";
+import { restoreHandlers } from "./restore-service.ts";
+import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./schedule-service.ts";
 import { userHandlers } from "./user-service.ts";
 import { vmService } from "./vm-service.ts";
@@ -78,6 +80,7 @@ export interface DaemonParts extends BackupParts, ClaimParts, AddressParts {
   readonly mirrorDisk: (move: VmCarryRequest, disk: Duplex) => void;
   /** A section of the volume of a VM that moves from here. */
   readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
+  readonly targetReadings: TargetReadings;
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
@@ -107,6 +110,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     cluster: {
       ...clusterService(parts),
       ...scheduleHandlers(parts),
+      ...restoreHandlers({ ...parts, resolveNode }),
       ...failoverHandlers(parts),
       ...notifyHandlers(parts),
       ...maintenanceHandlers({ ...parts, resolveNode }),

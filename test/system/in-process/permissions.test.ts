@@ -39,8 +39,8 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Peer: { "former node open": "Connect", "node open": "PullSnapshot" },
   Cluster: {
     [everybody]: "Identify AddMember Login",
-    [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus",
-    [`node ${operators}`]: "Trace",
+    [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus ListBackupFiles ListRestores",
+    [`node ${operators}`]: "Trace RestoreBackup",
     "node open": "ReadCheckpoint TunnelKey",
     [users]:
       "Events Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetFailover",

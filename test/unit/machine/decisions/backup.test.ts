@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { commandProblem } from "../../../../src/machine/check-command.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { BackupRecord, ScheduleSettings } from "../../../../src/machine/model/schedule-record.ts";
 import { digest } from "../../../../src/machine/state/state.ts";
@@ -177,4 +178,46 @@ test.each([
 
 test("a cluster at level 4 has no schedules", () => {
   expect(MachineLog.started(4).refuse(scheduling("x"))).toMatch(/^INVALID_ARGUMENT/);
+});
+
+const alone = (vm: string, schedule = "nightly"): Command => ({
+  kind: "backup-run",
+  name: name(schedule),
+  vm: name(vm),
+});
+
+function stageAtLevel6(): Stage {
+  const stage = new Stage();
+  stage.log.accept({ kind: "cluster-level", level: 6 } as Command);
+  return stage;
+}
+
+test("a backup of one VM alone leaves the other VMs and the schedule as they are", () => {
+  const stage = stageAtLevel6();
+  const before = stage.log.state.schedules.get("nightly");
+  for (const _ of [1, 2]) {
+    stage.log.accept(alone("b"));
+    stage.finish();
+  }
+  expect(stage.events("written")).toEqual(["b", "b"]);
+  expect(stage.rows).toMatchObject([{ vm: "b", state: "done" }]);
+  expect(stage.log.state.schedules.get("nightly")).toEqual({ ...before, isUsed: true });
+});
+
+test("a run that begins during the backup of one VM backs that VM up again", () => {
+  const stage = stageAtLevel6();
+  stage.log.accept(alone("b"));
+  stage.log.accept({ kind: "backup-advance" });
+  expect(stage.log.refuse(alone("b"))).toMatch(/^WRONG_STATE.*is backing up VM b now/);
+  stage.log.accept(stage.due());
+  stage.finish();
+  expect(stage.events("missing")).toEqual([]);
+  expect(stage.events("written").toSorted()).toEqual(["(cluster)", "a", "b", "b", "c", "d", "e"]);
+});
+
+test("a schedule backs up alone only its own VMs, and only from level 6 on", () => {
+  const stage = stageAtLevel6();
+  stage.log.accept(scheduling("other", { all: false, vms: ["a", "gone"] }));
+  for (const vm of ["b", "gone"]) expect(stage.log.refuse(alone(vm, "other"))).toMatch(/^NOT_FOUND.*has no VM/);
+  expect([5, 6].map((level) => commandProblem(alone("a"), level) === null)).toEqual([false, true]);
 });

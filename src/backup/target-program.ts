@@ -1,0 +1,52 @@
+/**
+ * The program that lists the target of a schedule for a daemon, or restores one of its files
+ * (`node/worker/target-process.ts`). Its argument is the address of the daemon.
+ */
+
+import { createInterface } from "node:readline";
+import { exitStatus, UserError } from "../base/errors.ts";
+import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
+import { notify, writeLine } from "../cli/terminal/output.ts";
+import { Progress } from "../cli/terminal/progress.ts";
+import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
+import { listTarget, restoreFromTarget } from "./target-reading.ts";
+
+const send = (line: TargetLine): Promise<void> => writeLine(JSON.stringify(line));
+
+class SentProgress extends Progress {
+  #sent = "";
+
+  override show(step: string, state: string): void {
+    const text = `${step}: ${state}`;
+    // The daemon takes stderr as a sign of life, also while the percentage stays the same.
+    super.show(step, state);
+    if (text !== this.#sent) void send({ kind: "progress", text: (this.#sent = text) });
+  }
+}
+
+// The daemon holds the other end of stdin, which is closed however it ends.
+const input = createInterface(process.stdin).once("close", () => process.exit(exitStatus.failed));
+const lines = input[Symbol.asyncIterator]();
+
+async function carryOut({ restore, ...target }: TargetTask): Promise<TargetLine> {
+  if (restore === undefined) return { kind: "files", files: await listTarget(target) };
+  const notes = await restoreFromTarget(target, restore, {
+    daemon: new DaemonSession({ address: process.argv[2] ?? "", timeoutMs: null, notify }),
+    progress: new SentProgress(),
+    async permit(spec) {
+      await send({ kind: "asks", spec });
+      if ((await lines.next()).done === true) throw new UserError("FAILED", "the daemon has not allowed the restore");
+    },
+  });
+  return { kind: "restored", notes };
+}
+
+function failureOf(thrown: unknown): TargetLine {
+  const { code, message, place } =
+    userErrorOf(thrown) ?? systemErrorOf(thrown) ?? new UserError("FAILED", String(thrown));
+  return { kind: "failed", code, message, next: place.next };
+}
+
+await send(await carryOut(JSON.parse((await lines.next()).value as string) as TargetTask).catch(failureOf));
+process.exit(0);

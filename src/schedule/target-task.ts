@@ -1,0 +1,44 @@
+/** What a daemon and the process that reads the target of a schedule for it tell each other, as lines of JSON. */
+
+import type { ErrorCode } from "../base/errors.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { ScheduleSettings } from "../machine/model/schedule-record.ts";
+
+export interface TargetOfSchedule {
+  readonly schedule: string;
+  readonly settings: ScheduleSettings;
+  /** Whether the schedule has written to its target before. */
+  readonly isUsed: boolean;
+}
+
+export interface RestoreOrder {
+  /** The name of a file in the folder of the schedule. */
+  readonly file: string;
+  /** The new VM, or with `inPlace` the stopped VM that gets the disks. */
+  readonly name: string;
+  readonly inPlace: boolean;
+  readonly start: boolean;
+}
+
+/** The first line on stdin. It is no argument, because it contains the keys. Without `restore`, it asks for a list. */
+export interface TargetTask extends TargetOfSchedule {
+  readonly restore?: RestoreOrder;
+}
+
+export interface TargetFile {
+  readonly file: string;
+  /** "" for the state of the cluster. */
+  readonly vm: string;
+  /** The start of the uuid of the VM. */
+  readonly tag: string;
+  readonly takenMs: number;
+  readonly bytes: number;
+}
+
+export type TargetLine =
+  | { readonly kind: "files"; readonly files: readonly TargetFile[] }
+  /** The process has changed nothing yet, and waits for a line on stdin. `spec` is that of the VM in the backup. */
+  | { readonly kind: "asks"; readonly spec: VmSpec }
+  | { readonly kind: "progress"; readonly text: string }
+  | { readonly kind: "restored"; readonly notes: readonly string[] }
+  | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined };
