@@ -24,6 +24,7 @@ const compressedBit = 2 ** 31;
 export interface ArchiveHead {
   readonly blixard: "vm";
   readonly format: 1;
+  /** That of the hold on the disk, by which QEMU knows what the guest has written since. */
   readonly id: string;
   /** Wall clock when the disk was held, in milliseconds since the epoch. */
   readonly takenMs: number;

@@ -11,8 +11,16 @@ export interface FailedBackup {
   readonly message: string;
 }
 
+export function keyFileNote(keyId: string): string {
+  return `encrypted with the key ${keyId}; nothing can be restored without the key file, so keep a copy of it elsewhere`;
+}
+
+function keyNotes(backup: VmBackup | undefined): readonly string[] {
+  return backup?.keyId === undefined ? [] : [keyFileNote(backup.keyId)];
+}
+
 export function vmBackedUp(backup: VmBackup): Answer {
-  return { json: backup, notes: notesOf(backup), text: () => lineOf(backup) };
+  return { json: backup, notes: [...notesOf(backup), ...keyNotes(backup)], text: () => lineOf(backup) };
 }
 
 /** The answer of `vm backup --all`. */
@@ -20,7 +28,7 @@ export function allBackedUp(backups: readonly VmBackup[], failed: readonly Faile
   const failures = failed.map(({ vm, message }) => `VM ${vm} was not backed up: ${message}`);
   return {
     json: { backups, failed },
-    notes: [...backups.flatMap(notesOf), ...failures],
+    notes: [...backups.flatMap(notesOf), ...keyNotes(backups[0]), ...failures],
     text: () => (backups.length === 0 ? null : backups.map(lineOf).join("\n")),
   };
 }

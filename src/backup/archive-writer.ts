@@ -11,6 +11,7 @@ import {
   type Entry,
   entryBytes,
   firstEntries,
+  isHole,
   pieceBytes,
   readEntry,
   sha256Of,
@@ -44,12 +45,14 @@ export class ArchiveWriter {
   static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
     // The further piece makes room for the head and the end.
     const mostBytes = ((firstEntries(head.files).at(-1) ?? 0) + 1) * (pieceBytes + entryBytes);
-    return new ArchiveWriter(store, await store.create(path, replace, mostBytes), head);
+    const { takenMs, uuid, base, schedule } = head;
+    const label = { takenMs, uuid, ...(base && { base }), ...(schedule && { schedule }) };
+    return new ArchiveWriter(store, await store.create(path, replace, mostBytes, label), head);
   }
 
   /** Number of bytes written. */
   get bytes(): number {
-    return this.#position;
+    return this.#file.bytes;
   }
 
   /** Adds a piece of a file. */
@@ -72,22 +75,30 @@ export class ArchiveWriter {
 
   /** Returns the hash of the hashes of `count` pieces. */
   sectionHash(part: ArchivedFile["part"], first: number, count: number): Buffer {
+    return sha256Of(...this.#hashes(part, first, count));
+  }
+
+  /** Returns how many of `count` pieces contain more than zeros. */
+  dataPieces(part: ArchivedFile["part"], first: number, count: number): number {
+    return this.#hashes(part, first, count).filter((sha256) => !isHole(sha256)).length;
+  }
+
+  #hashes(part: ArchivedFile["part"], first: number, count: number): readonly Buffer[] {
     const start = this.#firstOf(part) + first;
-    const hashes = Array.from({ length: count }, (_, slot) => readEntry(this.#table, start + slot).sha256);
-    return sha256Of(...hashes);
+    return Array.from({ length: count }, (_, slot) => readEntry(this.#table, start + slot).sha256);
   }
 
   /**
-   * Verifies the archive as it is stored, and gives it its final name. A schedule deletes older archives after that, so
-   * it also reads what this one needs of its bases.
+   * Verifies the archive as it is stored, and gives it its final name. `withBases`: it also reads what this one needs
+   * of its bases, as a schedule must before it deletes older archives.
    */
-  async finish(progress: Progress): Promise<void> {
+  async finish(progress: Progress, withBases = false): Promise<void> {
     const sha256 = sha256Of(this.#headLine, this.#table).toString("hex");
     const end = Buffer.from(`\n${JSON.stringify({ table: this.#table.length, sha256 })}\n`);
     await this.#append(Buffer.concat([this.#table, end]));
     await this.#file.publish(async (path) => {
       const written = await VmArchive.open(path, this.#store);
-      await written.verify(this.#head.schedule !== undefined, progress).finally(() => written.close());
+      await written.verify(withBases, progress).finally(() => written.close());
     });
   }
 

@@ -9,6 +9,9 @@ import { UserError } from "../base/errors.ts";
 import type { BackupHead, BackupRow } from "../node/services/backup-head.ts";
 import type { BackupChunk } from "../transport/messages.generated.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
+import type { BackupKey } from "../system/backup-key.ts";
+import { keyFileNote } from "./archive-view.ts";
+import { refuseEncrypted, withKey } from "./encrypted-store.ts";
 import { directoryStore, type Draft, type FileStore } from "./file-store.ts";
 
 interface Row {
@@ -27,10 +30,17 @@ export interface Backup {
 }
 
 /** Writes a file that only its owner can read. An existing file is replaced only if `replace` is set. */
-export async function writeBackup(path: string, chunks: AsyncIterable<BackupChunk>, replace: boolean): Promise<Answer> {
-  const file = await directoryStore().create(path, replace);
+export async function writeBackup(
+  path: string,
+  chunks: AsyncIterable<BackupChunk>,
+  replace: boolean,
+  key?: BackupKey,
+): Promise<Answer> {
+  const file = await withKey(directoryStore(), key).create(path, replace);
   const { head, rows, bytes } = await writeBackupFile(file, chunks, {}, async () => {});
-  return backedUp(path, head, rows, bytes);
+  if (key === undefined) return backedUp(path, head, rows, bytes);
+  const answer = backedUp(path, head, rows, file.bytes);
+  return { ...answer, notes: [...(answer.notes ?? []), keyFileNote(key.id)] };
 }
 
 /** `more` is added to the head. */
@@ -92,6 +102,7 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
   // A path of a user may be a pipe, which has no size.
   const file = await store?.open(path);
   const data = await (file?.read(0, file.bytes).finally(() => file.close()) ?? readFile(path));
+  refuseEncrypted(path, parsed(data.toString("utf8", 0, data.indexOf(10))));
   const body = data.subarray(0, data.lastIndexOf(10, data.length - 2) + 1);
   const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
   if (body.length === 0 || typeof end?.sha256 !== "string") throw damaged("its end is missing");

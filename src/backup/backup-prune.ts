@@ -10,6 +10,7 @@ import { listWorkloads } from "../cli/work/workload-list.ts";
 import type { KeepRule } from "../machine/model/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import { listBackups, noSchedule, storeOf } from "./backup-search.ts";
 import { isMissing, type Removal } from "./file-store.ts";
 import { parseFileName, tagOf } from "./schedule-folder.ts";
@@ -23,6 +24,8 @@ export interface PruneOptions {
   readonly deleted: boolean;
   /** Only the VMs that have or had this name. */
   readonly vm?: string | undefined;
+  /** In place of the key that the cluster has. */
+  readonly key?: BackupKey | undefined;
 }
 
 export interface PrunedFile {
@@ -52,7 +55,7 @@ interface SubjectPlan {
 }
 
 export async function planPrune(daemon: DaemonSession, options: PruneOptions, progress: Progress): Promise<PrunePlan> {
-  const { folder, clusterId, keep, zone } = await openFolder(daemon, options.schedule, progress);
+  const { folder, clusterId, keep, zone } = await openFolder(daemon, options, progress);
   const entries = await folder.store.list(folder.path).catch((error: unknown) => {
     if (!isMissing(error)) throw error;
     throw new UserError("NOT_FOUND", `this machine does not find ${folder.path}`, {
@@ -88,7 +91,7 @@ export async function planPrune(daemon: DaemonSession, options: PruneOptions, pr
   };
 }
 
-async function openFolder(daemon: DaemonSession, name: string, progress: Progress) {
+async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneOptions, progress: Progress) {
   const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
   const schedule = schedules.find((one) => one.name === name);
   if (schedule === undefined) throw noSchedule(name);
@@ -97,7 +100,7 @@ async function openFolder(daemon: DaemonSession, name: string, progress: Progres
       next: "Update it, or name another one with --addr.",
     });
   const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
-  const [store, path] = [await storeOf(daemon, schedule), `${schedule.to}/${name}`];
+  const [store, path] = [await storeOf(daemon, schedule, key), `${schedule.to}/${name}`];
   const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };
   const keep: KeepRule = Object.fromEntries(Object.entries(schedule.keep ?? {}).filter(([, count]) => count !== 0));
   return { folder, clusterId, keep, zone: new TimeZone(schedule.zone) };

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import type { CallOptions, Connection } from "../transport/client.ts";
 import type {
   BackupView,
@@ -14,8 +15,10 @@ import { accessOf, keyInEnvironment, ownZone, type TargetFlags } from "../cli/fl
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
+import { encryptedStore, withKey } from "./encrypted-store.ts";
 import { type FileStore, isMissing } from "./file-store.ts";
 import { type FileName, parseFileName, storeFor } from "./schedule-folder.ts";
+import { storedKey } from "./schedule-target.ts";
 
 export interface FoundBackup extends FileName {
   readonly file: string;
@@ -52,6 +55,8 @@ export interface SearchFlags extends TargetFlags {
   /** The folder of a schedule, or a target with the folders of several. */
   readonly from?: string | undefined;
   readonly schedule?: string | undefined;
+  /** In place of the key that the cluster has. */
+  readonly "key-file"?: BackupKey | undefined;
 }
 
 export interface Search {
@@ -75,14 +80,15 @@ export async function searchBackups(daemon: () => DaemonSession, flags: SearchFl
   if (flags.from !== undefined) return { files: await filesInTarget(flags.from, flags), failures: [] };
   // Refuses the flags of S3.
   accessOf("", flags);
-  return searchSchedules(daemon(), flags.schedule, vm);
+  return searchSchedules(daemon(), flags, vm);
 }
 
-export async function filesInTarget(from: string, flags: TargetFlags): Promise<readonly FoundBackup[]> {
-  return filesIn(await storeFor(from, accessOf(from, flags)), from, ownZone(), 1);
+export async function filesInTarget(from: string, flags: SearchFlags): Promise<readonly FoundBackup[]> {
+  return filesIn(withKey(await storeFor(from, accessOf(from, flags)), flags["key-file"]), from, ownZone(), 1);
 }
 
-async function searchSchedules(daemon: DaemonSession, only: string | undefined, vm?: string): Promise<Search> {
+async function searchSchedules(daemon: DaemonSession, flags: SearchFlags, vm?: string): Promise<Search> {
+  const { schedule: only, "key-file": key } = flags;
   const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } });
   const chosen = schedules.filter(({ name }) => name === (only ?? name));
   if (chosen.length === 0) throw noSchedule(only);
@@ -91,7 +97,7 @@ async function searchSchedules(daemon: DaemonSession, only: string | undefined, 
   const failures: unknown[] = [];
   const search = async (schedule: ScheduleView): Promise<readonly FoundBackup[]> => {
     const isRelated = only !== undefined || covers(schedule);
-    const listing = filesOfSchedule(daemon, schedule);
+    const listing = filesOfSchedule(daemon, schedule, key);
     try {
       const files = await (isRelated ? listing : Promise.race([listing, delay(unrelatedMs, null, { ref: false })]));
       if (files === null) notify(`the target of schedule ${schedule.name} was not searched: it does not answer`);
@@ -105,9 +111,13 @@ async function searchSchedules(daemon: DaemonSession, only: string | undefined, 
   return { files: (await Promise.all(chosen.map(search))).flat(), failures };
 }
 
-async function filesOfSchedule(daemon: DaemonSession, schedule: ScheduleView): Promise<readonly FoundBackup[]> {
+async function filesOfSchedule(
+  daemon: DaemonSession,
+  schedule: ScheduleView,
+  key?: BackupKey,
+): Promise<readonly FoundBackup[]> {
   const folder = `${schedule.to}/${schedule.name}`;
-  return filesIn(await storeOf(daemon, schedule), folder, schedule.zone, 0).catch((error: unknown) => {
+  return filesIn(await storeOf(daemon, schedule, key), folder, schedule.zone, 0).catch((error: unknown) => {
     if (!isMissing(error)) throw error;
     notify(`${folder} is not there: the schedule has written nothing yet, or this machine lacks its share`);
     return [];
@@ -124,18 +134,23 @@ export function noSchedule(name: string | undefined): UserError {
   });
 }
 
-export async function storeOf(daemon: DaemonSession, { name, to, endpoint, region }: ScheduleView): Promise<FileStore> {
-  if (endpoint === "") return storeFor(to);
-  const stored = () =>
+/** The store decrypts with `key`, or else with that of the schedule, for which it asks when a file needs it. */
+export async function storeOf(daemon: DaemonSession, schedule: ScheduleView, key?: BackupKey): Promise<FileStore> {
+  const { name, to, endpoint, region, encrypt, encryptedSinceMs: sinceMs } = schedule;
+  const stored = (next: string) =>
     daemon
       .read((asked, options) => asked.cluster.readScheduleKey({ name }, options))
       .catch((thrown: unknown) => {
         if (userErrorOf(thrown)?.code !== "FORBIDDEN") throw thrown;
-        throw new UserError("FORBIDDEN", `only administrators may read the key of schedule ${name}`, {
-          next: "Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY to a key of your own.",
-        });
+        throw new UserError("FORBIDDEN", `only administrators may read the key of schedule ${name}`, { next });
       });
-  return storeFor(to, { endpoint, region, ...(keyInEnvironment() ?? (await stored())) });
+  const access = async () =>
+    keyInEnvironment() ?? stored("Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY to a key of your own.");
+  const store = await storeFor(to, endpoint === "" ? undefined : { endpoint, region, ...(await access()) });
+  if (!encrypt) return withKey(store, key);
+  let known = key;
+  const ask = async () => storedKey((await stored("Give --key-file with its recovery key.")).recoveryKey);
+  return encryptedStore(store, { key: async () => (known ??= await ask()), sinceMs });
 }
 
 async function filesIn(store: FileStore, folder: string, zone: string, depth: number): Promise<readonly FoundBackup[]> {

@@ -44,12 +44,14 @@ export interface TestSessions {
   readonly cleaning: DaemonSession;
 }
 
+export type TestedFile = Pick<FoundBackup, "vm" | "file" | "takenMs" | "store">;
+
 export async function testBackup(
   { daemon, waiting, cleaning }: TestSessions,
-  found: FoundBackup,
+  found: TestedFile,
+  copy = `backup-test-${randomUUID().slice(0, 8)}`,
 ): Promise<TestedBackup> {
   const { vm, file, takenMs, store } = found;
-  const copy = `backup-test-${randomUUID().slice(0, 8)}`;
   const archive = await VmArchive.open(file, store);
   const interrupted = (signal: NodeJS.Signals): void =>
     void deleteCopy(cleaning, copy).finally(() => process.kill(process.pid, signal));
@@ -72,7 +74,7 @@ export async function testBackup(
   }
 }
 
-async function deleteCopy(daemon: DaemonSession, name: string): Promise<void> {
+export async function deleteCopy(daemon: DaemonSession, name: string): Promise<void> {
   try {
     const deleted = await daemon.write((asked, request, options) => asked.vm.delete({ request, name }, options));
     await waitForVm(daemon, name, "gone", deleted);

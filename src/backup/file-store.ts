@@ -3,6 +3,7 @@
 import { lstat, open, readdir, rm, stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { Clock } from "../cli/session/clock.ts";
+import type { ArchiveHead } from "./archive-format.ts";
 import { NewFile } from "./new-file.ts";
 
 export interface StoredFile {
@@ -14,6 +15,8 @@ export interface StoredFile {
 
 /** A file that is being written. */
 export interface Draft {
+  /** Number of bytes that the store has got. */
+  readonly bytes: number;
   append(data: Buffer): Promise<void>;
   /** Makes the file durable under its name. `verify` reads it from the store; if that throws, it is no backup. */
   publish(verify: (path: string) => Promise<void>): Promise<void>;
@@ -50,11 +53,16 @@ export interface StoreOptions {
   readonly clock?: Clock;
 }
 
+/** What is needed to find and prune a file. An encrypted file has this in clear. */
+export type FileLabel = Partial<Pick<ArchiveHead, "takenMs" | "uuid" | "base" | "schedule">>;
+
 export interface FileStore {
+  /** Only of a store that encrypts: the store with the files as they are in the target. */
+  readonly inner?: FileStore;
   /** Throws an error with the code `ENOENT` or `NOT_FOUND` for a missing file. */
   open(path: string): Promise<StoredFile>;
   /** `mostBytes` is needed for files that may have many GiB. */
-  create(path: string, replace: boolean, mostBytes?: number): Promise<Draft>;
+  create(path: string, replace: boolean, mostBytes?: number, label?: FileLabel): Promise<Draft>;
   list(folder: string): Promise<readonly FolderEntry[]>;
   remnants(folder: string): Promise<readonly Remnant[]>;
   remove(path: string): Promise<Removal>;
@@ -87,8 +95,15 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
           next: "Make room there, or write elsewhere.",
         });
       };
+      let bytes = 0;
       return {
-        append: (data) => file.handle.writeFile(data).catch(named),
+        get bytes() {
+          return bytes;
+        },
+        async append(data) {
+          await file.handle.writeFile(data).catch(named);
+          bytes += data.length;
+        },
         async publish(verify) {
           await file.handle.sync().catch(named);
           // Some shares send a file, or report its errors, only when it is closed.

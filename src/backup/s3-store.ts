@@ -95,6 +95,9 @@ export class S3Store implements FileStore {
       [bytes, pendingBytes] = [bytes + pendingBytes, 0];
     };
     return {
+      get bytes() {
+        return bytes + pendingBytes;
+      },
       async append(data) {
         for (let done = 0; done < data.length;) {
           const copied = data.copy(pending, pendingBytes, done);

@@ -44,13 +44,17 @@ export function parseFileName(name: string): FileName | null {
   return tag === "" || Number.isNaN(takenMs) ? null : { vm: ofVm === undefined ? "" : vm, takenMs, tag };
 }
 
-/** The head of the backup of a VM or of a cluster. */
-export type FileHead = Partial<ArchiveHead> & { readonly clusterId?: string; readonly epoch?: number };
+/** The head of the backup of a VM or of a cluster, or the label of an encrypted file. */
+export type FileHead = Partial<ArchiveHead> & {
+  readonly clusterId?: string;
+  readonly epoch?: number;
+  readonly keyId?: string;
+};
 
-/** Returns null for a file that is gone or has no head. */
+/** Returns null for a file that is gone or has no head. It needs no key, and nothing in it is verified. */
 export async function headOf(store: FileStore, path: string): Promise<FileHead | null> {
   try {
-    const file = await store.open(path);
+    const file = await (store.inner ?? store).open(path);
     return JSON.parse((await firstLine(file).finally(() => file.close())).toString()) as FileHead | null;
   } catch (error) {
     if (error instanceof SyntaxError || isMissing(error)) return null;

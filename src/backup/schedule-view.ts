@@ -12,6 +12,7 @@ import { formatDuration } from "../cli/flags/duration.ts";
 import { formatBytes } from "../cli/flags/size.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
 import type { Paint } from "../cli/terminal/paint.ts";
+import { keyFileNote } from "./archive-view.ts";
 import type { PrunedFile, Pruning } from "./backup-prune.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import type { TestedBackup } from "./backup-test.ts";
@@ -27,29 +28,69 @@ function timeIn(zone: string, timeMs: number): string {
   return formatBackupTime(timeMs, known);
 }
 
-function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
+export function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
   return {
     ...{ name, vms: all ? "all" : vms, cluster, at: formatDayTimes(minutes), zone, to, local },
     ...{ endpoint: rest.endpoint || null, region: rest.region || null },
     ...{ keep: formatKeep(keep ?? {}), nextRunMs: rest.nextRunMs },
+    ...{ encrypt: rest.encrypt, keyId: rest.keyId || null, test: rest.test || "never" },
+    ...{ parallel: rest.parallel || null, bandwidthMib: rest.bandwidthMib || null },
   };
 }
 
-function backupJson({ schedule, vm, state, runMs, worker, problem, why, file, takenMs, bytes }: BackupView) {
+function backupJson({ schedule, vm, state, runMs, worker, problem, why, file, takenMs, bytes, ...rest }: BackupView) {
+  const { durationMs, diskReadBytes, targetReadBytes, endedMs } = rest;
   return {
     ...{ schedule, vm: vm || null, state, runMs, worker: worker || null, problem: problem || null, why: why || null },
     lastGood: file === "" ? null : { file, takenMs, bytes },
+    lastAttempt: endedMs === 0 ? null : { durationMs, diskReadBytes, targetReadBytes, endedMs },
+    ...{ verifiedMs: rest.verifiedMs || null, testedMs: rest.testedMs || null },
   };
 }
 
-export function scheduled(name: string, { index, changed, schedule }: ScheduleResponse): Answer {
+/** Shows a key that the cluster has just made. */
+export function recoveryKeyNotes(name: string, recoveryKey: string): readonly string[] {
+  if (recoveryKey === "") return [];
+  return [`the recovery key of schedule ${name} is ${recoveryKey}`, recoveryKeyWarning];
+}
+
+const recoveryKeyWarning =
+  "the recovery key is shown only this once, and nothing can be restored without it if the cluster is lost; keep it outside the cluster and the target";
+
+/** `isKeyChosen`: the user has given a key file. */
+function encryptionNotes(
+  { changed, schedule, recoveryKey }: ScheduleResponse,
+  isKeyChosen: boolean,
+): readonly string[] {
+  if (schedule === null) return [];
+  const { encrypt, endpoint, keyId, encryptedSinceMs } = schedule;
+  if (!encrypt)
+    return endpoint === "" || !changed
+      ? []
+      : ["whoever can read the bucket can read all disks and secrets in it; repeat the command with --encrypt"];
+  if (recoveryKey === "" && !isKeyChosen) return [`it stays encrypted with the key ${keyId}`, ...keyLine(schedule)];
+  return [
+    isKeyChosen ? keyFileNote(keyId) : recoveryKeyWarning,
+    ...(encryptedSinceMs === 0 ? [] : ["the files that it has written in clear stay until they expire"]),
+  ];
+}
+
+function keyLine({ name, lacksKey, keyId }: ScheduleView): readonly string[] {
+  const advice = "repeat `blixard backup schedule` with --key-file and its recovery key";
+  return lacksKey ? [`schedule ${name} lacks its key ${keyId}, so its backups fail; ${advice}`] : [];
+}
+
+export function scheduled(name: string, answer: ScheduleResponse, isKeyChosen = false): Answer {
+  const { index, changed, schedule, recoveryKey } = answer;
+  const key = recoveryKey === "" ? "" : `\nrecovery key: ${recoveryKey}`;
   const next = schedule === null ? "" : `; next run ${timeIn(schedule.zone, schedule.nextRunMs)} in ${schedule.zone}`;
   return {
-    json: { name, ...(schedule && scheduleJson(schedule)), index, changed },
-    text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}`,
+    json: { name, ...(schedule && scheduleJson(schedule)), index, changed, ...(recoveryKey !== "" && { recoveryKey }) },
+    text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}${key}`,
     notes: [
       ...(schedule === null ? [] : [understood(schedule)]),
       ...(changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : []),
+      ...encryptionNotes(answer, isKeyChosen),
     ],
   };
 }
@@ -65,15 +106,16 @@ export function backupList({ schedules, backups, freshness }: ListBackupsRespons
   const none = schedules.length === 0 ? ["there is no schedule; see `blixard backup schedule --help`"] : [];
   return {
     json: {
-      schedules: schedules.map(scheduleJson),
+      schedules: schedules.map((it) => ({ ...scheduleJson(it), lastRunDurationMs: runDurationMs(it.name, backups) })),
       backups: backups.map(backupJson),
       freshness: freshnessJson(freshness),
     },
-    notes: [...freshnessNotes(freshness), ...none, ...backups.flatMap(problemLine)],
+    notes: [...freshnessNotes(freshness), ...none, ...schedules.flatMap(keyLine), ...backups.flatMap(problemLine)],
     text: (paint) =>
-      [scheduleTable(schedules, paint), ...(backups.length === 0 ? [] : [backupTable(backups, schedules, paint)])].join(
-        "\n\n",
-      ),
+      [
+        scheduleTable(schedules, backups, paint),
+        ...(backups.length === 0 ? [] : [backupTable(backups, schedules, paint)]),
+      ].join("\n\n"),
   };
 }
 
@@ -86,7 +128,19 @@ export function runEnded({ schedules, backups }: ListBackupsResponse): Answer {
   };
 }
 
-function scheduleTable(schedules: readonly ScheduleView[], paint: Paint): string {
+/** From the time at which the latest run was due until the end of its last backup; null until all have ended. */
+function runDurationMs(name: string, backups: readonly BackupView[]): number | null {
+  const own = backups.filter(({ schedule }) => schedule === name);
+  if (own.some(({ state }) => state === "waiting" || state === "running")) return null;
+  const spans = own.flatMap(({ endedMs, runMs }) => (endedMs === 0 ? [] : [Math.max(0, endedMs - runMs)]));
+  return spans.length === 0 ? null : spans.reduce((most, ms) => Math.max(most, ms));
+}
+
+function durationCell(ms: number | null): Cell {
+  return ms === null ? null : formatDuration(Math.ceil(ms / 1_000) * 1_000);
+}
+
+function scheduleTable(schedules: readonly ScheduleView[], backups: readonly BackupView[], paint: Paint): string {
   return renderTable<ScheduleView>(
     [
       { heading: "SCHEDULE", cell: ({ name }) => name },
@@ -97,6 +151,8 @@ function scheduleTable(schedules: readonly ScheduleView[], paint: Paint): string
       { heading: "AT", cell: ({ minutes, zone }) => `${formatDayTimes(minutes)} ${zone}` },
       { heading: "TO", cell: ({ to }) => to },
       { heading: "KEEP", cell: ({ keep }) => formatKeep(keep ?? {}) },
+      { heading: "ENCRYPTED", cell: ({ encrypt }) => (encrypt ? "yes" : "no") },
+      { heading: "LAST RUN", cell: ({ name }) => durationCell(runDurationMs(name, backups)), right: true },
       { heading: "NEXT", cell: ({ zone, nextRunMs }) => timeIn(zone, nextRunMs) },
     ],
     schedules,
@@ -113,6 +169,13 @@ function backupTable(backups: readonly BackupView[], schedules: readonly Schedul
       { heading: "STATE", cell: stateCell },
       { heading: "LAST GOOD", cell: (it) => (it.file === "" ? null : timeIn(zoneOf(it.schedule), it.takenMs)) },
       { heading: "SIZE", cell: ({ file, bytes }) => (file === "" ? null : formatBytes(bytes)), right: true },
+      { heading: "TOOK", cell: (it) => durationCell(it.endedMs === 0 ? null : it.durationMs), right: true },
+      { heading: "DISK READ", cell: (it) => (it.endedMs === 0 ? null : formatBytes(it.diskReadBytes)), right: true },
+      {
+        heading: "TARGET READ",
+        cell: (it) => (it.endedMs === 0 ? null : formatBytes(it.targetReadBytes)),
+        right: true,
+      },
     ],
     backups.toSorted((one, other) => one.schedule.localeCompare(other.schedule) || one.vm.localeCompare(other.vm)),
     paint,

@@ -1,5 +1,5 @@
 /**
- * Writes one backup of a schedule on a worker, and then deletes those that have expired.
+ * Writes one backup of a schedule on a worker, tests it if that is due, and then deletes those that have expired.
  *
  * The worker may lose its turn at any moment, also between a check and a write. That does no harm: no file is ever
  * replaced, and it deletes only files that it has listed before it confirmed its turn. A later turn builds on the
@@ -9,9 +9,10 @@
 import { once } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
-import type { BackupJob, BackupOutcome } from "../schedule/job.ts";
+import { type BackupJob, type BackupOutcome, reportable } from "../schedule/job.ts";
 import { expiredBeforeNewest, expiredFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
+import { isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
@@ -19,7 +20,10 @@ import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
 import { writeBackupFile } from "./backup-file.ts";
 import { type FileStore, isFull } from "./file-store.ts";
-import { newFileName, parseFileName, storeFor, tagOf } from "./schedule-folder.ts";
+import { type Meter, meteredStore } from "./metered-store.ts";
+import { newFileName, parseFileName, tagOf } from "./schedule-folder.ts";
+import { openTarget, storedKey } from "./schedule-target.ts";
+import { deleteFormerCopy, testInTurn } from "./scheduled-test.ts";
 import { prepareFolder } from "./share-check.ts";
 import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
 import { VmArchive } from "./vm-archive.ts";
@@ -35,27 +39,40 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
   const exit = (): never => process.exit(exitStatus.failed);
   const input = createInterface(process.stdin).once("close", exit);
   const [line] = (await once(input, "line")) as [string];
+  const job = JSON.parse(line) as BackupJob;
+  const [startMs, meter] = [performance.now(), { diskReadBytes: 0, targetReadBytes: 0 }];
   try {
-    return await runJob(daemon, JSON.parse(line) as BackupJob, new Progress());
-  } catch (thrown) {
-    const error = systemErrorOf(thrown) ?? thrown;
-    return { failure: withAdvice(error) };
+    const outcome = await runJob(daemon, job, new Progress(), meter).catch((error: unknown) => ({
+      failure: withAdvice(systemErrorOf(error) ?? error),
+    }));
+    return reportable({ ...outcome, effort: { durationMs: Math.ceil(performance.now() - startMs), ...meter } }, job);
   } finally {
     input.off("close", exit);
     process.stdin.destroy();
   }
 }
 
-export async function runJob(daemon: DaemonSession, job: BackupJob, progress: Progress): Promise<BackupOutcome> {
-  const { to, s3 } = job.settings;
+export async function runJob(
+  daemon: DaemonSession,
+  job: BackupJob,
+  progress: Progress,
+  meter: Meter = { diskReadBytes: 0, targetReadBytes: 0 },
+): Promise<BackupOutcome> {
+  const { s3, bandwidthMib, test } = job.settings;
+  if (job.encryption !== undefined) storedKey(job.encryption.key);
   const confirm = (): Promise<void> => confirmTurn(daemon, job);
   await confirm();
   if (s3 === undefined) await prepareFolder(job).catch((error: unknown) => throwNamed(error, job));
   const { clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
   const onWait = (line: string): void => progress.done("target", line);
-  const store = await storeFor(to, s3, { beforeChange: confirm, isUnattended: true, onWait });
-  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store });
-  const outcome = await turn.backUpWithRoom();
+  const store = await openTarget(job, { beforeChange: confirm, isUnattended: true, onWait }, (target) =>
+    meteredStore(target, meter, { mibPerSecond: bandwidthMib, onLongPause: () => onWait("waiting for bandwidth") }),
+  );
+  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store, meter });
+  if (test !== undefined && job.vm !== null) await deleteFormerCopy(daemon, job.key);
+  const outcome = await turn.test(await turn.backUpWithRoom());
+  // Older files go only when all that replaces them has just been read.
+  if (outcome.good.verifiedMs !== outcome.good.takenMs) return outcome;
   try {
     const notes = await turn.deleteExpired(basename(outcome.good.file));
     const note = [outcome.note, ...notes].filter(Boolean).join("; ");
@@ -94,6 +111,7 @@ interface TurnParts {
   readonly clusterId: string;
   readonly progress: Progress;
   readonly store: FileStore;
+  readonly meter: Meter;
   readonly confirm: () => Promise<void>;
 }
 
@@ -136,14 +154,15 @@ class Turn {
 
   async #backUp(): Promise<Written> {
     const { job, store, confirm } = this.#parts;
-    const own = (await this.#files.read()).filter(({ isOwn }) => isOwn);
+    // All files of a chain have the same key, or none.
+    const own = (await this.#files.read()).filter(({ isOwn, keyId }) => isOwn && keyId === job.encryption?.keyId);
     const remnants = (await store.remnants(this.#folder)).filter(({ name }) => parseFileName(name)?.tag === this.#tag);
     await confirm();
     for (const remnant of remnants) await remnant.remove();
     // An earlier turn may have ended between its file and its report.
     for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs))
       if ((await this.#files.defectOf(name)) === null)
-        return { good: { file: this.#files.pathOf(name), takenMs, bytes } };
+        return { good: { file: this.#files.pathOf(name), takenMs, bytes, verifiedMs: takenMs } };
     if (job.vm === null) return this.#writeState();
     const [latest] = own;
     try {
@@ -153,6 +172,19 @@ class Turn {
       const note = `it is a full backup, because ${latest.name} or a file on which that builds is ${defectIn(error)}`;
       return { ...(await this.#writeVm(job.vm)), note };
     }
+  }
+
+  /** Boots a copy from the backup, if that is due. If it throws, the backup has failed. */
+  async test(written: Written): Promise<Written> {
+    const { daemon, job, store, progress, confirm } = this.#parts;
+    const { settings, vm, key, lastGood: { testedMs } = {} } = job;
+    const { file, takenMs } = written.good;
+    if (settings.test === undefined || vm === null || !isWeeklyDue(vm.uuid, testedMs, takenMs))
+      return { ...written, good: { ...written.good, ...(testedMs !== undefined && { testedMs }) } };
+    await confirm();
+    await testInTurn(daemon, key, { vm: vm.name, file, takenMs, store }, progress);
+    const note = [written.note, "a copy has booted from it"].filter(Boolean).join("; ");
+    return { note, good: { ...written.good, testedMs: takenMs } };
   }
 
   /** Returns notes about the files that stay. */
@@ -165,17 +197,26 @@ class Turn {
   }
 
   async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {
-    const { daemon, job, clusterId, store, progress } = this.#parts;
-    const backup = await writeArchive(daemon, vm, progress, async (held, takenMs) => {
+    const { daemon, job, clusterId, store, progress, meter } = this.#parts;
+    const base = latest === undefined ? null : await this.#openBase(latest);
+    const readsBases = readsWholeChain(
+      uuid,
+      base && { file: base.path, bytes: base.chainBytes },
+      job.lastGood,
+      Date.now(),
+    );
+    const source = { vm, base, series: job.schedule, meter };
+    const backup = await writeArchive(daemon, source, progress, (held, takenMs) => {
       if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
       return {
         ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs, clusterId } },
         path: this.#files.pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
-        base: latest === undefined ? null : await this.#openBase(latest),
+        readsBases,
       };
     });
     const { file, takenMs, bytes, warning } = backup;
-    return { good: { file, takenMs, bytes }, ...(warning !== "" && { note: warning }) };
+    const verifiedMs = readsBases ? takenMs : (job.lastGood?.verifiedMs ?? 0);
+    return { good: { file, takenMs, bytes, verifiedMs }, ...(warning !== "" && { note: warning }) };
   }
 
   async #openBase(name: string): Promise<VmArchive | null> {
@@ -186,14 +227,14 @@ class Turn {
   }
 
   async #writeState(): Promise<Written> {
-    const { daemon, job, store } = this.#parts;
+    const { daemon, job, clusterId, store } = this.#parts;
     const takenMs = Date.now();
     const file = this.#files.pathOf(newFileName({ vm: "", takenMs, tag: this.#tag }));
-    const chunks = daemon.stream((asked, options) => asked.cluster.backup({ read: { consistent: true } }, options));
+    const request = { read: { consistent: true }, withKeys: job.encryption !== undefined };
+    const chunks = daemon.stream((asked, options) => asked.cluster.backup(request, options));
     const more = { takenMs, schedule: { id: job.scheduleId, runMs: job.runMs } };
-    const { bytes } = await writeBackupFile(await store.create(file, false), chunks, more, (at) =>
-      this.#files.verify(at),
-    );
-    return { good: { file, takenMs, bytes } };
+    const draft = await store.create(file, false, 0, { takenMs, schedule: { ...more.schedule, clusterId } });
+    await writeBackupFile(draft, chunks, more, (at) => this.#files.verify(at));
+    return { good: { file, takenMs, bytes: draft.bytes, verifiedMs: takenMs } };
   }
 }

@@ -10,6 +10,8 @@ import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
 export interface FoundFile extends KnownFile {
   readonly bytes: number;
   readonly runMs: number;
+  /** Absent: it is not encrypted. */
+  readonly keyId?: string | undefined;
 }
 
 export interface Subject {
@@ -88,9 +90,9 @@ export class SubjectFiles {
     const { store, scheduleId } = this.#folder;
     const isOfSubject = this.#isOfSubject(name);
     try {
-      const { takenMs = 0, base, schedule, uuid } = (await headOf(store, this.pathOf(name))) ?? {};
+      const { takenMs = 0, base, schedule, uuid, keyId } = (await headOf(store, this.pathOf(name))) ?? {};
       const isOwn = isOfSubject && schedule?.id === scheduleId && uuid === (this.#subject.uuid ?? uuid);
-      return { takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0 };
+      return { takenMs, isOwn, base: base?.file ?? null, runMs: schedule?.runMs ?? 0, keyId };
     } catch (error) {
       if (!(error instanceof ArchivedFileError)) throw error;
       const takenMs = parseFileName(name)?.takenMs ?? 0;

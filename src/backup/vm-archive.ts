@@ -7,6 +7,7 @@ import { inflateRaw } from "node:zlib";
 import { UserError } from "../base/errors.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { type Progress, shareDone } from "../cli/terminal/progress.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
@@ -20,7 +21,9 @@ import {
   readEntry,
   sha256Of,
 } from "./archive-format.ts";
+import { refuseEncrypted, withKey } from "./encrypted-store.ts";
 import { beside, directoryStore, type FileStore, firstLine, isMissing, type StoredFile } from "./file-store.ts";
+import { type FileHead, headOf } from "./schedule-folder.ts";
 
 const inflate = promisify(inflateRaw);
 const endLimitBytes = 256;
@@ -66,6 +69,11 @@ export class VmArchive {
   /** Number of archives that are needed to restore this one. */
   get length(): number {
     return 1 + (this.#base?.length ?? 0);
+  }
+
+  /** Size of the archives that are needed to restore this one. */
+  get chainBytes(): number {
+    return this.#file.bytes + (this.#base?.chainBytes ?? 0);
   }
 
   fileOf(part: ArchivedFile["part"]): ArchivedFile | undefined {
@@ -122,12 +130,12 @@ export class VmArchive {
 
 /**
  * Returns the latest readable archive of the VM `uuid` in the directory of `file`; null if there is none. `file` itself
- * does not count, because it may be about to be replaced.
+ * does not count, because it may be about to be replaced. All files of a chain have the same key, or none.
  */
-export async function latestArchive(file: string, uuid: string): Promise<VmArchive | null> {
-  const found = (await archivesBeside(file)).filter(({ head }) => head.uuid === uuid);
-  for (const { path } of found.sort((one, other) => other.head.takenMs - one.head.takenMs)) {
-    const archive = await VmArchive.open(path).catch(ignoreDamage);
+export async function latestArchive(file: string, uuid: string, key?: BackupKey): Promise<VmArchive | null> {
+  const found = (await archivesBeside(file)).filter(({ head }) => head.uuid === uuid && head.keyId === key?.id);
+  for (const { path } of found.sort((one, other) => (other.head.takenMs ?? 0) - (one.head.takenMs ?? 0))) {
+    const archive = await VmArchive.open(path, withKey(directoryStore(), key)).catch(ignoreDamage);
     if (archive !== null) return archive;
   }
   return null;
@@ -144,7 +152,7 @@ export async function refuseNeeded(file: string): Promise<void> {
 
 interface FoundArchive {
   readonly path: string;
-  readonly head: ArchiveHead;
+  readonly head: FileHead;
 }
 
 /** Returns the archives that `vm backup` has written to the directory of `file`, without `file`. */
@@ -153,21 +161,10 @@ async function archivesBeside(file: string): Promise<readonly FoundArchive[]> {
   for (const name of await readdir(dirname(file))) {
     if (!name.endsWith(archiveEnding) || name === basename(file)) continue;
     const path = join(dirname(file), name);
-    const head = await headAt(path);
+    const head = await headOf(directoryStore(), path);
     if (head !== null) found.push({ path, head });
   }
   return found;
-}
-
-async function headAt(path: string): Promise<ArchiveHead | null> {
-  const file = await directoryStore().open(path);
-  try {
-    return (await readHead(file, path)).head;
-  } catch (error) {
-    return ignoreDamage(error);
-  } finally {
-    await file.close();
-  }
 }
 
 export function ignoreDamage(error: unknown): null {
@@ -198,6 +195,7 @@ async function readHead(
 ): Promise<{ readonly head: ArchiveHead; readonly bytes: Buffer }> {
   const bytes = await firstLine(file);
   const head = parsed(bytes) as ArchiveHead | undefined;
+  refuseEncrypted(path, head);
   if ((head?.blixard as string | undefined) === "backup")
     throw new UserError("INVALID_ARGUMENT", `${path} is a backup of the state of a cluster, not of a VM`, {
       next: "See `blixard cluster restore`.",

@@ -6,13 +6,13 @@ import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import type { VmListResponse } from "../transport/messages.generated.ts";
 import type { FailedBackup } from "./archive-view.ts";
-import { backUpVm, type VmBackup } from "./vm-backup.ts";
+import { type BackupOptions, backUpVm, type VmBackup } from "./vm-backup.ts";
 import { listWorkloads } from "../cli/work/workload-list.ts";
 
 export async function backUpAll(
   daemon: DaemonSession,
   directory: string,
-  incremental: boolean,
+  options: Pick<BackupOptions, "incremental" | "key">,
 ): Promise<{ readonly backups: readonly VmBackup[]; readonly failed: readonly FailedBackup[] }> {
   if (!(await stat(directory)).isDirectory())
     throw new UserError("INVALID_ARGUMENT", `${directory} is not a directory`, { next: "Name one for all backups." });
@@ -20,7 +20,7 @@ export async function backUpAll(
   const failed: FailedBackup[] = [];
   for (const { name, uuid } of await presentVms(daemon)) {
     try {
-      backups.push(await backUpVm(daemon, { vm: name, path: directory, incremental }));
+      backups.push(await backUpVm(daemon, { vm: name, path: directory, ...options }));
     } catch (thrown) {
       const error = userErrorOf(thrown);
       // If there is no room for one archive, there is none for the next.

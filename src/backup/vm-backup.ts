@@ -1,23 +1,23 @@
 /** `vm backup` and `vm export`: read a VM from a daemon, and write its archive. */
 
-import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { type ArchivedFile, type ArchiveHead, hashBytes, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { ArchiveWriter } from "./archive-writer.ts";
+import { sectionsOf } from "./disk-sections.ts";
+import { withKey } from "./encrypted-store.ts";
 import { directoryStore, type FileStore, isMissing } from "./file-store.ts";
+import type { Meter } from "./metered-store.ts";
 import { refuseExisting } from "./new-file.ts";
 import { stampOf } from "./schedule-folder.ts";
 import { archiveEnding, latestArchive, refuseNeeded, type VmArchive } from "./vm-archive.ts";
-
-/** Number of pieces in one request to the worker. */
-const sectionPieces = 256;
 
 export interface BackupOptions {
   readonly vm: string;
@@ -28,6 +28,8 @@ export interface BackupOptions {
   /** Include the image of the VM. */
   readonly withImage?: boolean;
   readonly replace?: boolean;
+  /** Encrypt the file. */
+  readonly key?: BackupKey | undefined;
 }
 
 export interface VmBackup {
@@ -44,6 +46,8 @@ export interface VmBackup {
   readonly base: string | null;
   /** What the user should know about the consistency of the archive, or "". */
   readonly warning: string;
+  /** Only of a file that a command has encrypted. */
+  readonly keyId?: string;
 }
 
 type ImagePart = "kernel" | "initrd" | "disk" | "iso";
@@ -52,44 +56,73 @@ type ArchivedImage = NonNullable<ArchiveHead["image"]>;
 /** Where and how an archive is written. */
 interface Destination extends Pick<BackupOptions, "path" | "withImage" | "replace">, Pick<ArchiveHead, "schedule"> {
   readonly store: FileStore;
-  readonly base: VmArchive | null;
+  /** Also verify what the archive needs of its base. */
+  readonly readsBases?: boolean;
 }
+
+/** What is read. */
+interface Source {
+  readonly vm: string;
+  /** `writeArchive` closes it. */
+  readonly base: VmArchive | null;
+  /** Names the backups that build on one another; see `HoldDiskRequest`. */
+  readonly series: string;
+  readonly meter?: Meter;
+}
+
+/** No schedule can have this name. */
+const manualSeries = "_manual";
 
 export async function backUpVm(
   daemon: DaemonSession,
   options: BackupOptions,
   progress = new Progress(),
 ): Promise<VmBackup> {
-  const { vm, path, replace = false } = options;
+  const { vm, path, replace = false, key } = options;
   const isDirectory = await stat(path).then(
     (it) => it.isDirectory(),
     () => false,
   );
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
-  return writeArchive(daemon, vm, progress, async (held, takenMs) => {
-    const file = isDirectory ? join(path, `${vm}-${stampOf(takenMs)}${archiveEnding}`) : path;
-    const base = options.incremental === true ? await latestArchive(resolve(file), held.uuid) : null;
-    return { ...options, store: directoryStore(), path: file, base };
+  const fileAt = (timeMs: number): string =>
+    isDirectory ? join(path, `${vm}-${stampOf(timeMs)}${archiveEnding}`) : path;
+  const base =
+    options.incremental === true
+      ? await latestArchive(resolve(fileAt(Date.now())), await uuidOf(daemon, vm), key)
+      : null;
+  const source = { vm, base, series: options.withImage === true ? "" : manualSeries };
+  const backup = await writeArchive(daemon, source, progress, (_, takenMs) => {
+    return { ...options, store: withKey(directoryStore(), key), path: fileAt(takenMs) };
   });
+  return { ...backup, ...(key !== undefined && { keyId: key.id }) };
+}
+
+async function uuidOf(daemon: DaemonSession, name: string): Promise<string> {
+  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  return vm?.uuid ?? "";
 }
 
 /** The worker holds the disk while the stream of the daemon is open. */
 export async function writeArchive(
   daemon: DaemonSession,
-  vm: string,
+  source: Source,
   progress: Progress,
-  destinationOf: (held: HeldDisk, takenMs: number) => Promise<Destination>,
+  destinationOf: (held: HeldDisk, takenMs: number) => Destination,
 ): Promise<VmBackup> {
-  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm }, options))) {
-    const takenMs = Date.now();
-    const destination = await destinationOf(held, takenMs);
-    const { base } = destination;
-    try {
-      return await new VmReader(daemon, held, base, progress).write(vm, destination, takenMs);
-    } finally {
-      progress.end();
-      await base?.close();
+  const { vm, base, series } = source;
+  const request = { name: vm, series, since: base?.head.id ?? "" };
+  try {
+    for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(request, options))) {
+      const takenMs = Date.now();
+      const destination = destinationOf(held, takenMs);
+      // Another VM may have got the name since the base was chosen, or the clock may have gone back.
+      const fits = base?.head.uuid === held.uuid && base.path !== resolve(destination.path);
+      const reader = new VmReader(daemon, held, { ...source, base: fits ? base : null }, progress);
+      return await reader.write(vm, destination, takenMs);
     }
+  } finally {
+    progress.end();
+    await base?.close();
   }
   throw new UserError("UNREACHABLE", `the daemon ended the stream before it described VM ${vm}`, {
     next: "Try again.",
@@ -100,17 +133,19 @@ class VmReader {
   readonly #daemon: DaemonSession;
   readonly #held: HeldDisk;
   readonly #base: VmArchive | null;
+  readonly #meter: Meter | undefined;
   readonly #progress: Progress;
 
-  constructor(daemon: DaemonSession, held: HeldDisk, base: VmArchive | null, progress: Progress) {
+  constructor(daemon: DaemonSession, held: HeldDisk, { base, meter }: Source, progress: Progress) {
     this.#daemon = daemon;
     this.#held = held;
     this.#base = base;
+    this.#meter = meter;
     this.#progress = progress;
   }
 
   async write(vm: string, destination: Destination, takenMs: number): Promise<VmBackup> {
-    const { store, path, withImage, schedule, replace = false } = destination;
+    const { store, path, withImage, schedule, readsBases, replace = false } = destination;
     const { uuid, bytes: diskBytes, frozen } = this.#held;
     let { warning } = this.#held;
     const spec = JSON.parse(this.#held.spec) as VmSpec;
@@ -123,7 +158,7 @@ class VmReader {
     const image = withImage === true ? await this.#imageOf(spec).catch(withoutImage) : null;
     const base = this.#base;
     const head: ArchiveHead = {
-      ...{ blixard: "vm", format: 1, id: randomUUID(), takenMs, uuid, spec, frozen },
+      ...{ blixard: "vm", format: 1, id: this.#held.id, takenMs, uuid, spec, frozen },
       files: [...imageFiles(image), ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
@@ -132,20 +167,25 @@ class VmReader {
     const writer = await ArchiveWriter.create(store, path, head, replace);
     try {
       for (const file of head.files)
-        if (file.part === "disk") await this.#copyDisk(writer, file);
+        if (file.part === "disk") await this.#copyDisk(writer);
         else await this.#copyImageFile(writer, file, image);
-      await writer.finish(this.#progress);
+      await writer.finish(this.#progress, readsBases);
     } finally {
       await writer.close();
     }
     return { vm, uuid, file: path, takenMs, diskBytes, bytes: writer.bytes, frozen, warning, base: base?.path ?? null };
   }
 
-  async #copyDisk(writer: ArchiveWriter, file: ArchivedFile): Promise<void> {
-    const pieces = piecesOf(file);
-    for (let first = 0; first < pieces; first += sectionPieces) {
+  async #copyDisk(writer: ArchiveWriter): Promise<void> {
+    const base = this.#base;
+    for (const { first, count, isRead } of sectionsOf(this.#held, base?.head ?? null)) {
       this.#showDisk(first);
-      await this.#copySection(writer, first, Math.min(sectionPieces, pieces - first));
+      const known = base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes);
+      for (let slot = 0; slot < count; slot += 1)
+        writer.keep("disk", first + slot, known.subarray(slot * hashBytes, (slot + 1) * hashBytes));
+      if (!isRead) continue;
+      await this.#copySection(writer, first, known);
+      if (this.#meter !== undefined) this.#meter.diskReadBytes += writer.dataPieces("disk", first, count) * pieceBytes;
     }
   }
 
@@ -153,11 +193,9 @@ class VmReader {
     this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#held.bytes));
   }
 
-  async #copySection(writer: ArchiveWriter, first: number, count: number): Promise<void> {
+  async #copySection(writer: ArchiveWriter, first: number, known: Buffer): Promise<void> {
     const { id, nodeId } = this.#held;
-    const known = this.#base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes);
-    for (let slot = 0; slot < count; slot += 1)
-      writer.keep("disk", first + slot, known.subarray(slot * hashBytes, (slot + 1) * hashBytes));
+    const count = known.length / hashBytes;
     const section = { id, nodeId, first, hashes: known };
     let isWhole = false;
     for await (const piece of this.#daemon.stream((asked, options) => asked.vm.readHeldDisk(section, options))) {

@@ -56,6 +56,7 @@ const codes = {
   COMPACTED: { exit: exitStatus.conflict, retrySafe: false },
   SLOW_READER: { exit: exitStatus.failed, retrySafe: true },
   WRONG_EPOCH: { exit: exitStatus.conflict, retrySafe: false },
+  BACKUP_KEY_WRONG: { exit: exitStatus.failed, retrySafe: false },
   BACKUP_DAMAGED: { exit: exitStatus.failed, retrySafe: false },
   UNREACHABLE: { exit: exitStatus.unreachable, retrySafe: true },
   TRACE_INVALID: { exit: exitStatus.verificationFailed, retrySafe: false },

@@ -1,12 +1,21 @@
 /** What a daemon and the process that writes a backup for it tell each other. */
 
-import type { BackupFile, ScheduleSettings } from "../machine/model/schedule-record.ts";
+import { largeBackupLevel } from "../base/schedule-limits.ts";
+import type {
+  BackupEffort,
+  BackupFile,
+  ScheduleEncryption,
+  ScheduleSettings,
+} from "../machine/model/schedule-record.ts";
 
-/** The first line on stdin of the process. It is no argument, because it contains the key of the target. */
+/** The first line on stdin of the process. It is no argument, because it contains keys. */
 export interface BackupJob {
   readonly schedule: string;
   readonly scheduleId: string;
   readonly settings: ScheduleSettings;
+  readonly encryption?: ScheduleEncryption;
+  /** The latest backup that a turn has reported. */
+  readonly lastGood?: BackupFile;
   /** Whether the schedule has written to its target before. */
   readonly isUsed: boolean;
   readonly dataDir: string;
@@ -16,6 +25,8 @@ export interface BackupJob {
   readonly vm: { readonly name: string; readonly uuid: string } | null;
   readonly runMs: number;
   readonly turn: number;
+  /** Level of the cluster. A daemon of 0.2.0 does not say it. */
+  readonly level?: number;
 }
 
 export interface BackupOutcome {
@@ -25,4 +36,15 @@ export interface BackupOutcome {
   readonly failure?: string;
   /** What the user should know about a good backup. */
   readonly note?: string;
+  readonly effort?: BackupEffort;
+}
+
+/** Leaves out what the log of a former level cannot hold. Without `verifiedMs`, each turn reads the whole chain. */
+export function reportable(outcome: BackupOutcome, { level = 0 }: Pick<BackupJob, "level">): BackupOutcome {
+  if (level >= largeBackupLevel) return outcome;
+  const { good, effort: _, ...rest } = outcome;
+  return {
+    ...rest,
+    ...(good !== undefined && { good: { file: good.file, takenMs: good.takenMs, bytes: good.bytes } }),
+  };
 }

@@ -5,6 +5,7 @@
 
 import { GrowingPauses } from "../base/growing-pauses.ts";
 import { advanceBackups } from "../machine/decisions/backup-turns.ts";
+import { levelOf } from "../machine/model/level.ts";
 import type { Name, NodeId } from "../machine/model/records.ts";
 import type { BackupCommand, BackupRecord, ScheduleRecord } from "../machine/model/schedule-record.ts";
 import { momentOf } from "../machine/state/clock.ts";
@@ -121,14 +122,19 @@ export class BackupLoop {
     return reports;
   }
 
-  #begin(key: string, { schedule, vm, uuid, runMs }: BackupRecord, turn: number): RunningBackup {
+  #begin(key: string, { schedule, vm, uuid, runMs, good }: BackupRecord, turn: number): RunningBackup {
     const { begin, replica, identity, log } = this.#ports;
-    const { id, settings, isUsed = false } = replica.machine.schedules.get(schedule) as ScheduleRecord;
+    const { id, settings, isUsed = false, encryption } = replica.machine.schedules.get(schedule) as ScheduleRecord;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
     const scheduleId = `${id}/${identity.epoch}`;
     const name = getVmByUuid(replica.machine, uuid)?.spec.name ?? vm;
     log.info("a backup begins", { schedule, vm: name, turn });
-    return begin({ schedule, scheduleId, settings, isUsed, key, runMs, turn, vm: uuid === "" ? null : { name, uuid } });
+    return begin({
+      ...{ schedule, scheduleId, settings, isUsed, key, runMs, turn, vm: uuid === "" ? null : { name, uuid } },
+      level: levelOf(replica.machine),
+      ...(encryption !== undefined && { encryption }),
+      ...(good !== undefined && { lastGood: good }),
+    });
   }
 
   /** What is refused or lost is computed again. */

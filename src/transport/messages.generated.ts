@@ -857,6 +857,13 @@ export interface ScheduleView {
   readonly keep: KeepCounts | null;
   readonly nextRunMs: number;
   readonly id: string;
+  readonly encrypt: boolean;
+  readonly parallel: number;
+  readonly bandwidthMib: number;
+  readonly test: string;
+  readonly keyId: string;
+  readonly lacksKey: boolean;
+  readonly encryptedSinceMs: number;
 }
 
 export function writeScheduleView(writer: Writer, message: Init<ScheduleView>): void {
@@ -873,6 +880,13 @@ export function writeScheduleView(writer: Writer, message: Init<ScheduleView>): 
   if (message.keep !== undefined && message.keep !== null) writer.nested(90, writeKeepCounts, message.keep);
   if (message.nextRunMs) writer.uint(96, message.nextRunMs);
   if (message.id) writer.string(106, message.id);
+  if (message.encrypt) writer.bool(112, message.encrypt);
+  if (message.parallel) writer.uint(120, message.parallel);
+  if (message.bandwidthMib) writer.uint(128, message.bandwidthMib);
+  if (message.test) writer.string(138, message.test);
+  if (message.keyId) writer.string(146, message.keyId);
+  if (message.lacksKey) writer.bool(152, message.lacksKey);
+  if (message.encryptedSinceMs) writer.uint(160, message.encryptedSinceMs);
 }
 
 export function readScheduleView(reader: Reader, end: number): ScheduleView {
@@ -889,6 +903,13 @@ export function readScheduleView(reader: Reader, end: number): ScheduleView {
   let keep: KeepCounts | null = null;
   let nextRunMs: number = 0;
   let id: string = "";
+  let encrypt: boolean = false;
+  let parallel: number = 0;
+  let bandwidthMib: number = 0;
+  let test: string = "";
+  let keyId: string = "";
+  let lacksKey: boolean = false;
+  let encryptedSinceMs: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -931,12 +952,33 @@ export function readScheduleView(reader: Reader, end: number): ScheduleView {
       case 106:
         id = reader.string("id");
         break;
+      case 112:
+        encrypt = reader.bool();
+        break;
+      case 120:
+        parallel = reader.uint();
+        break;
+      case 128:
+        bandwidthMib = reader.uint();
+        break;
+      case 138:
+        test = reader.string("test");
+        break;
+      case 146:
+        keyId = reader.string("key_id");
+        break;
+      case 152:
+        lacksKey = reader.bool();
+        break;
+      case 160:
+        encryptedSinceMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, all, vms: vms ?? none, cluster, minutes: minutes ?? none, zone, to, local, endpoint, region, keep, nextRunMs, id };
+  return { name, all, vms: vms ?? none, cluster, minutes: minutes ?? none, zone, to, local, endpoint, region, keep, nextRunMs, id, encrypt, parallel, bandwidthMib, test, keyId, lacksKey, encryptedSinceMs };
 }
 
 export interface KeepCounts {
@@ -990,16 +1032,19 @@ export function readKeepCounts(reader: Reader, end: number): KeepCounts {
 export interface S3Key {
   readonly accessKey: string;
   readonly secretKey: string;
+  readonly recoveryKey: string;
 }
 
 export function writeS3Key(writer: Writer, message: Init<S3Key>): void {
   if (message.accessKey) writer.string(10, message.accessKey);
   if (message.secretKey) writer.string(18, message.secretKey);
+  if (message.recoveryKey) writer.string(26, message.recoveryKey);
 }
 
 export function readS3Key(reader: Reader, end: number): S3Key {
   let accessKey: string = "";
   let secretKey: string = "";
+  let recoveryKey: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1009,12 +1054,15 @@ export function readS3Key(reader: Reader, end: number): S3Key {
       case 18:
         secretKey = reader.string("secret_key");
         break;
+      case 26:
+        recoveryKey = reader.string("recovery_key");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { accessKey, secretKey };
+  return { accessKey, secretKey, recoveryKey };
 }
 
 export interface SetScheduleRequest {
@@ -1022,6 +1070,7 @@ export interface SetScheduleRequest {
   readonly name: string;
   readonly schedule: ScheduleView | null;
   readonly key: S3Key | null;
+  readonly recoveryKey: string;
 }
 
 export function writeSetScheduleRequest(writer: Writer, message: Init<SetScheduleRequest>): void {
@@ -1029,6 +1078,7 @@ export function writeSetScheduleRequest(writer: Writer, message: Init<SetSchedul
   if (message.name) writer.string(18, message.name);
   if (message.schedule !== undefined && message.schedule !== null) writer.nested(26, writeScheduleView, message.schedule);
   if (message.key !== undefined && message.key !== null) writer.nested(34, writeS3Key, message.key);
+  if (message.recoveryKey) writer.string(42, message.recoveryKey);
 }
 
 export function readSetScheduleRequest(reader: Reader, end: number): SetScheduleRequest {
@@ -1036,6 +1086,7 @@ export function readSetScheduleRequest(reader: Reader, end: number): SetSchedule
   let name: string = "";
   let schedule: ScheduleView | null = null;
   let key: S3Key | null = null;
+  let recoveryKey: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1051,12 +1102,15 @@ export function readSetScheduleRequest(reader: Reader, end: number): SetSchedule
       case 34:
         key = reader.nested(readS3Key);
         break;
+      case 42:
+        recoveryKey = reader.string("recovery_key");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, schedule, key };
+  return { request, name, schedule, key, recoveryKey };
 }
 
 export interface ListBackupFilesRequest {
@@ -1436,6 +1490,7 @@ export interface ScheduleResponse {
   readonly changed: boolean;
   readonly schedule: ScheduleView | null;
   readonly runMs: number;
+  readonly recoveryKey: string;
 }
 
 export function writeScheduleResponse(writer: Writer, message: Init<ScheduleResponse>): void {
@@ -1443,6 +1498,7 @@ export function writeScheduleResponse(writer: Writer, message: Init<ScheduleResp
   if (message.changed) writer.bool(16, message.changed);
   if (message.schedule !== undefined && message.schedule !== null) writer.nested(26, writeScheduleView, message.schedule);
   if (message.runMs) writer.uint(32, message.runMs);
+  if (message.recoveryKey) writer.string(42, message.recoveryKey);
 }
 
 export function readScheduleResponse(reader: Reader, end: number): ScheduleResponse {
@@ -1450,6 +1506,7 @@ export function readScheduleResponse(reader: Reader, end: number): ScheduleRespo
   let changed: boolean = false;
   let schedule: ScheduleView | null = null;
   let runMs: number = 0;
+  let recoveryKey: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1465,12 +1522,15 @@ export function readScheduleResponse(reader: Reader, end: number): ScheduleRespo
       case 32:
         runMs = reader.uint();
         break;
+      case 42:
+        recoveryKey = reader.string("recovery_key");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, changed, schedule, runMs };
+  return { index, changed, schedule, runMs, recoveryKey };
 }
 
 export interface ListBackupsRequest {
@@ -1572,6 +1632,12 @@ export interface BackupView {
   readonly takenMs: number;
   readonly bytes: number;
   readonly isBlocked: boolean;
+  readonly durationMs: number;
+  readonly diskReadBytes: number;
+  readonly targetReadBytes: number;
+  readonly endedMs: number;
+  readonly verifiedMs: number;
+  readonly testedMs: number;
 }
 
 export function writeBackupView(writer: Writer, message: Init<BackupView>): void {
@@ -1589,6 +1655,12 @@ export function writeBackupView(writer: Writer, message: Init<BackupView>): void
   if (message.takenMs) writer.uint(96, message.takenMs);
   if (message.bytes) writer.uint(104, message.bytes);
   if (message.isBlocked) writer.bool(112, message.isBlocked);
+  if (message.durationMs) writer.uint(120, message.durationMs);
+  if (message.diskReadBytes) writer.uint(128, message.diskReadBytes);
+  if (message.targetReadBytes) writer.uint(136, message.targetReadBytes);
+  if (message.endedMs) writer.uint(144, message.endedMs);
+  if (message.verifiedMs) writer.uint(152, message.verifiedMs);
+  if (message.testedMs) writer.uint(160, message.testedMs);
 }
 
 export function readBackupView(reader: Reader, end: number): BackupView {
@@ -1606,6 +1678,12 @@ export function readBackupView(reader: Reader, end: number): BackupView {
   let takenMs: number = 0;
   let bytes: number = 0;
   let isBlocked: boolean = false;
+  let durationMs: number = 0;
+  let diskReadBytes: number = 0;
+  let targetReadBytes: number = 0;
+  let endedMs: number = 0;
+  let verifiedMs: number = 0;
+  let testedMs: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1651,12 +1729,30 @@ export function readBackupView(reader: Reader, end: number): BackupView {
       case 112:
         isBlocked = reader.bool();
         break;
+      case 120:
+        durationMs = reader.uint();
+        break;
+      case 128:
+        diskReadBytes = reader.uint();
+        break;
+      case 136:
+        targetReadBytes = reader.uint();
+        break;
+      case 144:
+        endedMs = reader.uint();
+        break;
+      case 152:
+        verifiedMs = reader.uint();
+        break;
+      case 160:
+        testedMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { key, schedule, vm, uuid, runMs, state, turn, worker, problem, why, file, takenMs, bytes, isBlocked };
+  return { key, schedule, vm, uuid, runMs, state, turn, worker, problem, why, file, takenMs, bytes, isBlocked, durationMs, diskReadBytes, targetReadBytes, endedMs, verifiedMs, testedMs };
 }
 
 export interface AddUserRequest {
@@ -6781,26 +6877,32 @@ export function readClusterEvent(reader: Reader, end: number): ClusterEvent {
 
 export interface BackupRequest {
   readonly read: Read | null;
+  readonly withKeys: boolean;
 }
 
 export function writeBackupRequest(writer: Writer, message: Init<BackupRequest>): void {
   if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+  if (message.withKeys) writer.bool(16, message.withKeys);
 }
 
 export function readBackupRequest(reader: Reader, end: number): BackupRequest {
   let read: Read | null = null;
+  let withKeys: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         read = reader.nested(readRead);
         break;
+      case 16:
+        withKeys = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { read };
+  return { read, withKeys };
 }
 
 export interface BackupChunk {
@@ -9764,16 +9866,22 @@ export function readSnapshotProgress(reader: Reader, end: number): SnapshotProgr
 export interface HoldDiskRequest {
   readonly name: string;
   readonly node: string;
+  readonly series: string;
+  readonly since: string;
 }
 
 export function writeHoldDiskRequest(writer: Writer, message: Init<HoldDiskRequest>): void {
   if (message.name) writer.string(10, message.name);
   if (message.node) writer.string(18, message.node);
+  if (message.series) writer.string(26, message.series);
+  if (message.since) writer.string(34, message.since);
 }
 
 export function readHoldDiskRequest(reader: Reader, end: number): HoldDiskRequest {
   let name: string = "";
   let node: string = "";
+  let series: string = "";
+  let since: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9783,12 +9891,18 @@ export function readHoldDiskRequest(reader: Reader, end: number): HoldDiskReques
       case 18:
         node = reader.string("node");
         break;
+      case 26:
+        series = reader.string("series");
+        break;
+      case 34:
+        since = reader.string("since");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, node };
+  return { name, node, series, since };
 }
 
 export interface HeldDisk {
@@ -9800,6 +9914,8 @@ export interface HeldDisk {
   readonly frozen: boolean;
   readonly warning: string;
   readonly shares: boolean;
+  readonly since: string;
+  readonly changed: Buffer;
 }
 
 export function writeHeldDisk(writer: Writer, message: Init<HeldDisk>): void {
@@ -9811,6 +9927,8 @@ export function writeHeldDisk(writer: Writer, message: Init<HeldDisk>): void {
   if (message.frozen) writer.bool(48, message.frozen);
   if (message.warning) writer.string(58, message.warning);
   if (message.shares) writer.bool(64, message.shares);
+  if (message.since) writer.string(74, message.since);
+  if (message.changed !== undefined && message.changed.length > 0) writer.bytes(82, message.changed);
 }
 
 export function readHeldDisk(reader: Reader, end: number): HeldDisk {
@@ -9822,6 +9940,8 @@ export function readHeldDisk(reader: Reader, end: number): HeldDisk {
   let frozen: boolean = false;
   let warning: string = "";
   let shares: boolean = false;
+  let since: string = "";
+  let changed: Buffer = noBytes;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9849,12 +9969,18 @@ export function readHeldDisk(reader: Reader, end: number): HeldDisk {
       case 64:
         shares = reader.bool();
         break;
+      case 74:
+        since = reader.string("since");
+        break;
+      case 82:
+        changed = reader.bytes();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { id, nodeId, bytes, uuid, spec, frozen, warning, shares };
+  return { id, nodeId, bytes, uuid, spec, frozen, warning, shares, since, changed };
 }
 
 export interface HeldDiskRequest {

@@ -11,7 +11,7 @@ import { holesOfFile } from "../system/holes.ts";
 export const chunkBytes = 1024 * 1024;
 /** The content of a hole. Nobody writes to it. */
 export const zeros = Buffer.alloc(chunkBytes);
-/** Number of bytes that are read at once. */
+/** Most bytes that are read at once. */
 const blockBytes = 4 * chunkBytes;
 const wasmPageBytes = 64 * 1024;
 const blocks: Buffer[] = [];
@@ -31,25 +31,28 @@ function newBlock(): Buffer {
 export class ChunkReader {
   readonly #path: string;
   readonly #block: Buffer;
+  readonly #readBytes: number;
   #file: FileHandle;
   readonly #holes = holesOfFile(() => this.#file);
   #isDirect: boolean;
   /** Position of the block's content in the file; -1 if it is empty. */
   #position = -1;
 
-  private constructor(path: string, file: FileHandle, isDirect: boolean) {
+  private constructor(path: string, file: FileHandle, isDirect: boolean, readBytes: number) {
+    this.#readBytes = readBytes;
     this.#path = path;
     this.#file = file;
     this.#isDirect = isDirect;
     this.#block = blocks.pop() ?? newBlock();
   }
 
-  static async open(path: string): Promise<ChunkReader> {
+  /** `readBytes` are read at once: one to four chunks. */
+  static async open(path: string, readBytes = blockBytes): Promise<ChunkReader> {
     const direct = await open(path, constants.O_RDONLY | constants.O_DIRECT).catch((error: NodeJS.ErrnoException) => {
       if (error.code === "EINVAL") return null;
       throw error;
     });
-    return new ChunkReader(path, direct ?? (await open(path, "r")), direct !== null);
+    return new ChunkReader(path, direct ?? (await open(path, "r")), direct !== null, readBytes);
   }
 
   async close(): Promise<void> {
@@ -64,7 +67,7 @@ export class ChunkReader {
   async read(place: number, total: number): Promise<Buffer> {
     const position = place * chunkBytes;
     if (await this.#holes.cover(position, chunkBytes)) return zeros.subarray(0, lengthOf(place, total));
-    const start = position - (position % blockBytes);
+    const start = position - (position % this.#readBytes);
     if (this.#position !== start) await this.#fill(start);
     return this.#block.subarray(position - start, position - start + lengthOf(place, total));
   }
@@ -72,19 +75,19 @@ export class ChunkReader {
   async #fill(start: number): Promise<void> {
     this.#position = -1;
     let done = 0;
-    while (done < blockBytes) {
+    while (done < this.#readBytes) {
       const bytesRead = await this.#readAt(start + done, done);
       done += bytesRead;
       // The last block of a file may be shorter.
       if (bytesRead === 0 || (this.#isDirect && bytesRead % 512 !== 0)) break;
     }
-    this.#block.fill(0, done);
+    this.#block.fill(0, done, this.#readBytes);
     this.#position = start;
   }
 
   async #readAt(position: number, offset: number): Promise<number> {
     try {
-      return (await this.#file.read(this.#block, offset, blockBytes - offset, position)).bytesRead;
+      return (await this.#file.read(this.#block, offset, this.#readBytes - offset, position)).bytesRead;
     } catch (error) {
       if (!this.#isDirect || (error as NodeJS.ErrnoException).code !== "EINVAL") throw error;
       await this.#file.close();

@@ -10,7 +10,7 @@ import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { Freeze } from "./freeze-result.ts";
-import type { HeldVolume } from "./held-volume.ts";
+import type { HeldVolume, WriteTracking } from "./held-volume.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
@@ -248,7 +248,7 @@ export interface VmHandle {
    * Holds the volume of the running VM as it is now. Undefined if the driver does not support it. The file systems in
    * the guest are frozen at this point in time, if its agent can do that.
    */
-  readonly holdVolume?: (() => Promise<HeldVolume & Freeze>) | undefined;
+  readonly holdVolume?: ((tracking?: WriteTracking) => Promise<HeldVolume & Freeze>) | undefined;
   /**
    * Gives the running VM the disks of this volume, in their sizes, and takes away the others. Returns what must wait
    * for the next start, or null. Rejects if it can be tried again. Undefined if the driver does not support it.

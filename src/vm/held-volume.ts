@@ -8,12 +8,23 @@ import { open, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
-import { ChunkReader } from "./chunk-reader.ts";
+import { chunkBytes, ChunkReader } from "./chunk-reader.ts";
 import { type ChunkSource, syncVolume } from "./volume-transfer.ts";
 import { canShare, shareFile } from "./shared-file.ts";
 
+/** Asks the driver to know what the guest writes between the holds of a series of backups. */
+export interface WriteTracking {
+  readonly series: string;
+  /** Of this hold. No other has it. */
+  readonly id: string;
+  /** Id of the earlier hold on whose backup this one builds, or "". */
+  readonly since: string;
+}
+
 export interface HeldVolume extends ChunkSource {
   readonly bytes: number;
+  /** A bit for each chunk, which is set if the chunk may differ from the hold `since`. Absent if that is not known. */
+  readonly changed?: Uint8Array;
   /** Throws if the content has changed since the point in time. */
   check(): Promise<void>;
   /**
@@ -61,7 +72,8 @@ export async function holdSharedVolume(
     const file = await open(copy, "r");
     // The open file has no name, so nothing is left of it when this process ends.
     const content = `/proc/self/fd/${file.fd}`;
-    const reader = await ChunkReader.open(content);
+    // A backup may want only single chunks.
+    const reader = await ChunkReader.open(content, chunkBytes);
     return {
       bytes: (await file.stat()).size,
       read: (place, total) => reader.read(place, total),

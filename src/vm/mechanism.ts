@@ -7,7 +7,7 @@ import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisks, Waits } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
-import type { HeldVolume } from "./held-volume.ts";
+import type { HeldVolume, WriteTracking } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
@@ -48,6 +48,8 @@ export interface VmControl {
    * if the volume cannot be held.
    */
   holdVolume?(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume>;
+  /** Calls `hold`, and adds what the guest has written since an earlier hold, if that is known. */
+  trackWrites?(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume>;
   /** See `VmHandle.fitDisks`. */
   fitDisks?(volume: Volume): Promise<WaitingDisks | null>;
   /** Connects to the screen of the guest. Null if it has none. */

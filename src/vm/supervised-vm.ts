@@ -192,13 +192,14 @@ export class SupervisedVm implements VmHandle {
   get holdVolume(): VmHandle["holdVolume"] {
     const hold = this.#control.holdVolume?.bind(this.#control);
     if (hold === undefined) return undefined;
-    return async () => {
+    return async (tracking) => {
       let freeze: Freeze = { frozen: false, warning: "" };
       const atPoint = async (hold: () => Promise<void>): Promise<void> => {
         const agent = this.#agent;
         freeze = await (agent.whileFrozen?.(hold) ?? whileFrozen((...command) => agent.run(...command), hold));
       };
-      const held = (await holdSharedVolume(volumePath(this.#dir), atPoint)) ?? (await hold(atPoint));
+      const holdNow = async () => (await holdSharedVolume(volumePath(this.#dir), atPoint)) ?? hold(atPoint);
+      const held = await ((tracking && this.#control.trackWrites?.(tracking, holdNow)) ?? holdNow());
       return { ...held, ...freeze };
     };
   }

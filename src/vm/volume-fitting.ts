@@ -51,11 +51,16 @@ async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocatio
  * Frees the room of ranges that no disk uses any more. Some file systems cannot do that. A range that is free is left
  * alone, because the time of the file would change (`equal-mark.ts`).
  */
-export async function freeGaps(path: string, volume: Volume): Promise<void> {
+export async function freeGaps(
+  path: string,
+  volume: Volume,
+  beforeChange = async (): Promise<void> => {},
+): Promise<void> {
   for (const { offsetMib, diskMib } of gapsOf(volume)) {
     const file = await open(path, "r");
     const isFree = holesOfFile(() => file).cover(offsetMib * mebibyte, diskMib * mebibyte);
     if (await isFree.finally(() => file.close())) continue;
+    await beforeChange();
     const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
     await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]).catch(() => undefined);
   }

@@ -81,6 +81,8 @@ test(
       "--to",
       target,
       ...endpoint,
+      "--parallel",
+      "2",
     ]);
     vi.unstubAllEnvs();
 

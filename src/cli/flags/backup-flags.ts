@@ -1,13 +1,17 @@
 /** Flags of scheduled backups: times, rules for keeping, and targets. */
 
-import { existsSync } from "node:fs";
+import { createReadStream, existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { Args, Flags } from "@oclif/core";
 import { dayMs, minuteMs, type TimeZone } from "../../schedule/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
+import { scheduleLimits } from "../../base/schedule-limits.ts";
 import type { KeepRule, S3Access } from "../../machine/model/schedule-record.ts";
+import { BackupKey } from "../../system/backup-key.ts";
 import { completes } from "./completes.ts";
 import { parseName } from "./name.ts";
+import { parseMebibytes } from "./size.ts";
 
 function refuse(text: string, what: string, next: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 80))} is not ${what}`, { next });
@@ -106,6 +110,47 @@ function parseEndpoint(text: string): string {
   });
 }
 
+/** Parses `50`, `50MiB` or `1GiB/s` into MiB per second. */
+export function parseBandwidth(text: string): number {
+  return parseMebibytes(text.replace(/\/s$/, ""), { least: 1, most: scheduleLimits.mostBandwidthMib });
+}
+
+/** A device such as /dev/urandom has no end, and would give another key each time. */
+const keyFileLimitBytes = 16 * 1024 * 1024;
+
+async function readKeyFile(path: string): Promise<BackupKey> {
+  const content = await buffer(createReadStream(path, { end: keyFileLimitBytes })).catch(
+    ({ code }: { code?: string }) => {
+      // The user may have typed the key in place of a path.
+      const what = /blixard-key-/i.test(path)
+        ? "--key-file takes the path of a file, not the key"
+        : `the key file ${path} cannot be read (${code})`;
+      throw new UserError("INVALID_ARGUMENT", what, {
+        next: "Name a file with a recovery key, or with at least 32 random bytes.",
+      });
+    },
+  );
+  if (content.length <= keyFileLimitBytes) return BackupKey.ofFile(content, path);
+  throw new UserError("INVALID_ARGUMENT", `the key file ${path} has more than 16 MiB`, {
+    next: "Make one with `head -c 32 /dev/urandom > NEW-FILE`.",
+  });
+}
+
+export const keyFileFlag = Flags.custom<BackupKey>({ helpValue: "FILE", parse: readKeyFile });
+
+/** For commands that write one file. */
+export const encryptFlags = {
+  "key-file": keyFileFlag({
+    description: "Encrypt with this key: a file with at least 32 random bytes, or with a recovery key.",
+  }),
+};
+
+export const decryptFlags = {
+  "key-file": keyFileFlag({
+    description: "Key of an encrypted backup: the file with which it was written, or one with its recovery key.",
+  }),
+};
+
 export const keepFlag = Flags.custom<KeepRule>({ helpValue: "RULE", parse: async (text) => parseKeep(text) });
 
 export const targetFlag = Flags.custom<string>({ helpValue: "TARGET", parse: async (text) => parseTarget(text) });
@@ -163,14 +208,17 @@ export interface TargetFlags {
 }
 
 /** Returns how to reach a target in S3; undefined for a directory. There is no default for endpoint and key. */
-export function accessOf(target: string, { endpoint, region }: TargetFlags): S3Access | undefined {
+export function accessOf(
+  target: string,
+  { endpoint, region }: TargetFlags,
+  key = keyInEnvironment(),
+): S3Access | undefined {
   if (!target.startsWith("s3:")) {
     if ((endpoint ?? region) === undefined) return undefined;
     throw new UserError("INVALID_ARGUMENT", "--endpoint and --region are for a target in S3", {
       next: "Name one as s3://BUCKET/PREFIX, or leave them out.",
     });
   }
-  const key = keyInEnvironment();
   if (endpoint !== undefined && key !== null) return { endpoint, region: region ?? "us-east-1", ...key };
   throw new UserError(
     "INVALID_ARGUMENT",

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { planPrune } from "../../backup/backup-prune.ts";
 import { pruned } from "../../backup/schedule-view.ts";
-import { keepFlag, scheduleArgument } from "../../cli/flags/backup-flags.ts";
+import { decryptFlags, keepFlag, scheduleArgument } from "../../cli/flags/backup-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, confirmByTyping, inCluster, yesFlag } from "../../cli/terminal/confirm.ts";
@@ -28,13 +28,14 @@ export default class BackupPrune extends DaemonCommand {
       helpValue: "NAME",
     }),
     "dry-run": Flags.boolean({ description: "Only show what would be deleted." }),
+    ...decryptFlags,
     yes: yesFlag,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupPrune);
-    const { keep, deleted = false, vm } = flags;
-    const plan = await planPrune(this.daemon(flags), { schedule: args.name, keep, deleted, vm }, new Progress());
+    const { keep, deleted = false, vm, "key-file": key } = flags;
+    const plan = await planPrune(this.daemon(flags), { schedule: args.name, keep, deleted, vm, key }, new Progress());
     if (flags["dry-run"]) return this.print(flags, pruned(plan, false));
     if (plan.files.length > 0 && !flags.yes) {
       const question = `this cannot be undone:\n${pruned(plan, false).text(plain)}\n`;

@@ -1,5 +1,5 @@
 import { Args } from "@oclif/core";
-import { atFlag, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
+import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { completes } from "../../cli/flags/completes.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
@@ -15,7 +15,7 @@ export default class BackupTest extends DaemonCommand {
   static override args = {
     vm: completes("vm", Args.string({ description: "Name of the VM. [default: a random one]" })),
   };
-  static override flags = { at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags };
+  static override flags = { at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags, ...decryptFlags };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupTest);

@@ -1,11 +1,12 @@
 import { Args, Flags } from "@oclif/core";
 import { writeBackup } from "../../backup/backup-file.ts";
+import { encryptFlags } from "../../cli/flags/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class ClusterBackup extends DaemonCommand {
   static override summary = "Write the replicated state to a file.";
   static override description =
-    "The file contains the replicated state with the key-value data of all shards and a checksum, including all writes that were acknowledged before. Only you can read it, since values may be secrets. It contains no disks of VMs: `vm backup --all` writes them.";
+    "The file contains the replicated state with the key-value data of all shards and a checksum, including all writes that were acknowledged before. Only you can read it, since values may be secrets. It has the keys of encrypted schedules only with --key-file. It contains no disks of VMs: `vm backup --all` writes them.";
   static override examples = [
     "<%= config.bin %> cluster backup monday.backup",
     "<%= config.bin %> cluster backup last.backup --stale",
@@ -17,13 +18,15 @@ export default class ClusterBackup extends DaemonCommand {
         "Back up the state that this daemon has applied. This works without a quorum, if one member of each shard answers.",
     }),
     replace: Flags.boolean({ description: "Overwrite an existing file." }),
+    ...encryptFlags,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterBackup);
+    const key = flags["key-file"];
     const chunks = this.daemon(flags).stream((daemon, options) =>
-      daemon.cluster.backup({ read: { consistent: !flags.stale } }, options),
+      daemon.cluster.backup({ read: { consistent: !flags.stale }, withKeys: key !== undefined }, options),
     );
-    await this.print(flags, await writeBackup(args.file, chunks, flags.replace));
+    await this.print(flags, await writeBackup(args.file, chunks, flags.replace, key));
   }
 }

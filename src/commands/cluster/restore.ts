@@ -1,7 +1,8 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { accessOf, atFlag, fromFlags, sourceFlag } from "../../cli/flags/backup-flags.ts";
+import { accessOf, atFlag, decryptFlags, fromFlags, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { readBackup } from "../../backup/backup-file.ts";
+import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { founded } from "../../cli/views/recovery-view.ts";
@@ -30,6 +31,7 @@ export default class ClusterRestore extends LocalCommand {
       helpValue: "HOST:PORT",
     }),
     ...fromFlags,
+    ...decryptFlags,
     at: atFlag,
     source: sourceFlag,
   };
@@ -44,7 +46,8 @@ export default class ClusterRestore extends LocalCommand {
     // Refuses the flags of S3 beside a file.
     if (from === undefined) accessOf("", flags);
     const found = from === undefined ? undefined : await lookUpState({ ...flags, from });
-    const { head, rows, shards } = await readBackup(found?.file ?? args.file ?? "", found?.store);
+    const store = found?.store ?? keyedDirectory(flags["key-file"]);
+    const { head, rows, shards } = await readBackup(found?.file ?? args.file ?? "", store);
     const { restoreIn } = await import("../../node/host/offline.ts");
     const target = { dataDir: resolve(flags["data-dir"]), name: flags.id, address: flags.address };
     await this.print(flags, founded(await restoreIn(target, head, rows, Date.now(), shards), "restored", null));

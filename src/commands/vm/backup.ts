@@ -1,5 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { encryptFlags } from "../../cli/flags/backup-flags.ts";
 import { completes } from "../../cli/flags/completes.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { allBackedUp, vmBackedUp } from "../../backup/archive-view.ts";
@@ -25,23 +26,24 @@ export default class VmBackup extends DaemonCommand {
     all: Flags.boolean({ description: "Back up all VMs." }),
     incremental: Flags.boolean({ description: "Write only what has changed since the latest backup." }),
     replace: Flags.boolean({ description: "Overwrite an existing file." }),
+    ...encryptFlags,
   };
 
   override async run(): Promise<number> {
     const { args, flags } = await this.parse(VmBackup);
-    const { all = false, incremental, replace } = flags;
+    const { all = false, incremental, replace, "key-file": key } = flags;
     const daemon = this.daemon(flags);
     if (all === (args.path !== undefined))
       throw new UserError("INVALID_ARGUMENT", all ? "--all takes no name of a VM" : "no file or directory is named", {
         next: "Give `vm backup VM FILE-OR-DIRECTORY`, or `vm backup --all DIRECTORY`.",
       });
     if (args.path === undefined) {
-      const { backups, failed } = await backUpAll(daemon, args.vm, incremental);
+      const { backups, failed } = await backUpAll(daemon, args.vm, { incremental, key });
       await this.print(flags, allBackedUp(backups, failed));
       return failed.length === 0 ? exitStatus.ok : exitStatus.failed;
     }
     const vm = parseName(args.vm, "VM");
-    await this.print(flags, vmBackedUp(await backUpVm(daemon, { vm, path: args.path, incremental, replace })));
+    await this.print(flags, vmBackedUp(await backUpVm(daemon, { vm, path: args.path, incremental, replace, key })));
     return exitStatus.ok;
   }
 }

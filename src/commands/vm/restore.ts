@@ -1,5 +1,5 @@
 import { Args, Flags, type Interfaces } from "@oclif/core";
-import { atFlag, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
+import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
@@ -7,6 +7,7 @@ import { vmChanged } from "../../cli/views/vm-view.ts";
 import { lookUpVm } from "../../backup/backup-lookup.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { copyAnswer } from "../../backup/copy-view.ts";
+import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
@@ -34,7 +35,7 @@ export default class VmRestore extends DaemonCommand {
       exclusive: ["node", "publish", "address"],
     }),
     yes: yesFlag,
-    ...{ at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags },
+    ...{ at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags, ...decryptFlags },
   };
 
   override async run(): Promise<void> {
@@ -45,12 +46,10 @@ export default class VmRestore extends DaemonCommand {
     const found = isSearch ? await lookUpVm(daemon, parseName(args.file, "VM"), flags) : undefined;
     const wanted = { ...flags, name: flags.name ?? found?.vm };
     const file = found?.file ?? args.file;
+    const store = found?.store ?? keyedDirectory(flags["key-file"]);
     if (!flags["in-place"])
-      return this.print(
-        flags,
-        copyAnswer(await createFromArchive(daemon, waiting, file, wanted, found?.store), "restored"),
-      );
-    const archive = await VmArchive.open(file, found?.store);
+      return this.print(flags, copyAnswer(await createFromArchive(daemon, waiting, file, wanted, store), "restored"));
+    const archive = await VmArchive.open(file, store);
     await this.#inPlace(archive, wanted).finally(() => archive.close());
   }
 

@@ -8,7 +8,9 @@
  *     lease or disk is gone
  */
 
+import { largeBackupLevel, scheduleLimits } from "../../base/schedule-limits.ts";
 import type { Write } from "../model/decision.ts";
+import { levelOf } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import type { BackupRecord } from "../model/schedule-record.ts";
@@ -18,7 +20,7 @@ import type { MachineState } from "../state/state.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 
-/** In the whole cluster, for all schedules together. */
+/** For all schedules together: on each worker, and below `largeBackupLevel` in the whole cluster. */
 const mostTurns = 2;
 
 type Row = readonly [key: string, record: BackupRecord];
@@ -56,18 +58,33 @@ export function advanceBackups(state: MachineState, moment: Moment): readonly Wr
 /** The oldest backup is renewed first, so runs that take too long do not always leave out the same VMs. */
 function turnsFor(state: MachineState, ready: Row[], running: readonly BackupRecord[], index: number): readonly Row[] {
   const given: Row[] = [];
-  if (running.length >= mostTurns) return given;
+  const isFree = levelOf(state) < largeBackupLevel ? isFreeInCluster : isFreeOnWorker;
+  const active = [...running];
   // A worker holds a disk for one reader.
   const busy = new Set(running.map(({ uuid }) => uuid));
   ready.sort(([, one], [, other]) => (one.good?.takenMs ?? 0) - (other.good?.takenMs ?? 0));
   for (const [key, { retryMs: _, ...record }] of ready) {
-    if (running.length + given.length >= mostTurns) break;
     const node = workerFor(state, record, getVmByUuid(state, record.uuid));
     if (node === undefined || busy.has(record.uuid)) continue;
+    if (!isFree(active, node, record.schedule, state)) continue;
+    const begun: BackupRecord = { ...record, state: "running", turn: { node, index } };
     busy.add(record.uuid);
-    given.push([key, { ...record, state: "running", turn: { node, index } }]);
+    active.push(begun);
+    given.push([key, begun]);
   }
   return given;
+}
+
+function isFreeInCluster(active: readonly BackupRecord[]): boolean {
+  return active.length < mostTurns;
+}
+
+/** A worker writes one backup of a schedule at a time, so the bandwidth of the schedule is that of the worker. */
+function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: string, state: MachineState): boolean {
+  const { parallel = scheduleLimits.defaultParallel } = state.schedules.peek(name)?.settings ?? {};
+  if (active.filter(({ schedule }) => schedule === name).length >= parallel) return false;
+  const own = active.filter(({ turn }) => turn?.node === node);
+  return own.length < mostTurns && own.every(({ schedule }) => schedule !== name);
 }
 
 /** Any worker can write the state of the cluster. After a failure the next one tries. */

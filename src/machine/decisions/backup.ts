@@ -7,6 +7,8 @@ import {
   type BackupCommand,
   backupKey,
   type BackupRecord,
+  type OfferedKey,
+  type ScheduleEncryption,
   type ScheduleRecord,
   type ScheduleSettings,
 } from "../model/schedule-record.ts";
@@ -41,27 +43,59 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
 }
 
 function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
-  const { name, settings } = command;
+  const { name, settings, encryption: offered } = command;
   const { all, vms, cluster, to, s3, minutes, zone } = settings;
   if (all ? vms !== undefined : vms === undefined && !cluster) return refuse("INVALID_ARGUMENT", "schedule-empty");
   if (to.startsWith("s3:") !== (s3 !== undefined)) return refuse("INVALID_ARGUMENT", "schedule-target");
   const before = state.schedules.get(name);
   if (before === undefined && state.schedules.size >= scheduleLimit)
     return refuse("OVERLOADED", "too-many-schedules", scheduleLimit);
-  if (JSON.stringify(before?.settings) === JSON.stringify(settings)) return accept({ changed: false });
+  const had = before?.encryption;
+  if (had !== undefined && offered?.isChosen === true && offered.keyId !== had.keyId)
+    return refuse("CONFLICT", "schedule-key", name, had.keyId, offered.keyId);
+  const encryption = encryptionOf(before, offered, dateMs);
+  if (encryption === had && JSON.stringify(before?.settings) === JSON.stringify(settings))
+    return accept({ changed: false });
+  const isNewKey = had === undefined && encryption !== undefined;
   const hasTarget = before?.settings.to === to && before.settings.s3?.endpoint === s3?.endpoint;
   const hasTimes = before?.settings.zone === zone && before.settings.minutes.join() === minutes.join();
   const record: ScheduleRecord = {
     ...{ id: before?.id ?? command.id, settings, runMs: before?.runMs ?? 0 },
     sinceMs: hasTimes ? before.sinceMs : dateMs,
     ...(hasTarget && before.isUsed === true && { isUsed: true }),
+    ...(encryption !== undefined && { encryption }),
   };
+  const subjects = hasTarget ? subjectsOf(state, name, settings) : new Map<string, Subject>();
   return accept(
-    { changed: true },
+    { changed: true, ...(isNewKey && { newKeyId: encryption.keyId }) },
     { table: "schedule", key: name, record },
     scheduleEvent(name, before === undefined ? "scheduled" : "changed", phrase("schedule-to", to)),
-    ...rowsExcept(state, name, hasTarget ? subjectsOf(state, name, settings) : new Map()),
+    ...rowsExcept(state, name, subjects),
+    ...(isNewKey ? takeTurns(state, subjects) : []),
   );
+}
+
+/** Returns the same object if nothing changes. */
+function encryptionOf(
+  before: ScheduleRecord | undefined,
+  offered: OfferedKey | undefined,
+  dateMs: number,
+): ScheduleEncryption | undefined {
+  const had = before?.encryption;
+  if (offered === undefined) return had;
+  const { keyId, key } = offered;
+  if (had === undefined) return { keyId, key, sinceMs: before === undefined ? 0 : dateMs };
+  return had.key === undefined && had.keyId === keyId ? { ...had, key } : had;
+}
+
+/** Backups that are being written in clear begin again. */
+function takeTurns(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
+  return [...subjects.keys()].flatMap((key): readonly Write[] => {
+    const was = state.backups.get(key);
+    if (was?.turn === undefined) return [];
+    const { turn: _, ...rest } = was;
+    return [{ table: "backup", key, record: { ...rest, state: "waiting" } }];
+  });
 }
 
 function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
@@ -88,6 +122,7 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
         : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
       ...(problem !== undefined && { problem }),
       ...(was?.good !== undefined && { good: was.good }),
+      ...(was?.effort !== undefined && { effort: was.effort }),
     };
     writes.push({ table: "backup", key, record }, ...(text === null ? [] : [backupEvent(record, "missing", text)]));
   }
@@ -130,12 +165,12 @@ function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue
   return was.problem?.text ?? phrase("backup-overtaken");
 }
 
-function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs }: Moment): Decision {
+function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs, dateMs }: Moment): Decision {
   const { row: key, good, failure = good === undefined ? "no file was written" : undefined, note = "" } = report;
   const before = state.backups.get(key);
   const schedule = state.schedules.get(before?.schedule ?? "");
   if (before?.turn?.index !== report.turn || schedule === undefined) return refuse("CONFLICT", "turn-lost");
-  const { turn, problem: _, ...rest } = before;
+  const { turn, problem: _, effort: __, ...rest } = before;
   const pauseMs = retryPausesMs[before.failures];
   const ended: Partial<BackupRecord> =
     good === undefined
@@ -147,6 +182,7 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs 
       ? ended
       : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
     ...(good !== undefined && { good }),
+    ...(report.effort !== undefined && { effort: { ...report.effort, endedMs: dateMs } }),
     ...(failure !== undefined && { problem: { kind: "failed", text: failure } }),
   };
   const writes: Write[] = [{ table: "backup", key, record }];

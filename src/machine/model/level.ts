@@ -136,7 +136,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, leases change while VMs run, and guests get the mitigations of their processor",
+      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, backups can be encrypted, limited and tested, leases change while VMs run, and guests get the mitigations of their processor",
     commands: [
       "trace-acknowledge",
       ...(["notify-set", "notify-remove", "notify-report", "notify-result"] as const),
@@ -144,11 +144,11 @@ export const levels: Readonly<Record<number, Level>> = {
       ...(["maintenance-begin", "maintenance-step", "maintenance-fail", "maintenance-stop"] as const),
     ],
     fields: [
-      "vm-migrate.rescue",
+      ...(["vm-migrate.rescue", "worker-report.snapshots", "worker-admin.live", "worker-admin.returns"] as const),
       "backup-run.vm",
-      "worker-report.snapshots",
-      "worker-admin.live",
-      "worker-admin.returns",
+      ...(["backup-schedule.encryption", "backup-schedule.settings.parallel"] as const),
+      ...(["backup-schedule.settings.bandwidthMib", "backup-schedule.settings.test"] as const),
+      ...(["backup-report.effort", "backup-report.good.verifiedMs", "backup-report.good.testedMs"] as const),
     ],
     tables: ["round", "acknowledgement", "target", "incident"],
     entryKinds: [],

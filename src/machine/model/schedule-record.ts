@@ -1,5 +1,6 @@
 /** Schedules of backups, and the progress of their runs (row D10). */
 
+import { scheduleLimits } from "../../base/schedule-limits.ts";
 import {
   type Check,
   isBoolean,
@@ -8,8 +9,10 @@ import {
   isListOf,
   isMessage,
   isName,
+  isOneOf,
   isSetOf,
   isShape,
+  isTrue,
   shape,
   type Shape,
 } from "./check-value.ts";
@@ -41,6 +44,28 @@ export interface ScheduleSettings {
   readonly local: boolean;
   readonly s3?: S3Access;
   readonly keep: KeepRule;
+  /** Most backups of this schedule at a time in the cluster. */
+  readonly parallel?: number;
+  /** MiB per second between each worker and the target. */
+  readonly bandwidthMib?: number;
+  /** How often a copy of each VM is booted from its backup. */
+  readonly test?: "weekly";
+}
+
+/** It is no setting, so no change of the settings can drop it. */
+export interface ScheduleEncryption {
+  readonly keyId: string;
+  /** The recovery key. Absent in a backup in clear, and so in a cluster that was restored from one. */
+  readonly key?: string;
+  /** The schedule has written in clear until this time; 0 if it never has. */
+  readonly sinceMs: number;
+}
+
+/** A key for a schedule. Unless a user has chosen it, it counts only if the schedule is not encrypted yet. */
+export interface OfferedKey {
+  readonly keyId: string;
+  readonly key: string;
+  readonly isChosen?: true;
 }
 
 export interface ScheduleRecord {
@@ -53,12 +78,24 @@ export interface ScheduleRecord {
   readonly runMs: number;
   /** Set when a backup has been written to this target. From then on its folder must exist. */
   readonly isUsed?: true;
+  readonly encryption?: ScheduleEncryption;
 }
 
 export interface BackupFile {
   readonly file: string;
   readonly takenMs: number;
   readonly bytes: number;
+  /** Time of the latest backup, up to this one, that was read with all files on which it builds. */
+  readonly verifiedMs?: number;
+  /** Time of the latest backup, up to this one, from which the schedule has booted a copy. */
+  readonly testedMs?: number;
+}
+
+/** What a turn has cost. */
+export interface BackupEffort {
+  readonly durationMs: number;
+  readonly diskReadBytes: number;
+  readonly targetReadBytes: number;
 }
 
 /** The backups of one VM, or of the state of the cluster, by one schedule. */
@@ -82,6 +119,8 @@ export interface BackupRecord {
   /** Stays until a backup succeeds. */
   readonly problem?: { readonly kind: "failed" | "missing"; readonly text: Text };
   readonly good?: BackupFile;
+  /** Of the latest turn that has ended. Absent if its process was killed. */
+  readonly effort?: BackupEffort & { readonly endedMs: number };
 }
 
 /** `subject` is the uuid of the VM, `vm:NAME` for one that does not exist, or `cluster`. */
@@ -90,7 +129,13 @@ export function backupKey(schedule: string, subject: string): string {
 }
 
 export type BackupCommand =
-  | { readonly kind: "backup-schedule"; readonly name: Name; readonly id: string; readonly settings: ScheduleSettings }
+  | {
+      readonly kind: "backup-schedule";
+      readonly name: Name;
+      readonly id: string;
+      readonly settings: ScheduleSettings;
+      readonly encryption?: OfferedKey;
+    }
   | { readonly kind: "backup-remove"; readonly name: Name }
   /** Without `due`, a user asks for a run. `due.sinceMs` is the value from which the leader has computed it. */
   | {
@@ -109,6 +154,7 @@ export type BackupCommand =
       readonly good?: BackupFile;
       readonly failure?: string;
       readonly note?: string;
+      readonly effort?: BackupEffort;
     };
 
 export function isBackupCommand(command: { readonly kind: string }): command is BackupCommand {
@@ -139,20 +185,36 @@ const isSettings = isShape(
       zone: matches(/^[\w/+-]{1,64}$/, "the name of a time zone"),
       keep: isShape(shape({}, { latest: isKept, days: isKept, weeks: isKept, months: isKept, years: isKept })),
     },
-    { vms: (value) => isListOf(isName, 1_000)(value) ?? isSetOf(isName)(value), s3: isShape(s3Shape) },
+    {
+      vms: (value) => isListOf(isName, 1_000)(value) ?? isSetOf(isName)(value),
+      s3: isShape(s3Shape),
+      parallel: isCount(1, scheduleLimits.mostParallel),
+      bandwidthMib: isCount(1, scheduleLimits.mostBandwidthMib),
+      test: isOneOf("weekly"),
+    },
   ),
 );
 const isTime = isCount(0);
 const isDue = isShape(shape({ sinceMs: isTime, dueMs: isTime, hasMissed: isBoolean }));
-const isFile = isShape(shape({ file: isMessage, takenMs: isTime, bytes: isCount(0) }));
+const isFile = isShape(
+  shape({ file: isMessage, takenMs: isTime, bytes: isCount(0) }, { verifiedMs: isTime, testedMs: isTime }),
+);
+const isEffort = isShape(shape({ durationMs: isCount(0), diskReadBytes: isCount(0), targetReadBytes: isCount(0) }));
+const isOffer = isShape(shape({ keyId: isKeyPart, key: isKeyPart }, { isChosen: isTrue }));
 
 export const backupShapes: ReadonlyMap<string, Shape> = new Map([
-  ["backup-schedule", shape({ kind: isMessage, name: isName, id: isIdentifier, settings: isSettings })],
+  [
+    "backup-schedule",
+    shape({ kind: isMessage, name: isName, id: isIdentifier, settings: isSettings }, { encryption: isOffer }),
+  ],
   ["backup-remove", shape({ kind: isMessage, name: isName })],
   ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName })],
   ["backup-advance", shape({ kind: isMessage })],
   [
     "backup-report",
-    shape({ kind: isMessage, row: isMessage, turn: isCount(1) }, { good: isFile, failure: isMessage, note: isMessage }),
+    shape(
+      { kind: isMessage, row: isMessage, turn: isCount(1) },
+      { good: isFile, failure: isMessage, note: isMessage, effort: isEffort },
+    ),
   ],
 ]);

@@ -8,6 +8,8 @@ export const backupWordings = {
   "schedule-empty": () =>
     "the schedule must be for all VMs, for named VMs, or for the state of the cluster; give --vms or --cluster",
   "schedule-target": () => "a target in S3 needs an endpoint and a key, and a directory has neither",
+  "schedule-key": (name: string, has: string, given: string) =>
+    `schedule ${name} is encrypted with the key ${has}, not with ${given}, and a schedule keeps its key; give that key or none, or use the new key for a schedule with another name`,
   "schedule-to": (to: string) => `to ${to}`,
   "run-outdated": (name: string) => `this run of schedule ${name} has begun already`,
   "run-missed": () => "the cluster had no leader at the time of several runs; one run makes up for all of them",

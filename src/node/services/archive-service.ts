@@ -88,7 +88,7 @@ async function* holdDisk(
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    yield* parts.heldVolumes.hold(vm, context.signal);
+    yield* parts.heldVolumes.hold(vm, context.signal, request);
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 

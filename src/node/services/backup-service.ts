@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { levelOf } from "../../machine/model/level.ts";
+import type { ScheduleRecord } from "../../machine/model/schedule-record.ts";
 import { shardOf, type Layout } from "../../machine/model/shard-layout.ts";
 import type { BackupChunk, BackupRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
@@ -24,7 +25,7 @@ const shardsWithinMs = 30_000;
  */
 export async function* backUp(
   parts: BackupParts,
-  { read }: BackupRequest,
+  { read, withKeys }: BackupRequest,
   context: CallContext,
 ): AsyncIterable<Init<BackupChunk>> {
   const deadline = monotonicClock() + Math.min(shardsWithinMs, 0.8 * timeoutOf(context));
@@ -32,7 +33,8 @@ export async function* backUp(
   const snapshots = await openSnapshots(parts, { isConsistent: stale !== true, deadline, signal: context.signal });
   try {
     yield { head: Buffer.from(JSON.stringify(headOf(parts, snapshots))) };
-    for (const [shard, snapshot] of snapshots.groups.entries()) yield* pagesOf(snapshot, shard, snapshots.layout);
+    for (const [shard, snapshot] of snapshots.groups.entries())
+      yield* pagesOf(snapshot, shard, snapshots.layout, withKeys);
     yield { rows: Buffer.from("[]"), last: true };
   } finally {
     await Promise.all(snapshots.groups.map((snapshot) => snapshot.close()));
@@ -62,8 +64,16 @@ function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snaps
   };
 }
 
+/** The schedule stays encrypted, so a restored cluster writes nothing in clear. */
+function withoutKey(value: string): string {
+  const record = JSON.parse(value) as ScheduleRecord;
+  if (record.encryption === undefined) return value;
+  const { key: _, ...encryption } = record.encryption;
+  return JSON.stringify({ ...record, encryption });
+}
+
 /** Leaves out the keys that the group has given away and not deleted yet. */
-async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout | null) {
+async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout | null, withKeys: boolean) {
   for (;;) {
     const read = await snapshot.next().catch((error: unknown) => {
       throw shard === 0 ? error : unreadable(shard, error);
@@ -71,6 +81,7 @@ async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout |
     if (read.length === 0) return;
     const rows = read
       .filter(({ table, key }) => layout === null || table !== "kv" || shardOf(key, layout) === shard)
+      .map((row) => (row.table === "schedule" && !withKeys ? { ...row, value: withoutKey(row.value) } : row))
       .map(({ table, key, value }): BackupRow => (shard === 0 ? [table, key, value] : [table, key, value, shard]));
     if (rows.length > 0) yield { rows: Buffer.from(JSON.stringify(rows)), last: false };
     // The reader holds megabytes of rows, and returns them without a turn of the event loop.

@@ -53,10 +53,11 @@ export class BackupProcess {
 
 function outcomeIn(printed: string): BackupOutcome | null {
   try {
-    const { good, failure, note } = JSON.parse(printed) as BackupOutcome;
+    const { good, failure, note, effort } = JSON.parse(printed) as BackupOutcome;
     return {
       ...(good !== undefined && { good }),
       ...(failure !== undefined && { failure: storable(failure) }),
+      ...(effort !== undefined && { effort }),
       ...(note !== undefined && { note: storable(note) }),
     };
   } catch {

@@ -9,10 +9,10 @@ import { atNode, UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
-import type { HeldDisk, HeldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
+import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import type { HeldVolume } from "../../vm/held-volume.ts";
+import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { canShare, holdStillVolume, monotonicClock, sectionOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -23,6 +23,10 @@ import { withNextSettings } from "../../machine/model/vm-size.ts";
 /** How long to wait until a volume that is held for another client is released. */
 const releaseMs = 5_000;
 const pollMs = 50;
+/** The changes of 8 TiB. More would not fit into a message. */
+const mostChangedBytes = 1024 * 1024;
+
+type Series = Pick<HoldDiskRequest, "series" | "since">;
 
 interface Held {
   readonly volume: HeldVolume;
@@ -43,12 +47,21 @@ export class HeldVolumes {
   }
 
   /** Holds the volume of a VM whose owner is this worker, until `signal` aborts. */
-  async *hold(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDisk>> {
+  async *hold(
+    vm: VmRecord,
+    signal: AbortSignal,
+    { series, since }: Series = { series: "", since: "" },
+  ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
-    yield* this.#serve(id, await this.open(vm), described, signal);
+    if (!/^[\w-]{0,64}$/.test(series))
+      throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
+    const volume = await this.open(vm, series === "" ? undefined : { series, id, since });
+    const { changed } = volume;
+    const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
+    yield* this.#serve(id, volume, { ...described, ...changes }, signal);
   }
 
   /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
@@ -110,7 +123,7 @@ export class HeldVolumes {
   }
 
   /** Holds the volume of a VM until the result is released. */
-  async open(vm: VmRecord): Promise<HeldVolume & Partial<Freeze>> {
+  async open(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
     const { self } = this.#options;
     const { uuid, spec } = vm;
     const handle = this.#vms.handleOf(uuid);
@@ -128,7 +141,7 @@ export class HeldVolumes {
       });
     this.#running.add(uuid);
     try {
-      const volume = await handle.holdVolume();
+      const volume = await handle.holdVolume(tracking);
       const release = (): Promise<void> => volume.release().finally(() => this.#running.delete(uuid));
       return { ...volume, release };
     } catch (error) {

@@ -1,13 +1,15 @@
 /**
- * Scheduled backups on a simulated node. The loop, the turns and the choice of expired files are those of the daemon.
- * The process of a turn takes the steps of `backup/scheduled-backup.ts` in the same order, on files without content.
+ * Scheduled backups on a simulated node. The loop, the turns, the choice of expired files and the times of verification
+ * are those of the daemon. The process of a turn takes the steps of `backup/scheduled-backup.ts` in the same order, on
+ * files without content. It boots no copy.
  */
 
 import { UserError } from "../../base/errors.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { BackupJob, BackupOutcome } from "../../schedule/job.ts";
+import { type BackupJob, type BackupOutcome, reportable } from "../../schedule/job.ts";
 import { expiredFiles } from "../../schedule/retention.ts";
 import { TimeZone } from "../../schedule/time-zone.ts";
+import { readsWholeChain } from "../../schedule/weekly-work.ts";
 import { BackupLoop, type RunningBackup } from "../../shell/backup-loop.ts";
 import type { LogRequests } from "../../shell/log-requests.ts";
 import { run, type Task, wait } from "../../shell/task.ts";
@@ -52,7 +54,7 @@ class VirtualTurn implements RunningBackup {
       if (!(error instanceof UserError)) throw error;
       this.outcome = { failure: error.message };
     };
-    run(this.#steps(), (outcome) => (this.outcome = outcome), failed);
+    run(this.#steps(), (outcome) => (this.outcome = reportable(outcome, job)), failed);
   }
 
   kill(): void {
@@ -61,31 +63,35 @@ class VirtualTurn implements RunningBackup {
 
   *#steps(): Task<BackupOutcome> {
     const { target } = this.#parts;
-    const { key, settings } = this.#job;
+    const { key, settings, lastGood } = this.#job;
     yield* this.#confirm();
-    const good = yield* this.#backUp();
+    const { file: good, isVerified } = yield* this.#backUp();
+    const verifiedMs = isVerified ? good.takenMs : (lastGood?.verifiedMs ?? 0);
+    const outcome = { good: { file: good.name, takenMs: good.takenMs, bytes: 0, verifiedMs } };
+    if (!isVerified) return outcome;
     const files = yield* this.#access(() => target.list(key));
     for (const name of expiredFiles(files, good.name, settings.keep, new TimeZone(settings.zone))) {
       yield* this.#confirm();
       yield* this.#access(() => target.remove(key, name));
     }
-    return { good: { file: good.name, takenMs: good.takenMs, bytes: 0 } };
+    return outcome;
   }
 
-  *#backUp(): Task<TargetFile> {
+  *#backUp(): Task<{ readonly file: TargetFile; readonly isVerified: boolean }> {
     const { node, target } = this.#parts;
-    const { key, runMs, turn } = this.#job;
+    const { key, runMs, turn, vm, lastGood } = this.#job;
     const own = yield* this.#access(() => target.list(key));
     // An earlier turn may have ended between its file and its report.
     const written = own.find((file) => file.runMs === runMs && target.chainLength(key, file.name) > 0);
-    if (written !== undefined) return written;
+    if (written !== undefined) return { file: written, isVerified: true };
     const latest = own[0]?.name ?? "";
     const length = yield* this.#access(() => target.chainLength(key, latest));
     const base = length > 0 && length < longestChain ? latest : null;
     const file = { name: `${turn}.${node.incarnation}`, takenMs: node.clock.wallMs(), base, isOwn: true, runMs };
     yield* this.#confirm();
     yield* this.#access(() => target.publish(key, file));
-    return file;
+    const chain = base === null ? null : { file: base, bytes: length * target.fileBytes };
+    return { file, isVerified: readsWholeChain(vm?.uuid ?? "", chain, lastGood, file.takenMs) };
   }
 
   *#confirm(): Task<void> {

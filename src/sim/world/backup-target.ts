@@ -13,6 +13,8 @@ const [stallChance, stallMs] = [0.02, 6_000];
 
 export class BackupTarget {
   readonly stats = { published: 0, deleted: 0 };
+  /** The size that each file counts as. It decides how often a chain is verified. */
+  fileBytes = 0;
   /** By the key of the row of a backup, and by name. */
   readonly #folders = new Map<string, Map<string, TargetFile>>();
   readonly #scheduler: Scheduler;

@@ -1,6 +1,6 @@
 /**
  * Reads a block device that QEMU exports over a Unix socket, by the NBD protocol (doc/proto.md of its project). It
- * knows only what is needed for this: the handshake with an export name, and one read at a time.
+ * knows only what is needed for this: the handshake with an export name, one read at a time, and the marks of a bitmap.
  */
 
 import { once } from "node:events";
@@ -13,7 +13,12 @@ const requestMagic = 0x25609513;
 const replyMagic = 0x67446698;
 /** Client flags: fixed newstyle handshake, no zeros after it. */
 const handshakeFlags = 3;
-const exportNameOption = 1;
+const options = { exportName: 1, structuredReplies: 8, metaContext: 10 } as const;
+const optionReplies = { done: 1, metaContext: 4 } as const;
+const commands = { read: 0, blockStatus: 7 } as const;
+const [structuredMagic, lastChunkFlag, blockStatusChunk] = [0x668e33ef, 1, 5];
+/** Most bytes that one request for marks covers, and that its answer may have. */
+const [statusRangeBytes, statusAnswerBytes] = [2 ** 31, 1024 * 1024];
 const headerBytes = 16;
 /** Maximum time for one read. Nobody can release the volume while a read is in progress. */
 const answerMs = 60_000;
@@ -29,20 +34,60 @@ export class NbdReader {
     this.#pieces = socket[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   }
 
-  /** `socket` is connecting or connected. */
-  static async open(socket: Socket, name: string): Promise<NbdReader> {
+  /** `socket` is connecting or connected. With a metadata `context`, the reader serves only `markedRanges`. */
+  static async open(socket: Socket, name: string, context?: string): Promise<NbdReader> {
     if (socket.connecting) await once(socket, "connect");
     const reader = new NbdReader(socket);
     const greeting = await reader.#readBytes(18);
     if (!greeting.subarray(8, 16).equals(optionMagic)) throw broken("it does not use NBD");
-    const option = Buffer.alloc(4 + 16);
-    option.writeUInt32BE(handshakeFlags, 0);
-    optionMagic.copy(option, 4);
-    option.writeUInt32BE(exportNameOption, 12);
-    option.writeUInt32BE(name.length, 16);
-    socket.write(Buffer.concat([option, Buffer.from(name)]));
+    socket.write(wordOf(handshakeFlags));
+    if (context !== undefined) await reader.#chooseContext(name, context);
+    socket.write(optionOf(options.exportName, Buffer.from(name)));
     reader.#size = Number((await reader.#readBytes(10)).readBigUInt64BE(0));
     return reader;
+  }
+
+  async #chooseContext(name: string, context: string): Promise<void> {
+    const counted = (text: string): Buffer => Buffer.concat([wordOf(text.length), Buffer.from(text)]);
+    this.#socket.write(optionOf(options.structuredReplies, Buffer.alloc(0)));
+    await this.#expectReply(optionReplies.done);
+    this.#socket.write(optionOf(options.metaContext, Buffer.concat([counted(name), wordOf(1), counted(context)])));
+    await this.#expectReply(optionReplies.metaContext);
+    await this.#expectReply(optionReplies.done);
+  }
+
+  async #expectReply(type: number): Promise<void> {
+    const header = await this.#readBytes(20);
+    if (header.readUInt32BE(12) !== type) throw broken("it refuses an option");
+    await this.#readBytes(header.readUInt32BE(16));
+  }
+
+  /** Returns the ranges of the whole device whose lowest flag is set in the context, in order. */
+  async *markedRanges(): AsyncGenerator<{ readonly position: number; readonly length: number }> {
+    for (let position = 0; position < this.#size;) {
+      this.#socket.write(
+        requestOf(0, position, Math.min(statusRangeBytes, this.#size - position), commands.blockStatus),
+      );
+      const header = await this.#readBytes(20);
+      const bytes = header.readUInt32BE(16);
+      const isStatus = header.readUInt32BE(0) === structuredMagic && header.readUInt16BE(6) === blockStatusChunk;
+      if (
+        !isStatus ||
+        header.readUInt16BE(4) !== lastChunkFlag ||
+        bytes % 8 !== 4 ||
+        bytes < 12 ||
+        bytes > statusAnswerBytes
+      )
+        throw broken("its answer is malformed");
+      // The id of the context, then length and flags of each extent.
+      const extents = await this.#readBytes(bytes);
+      for (let at = 4; at < bytes; at += 8) {
+        const length = extents.readUInt32BE(at);
+        if (length === 0) throw broken("its answer is malformed");
+        if ((extents.readUInt32BE(at + 4) & 1) === 1) yield { position, length };
+        position += length;
+      }
+    }
   }
 
   /** Size of the device in bytes. */
@@ -101,10 +146,21 @@ export class NbdReader {
   }
 }
 
+function wordOf(value: number): Buffer {
+  const word = Buffer.alloc(4);
+  word.writeUInt32BE(value);
+  return word;
+}
+
+function optionOf(option: number, data: Buffer): Buffer {
+  return Buffer.concat([optionMagic, wordOf(option), wordOf(data.length), data]);
+}
+
 /** The reply to a request names its `cookie`. */
-function requestOf(cookie: number, position: number, length: number): Buffer {
+function requestOf(cookie: number, position: number, length: number, command: number = commands.read): Buffer {
   const request = Buffer.alloc(28);
   request.writeUInt32BE(requestMagic, 0);
+  request.writeUInt16BE(command, 6);
   request.writeBigUInt64BE(BigInt(cookie), 8);
   request.writeBigUInt64BE(BigInt(position), 16);
   request.writeUInt32BE(length, 24);

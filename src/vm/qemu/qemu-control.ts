@@ -10,8 +10,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
-import type { HeldVolume } from "../held-volume.ts";
+import type { HeldVolume, WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
+import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import { connectIn } from "../run-directory.ts";
 import { screenSocket } from "./qemu-arguments.ts";
@@ -47,6 +48,7 @@ export class QemuControl implements VmControl {
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly #disks: QemuDisks;
+  readonly #bitmaps: BackupBitmaps;
   readonly #userPorts: UserPorts;
   readonly #diskErrors: DiskErrors;
   /** Resolves when nothing is left of what a former daemon did with the disks. */
@@ -68,7 +70,8 @@ export class QemuControl implements VmControl {
       isHeld: () => this.#closed || this.memory.isSending || this.#diskErrors.isPaused,
     });
     this.memory = new QemuMemory(dir, ask, this.link);
-    this.#disks = new QemuDisks(dir, ask, this.link);
+    this.#bitmaps = new BackupBitmaps(dir, ask);
+    this.#disks = new QemuDisks(dir, ask, this.link, () => this.#bitmaps.forget());
     this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending || this.link.holdsGuest);
     this.memory.isVolumeHeld = true; // until the opposite is known
     this.#released = this.#connect(firstConnectMs)
@@ -158,9 +161,14 @@ export class QemuControl implements VmControl {
     return this.memory.holdVolume(() => holdRunningVolume(this.#dir, ask, atPoint));
   }
 
+  async trackWrites(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+    await this.#released;
+    return this.#bitmaps.track(tracking, hold);
+  }
+
   async fitDisks(volume: Volume): Promise<WaitingDisks | null> {
     await this.#released;
-    return this.memory.changeDisks(() => this.#disks.fit(volume));
+    return this.#bitmaps.alone(() => this.memory.changeDisks(() => this.#disks.fit(volume)));
   }
 
   /** Only machines like a PC have a screen. */

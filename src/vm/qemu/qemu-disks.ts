@@ -40,6 +40,8 @@ const devicesPath = "/machine/peripheral";
 /** Nodes that exist only while a disk becomes larger, or the volume is opened again. */
 const growingNode = "growing";
 const nextNode = "next-top";
+/** Through these, the guest writes the volume without passing `top`. */
+export const bypassNodes = [growingNode, nextNode];
 
 /** Why the guest gets its disks later. The text follows "at the next start". */
 const reasons = {
@@ -52,8 +54,16 @@ export class QemuDisks {
   readonly #dir: RunDir;
   readonly #ask: AskQemu;
   readonly #link: Pick<QemuLink, "enlarge">;
+  readonly #beforeBypass: () => Promise<void>;
 
-  constructor(dir: RunDir, ask: AskQemu, link: Pick<QemuLink, "enlarge">) {
+  /** `beforeBypass` is called before the content of the volume can change without a write to `top`. */
+  constructor(
+    dir: RunDir,
+    ask: AskQemu,
+    link: Pick<QemuLink, "enlarge">,
+    beforeBypass = async (): Promise<void> => {},
+  ) {
+    this.#beforeBypass = beforeBypass;
     this.#link = link;
     this.#dir = dir;
     this.#ask = ask;
@@ -136,6 +146,7 @@ export class QemuDisks {
    */
   async #enlarge(volume: Volume): Promise<boolean> {
     if (relocationsOf(volume, (await this.#size()) / mebibyte).length > 0) return true;
+    await this.#beforeBypass();
     return this.#link.enlarge(volume.diskMib * mebibyte, () => this.#enlargeAll(volume));
   }
 
@@ -208,7 +219,7 @@ export class QemuDisks {
     const kept = new Set(disksOf(volume).map(rangeNode));
     for (const node of rangesIn(await blockNodes(this.#ask)) ?? [])
       if (!kept.has(node)) await this.#must("blockdev-del", { "node-name": node });
-    await freeGaps(volumePath(this.#dir), volume);
+    await freeGaps(volumePath(this.#dir), volume, this.#beforeBypass);
   }
 
   async #must(command: string, args: object): Promise<unknown> {

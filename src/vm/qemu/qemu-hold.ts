@@ -28,7 +28,9 @@ import type { AskQemu } from "./qmp-client.ts";
 /** Names of the block nodes. The volume and the device are on the command line. */
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
 const device = "/machine/peripheral/disk";
-const files = { copies: "held.raw", socket: "held.sock" } as const;
+/** Socket of the NBD server in the run directory. */
+export const heldSocket = "held.sock";
+const files = { copies: "held.raw", socket: heldSocket } as const;
 const answerMs = 5_000;
 const roomCheckMs = 100;
 /**

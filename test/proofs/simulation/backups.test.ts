@@ -41,9 +41,15 @@ const mistakes: Readonly<Record<string, SourceMistake>> = {
   },
   "every backup gets a turn at once": {
     file: "machine/decisions/backup-turns.ts",
-    right: "const mostTurns = 2;",
-    wrong: "const mostTurns = 3;",
+    right: ".length >= parallel) return false",
+    wrong: ".length > parallel) return false",
     caughtBy: ["have a turn"],
+  },
+  "a worker writes two backups of a schedule at once": {
+    file: "machine/decisions/backup-turns.ts",
+    right: " && own.every(({ schedule }) => schedule !== name)",
+    wrong: "",
+    caughtBy: ["two turns of one schedule"],
   },
   "a good backup is not reported": {
     file: "shell/backup-loop.ts",

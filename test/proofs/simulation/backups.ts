@@ -17,15 +17,18 @@ const settings = {
   to: "/backups",
   local: false,
   keep: { latest },
+  parallel: 2,
 };
 
-/** Never more than two backups are written at a time, and each by the worker of one turn. */
+/** Never more than two backups are written at a time, and no two by the same worker. */
 function* watchTurns({ world }: SimulationParts, taken: Set<number>): Steps {
   for (let before = new Map<string, number>(); ; yield 20) {
     const machine = leaderOf(world)?.replica?.machine;
     if (machine === undefined) continue;
     const turns = new Map(machine.backups.keys().flatMap((key) => turnOf(machine, key)));
     if (turns.size > 2) recordProblem(world, `${turns.size} backups have a turn`);
+    const workers = new Set([...turns.keys()].map((key) => machine.backups.peek(key)!.turn!.node));
+    if (workers.size < turns.size) recordProblem(world, "a worker has two turns of one schedule");
     for (const [key, turn] of before)
       if (turns.get(key) !== turn && machine.backups.peek(key)?.good?.file.startsWith(`${turn}.`) !== true)
         taken.add(turn);
@@ -56,6 +59,8 @@ export function runWithBackups(seed: number) {
     for (const vm of vms) yield* operator.create(vm, 0);
     patient.enqueueCommand({ kind: "backup-schedule", name, id: "schedule-1", settings });
     for (let round = 0; round < 12; round++) {
+      // Large chains are not verified in every run, so their expired files stay for a while.
+      world.backups!.fileBytes = round >= 4 && round < 8 ? 2 ** 30 : 0;
       operator.give({ kind: "backup-run", name });
       yield lots.between(400, 1_500);
       const vm = lots.pick(vms);

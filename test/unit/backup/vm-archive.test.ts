@@ -76,6 +76,7 @@ beforeEach(async () => {
   const vm = { spec, uuid, owner: "n1", disk: "made" } as unknown as VmRecord;
   const handlers = handlersOf({
     vm: {
+      get: async () => ({ vm: { uuid } }),
       holdDisk: ({ node }, { signal }) => (node === "" ? held.hold(vm, signal) : held.holdCopy(vm, signal)),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;

@@ -1,0 +1,42 @@
+/** Decides which parts of a held disk a backup reads. It takes the others from its base without a look at the disk. */
+
+import type { VmSpec } from "../machine/model/records.ts";
+import type { HeldDisk } from "../transport/messages.generated.ts";
+import { type ArchiveHead, pieceBytes } from "./archive-format.ts";
+
+/** Most pieces in one request to the worker. */
+const sectionPieces = 256;
+
+export interface Section {
+  readonly first: number;
+  readonly count: number;
+  readonly isRead: boolean;
+}
+
+type Held = Pick<HeldDisk, "uuid" | "spec" | "bytes" | "since" | "changed">;
+type Base = Pick<ArchiveHead, "id" | "uuid" | "spec" | "files">;
+
+/** Returns sections that cover the disk, in order. */
+export function* sectionsOf(held: Held, base: Base | null): Generator<Section> {
+  const pieces = Math.ceil(held.bytes / pieceBytes);
+  const isKnown = base !== null && knowsChanges(held, base);
+  const isRead = (place: number): boolean => !isKnown || ((held.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  for (let first = 0, count = 1; first < pieces; first += count) {
+    const most = Math.min(sectionPieces, pieces - first);
+    count = 1;
+    while (count < most && isRead(first + count) === isRead(first)) count += 1;
+    yield { first, count, isRead: isRead(first) };
+  }
+}
+
+/** The worker must know the writes since exactly this base, and the volume must still have the same disks. */
+function knowsChanges({ uuid, spec, bytes, since, changed }: Held, base: Base): boolean {
+  const layoutOf = ({ diskMib, disks }: VmSpec): string => JSON.stringify([diskMib, disks]);
+  return (
+    since === base.id &&
+    uuid === base.uuid &&
+    changed.length === Math.ceil(bytes / pieceBytes / 8) &&
+    base.files.some((file) => file.part === "disk" && file.bytes === bytes) &&
+    layoutOf(JSON.parse(spec) as VmSpec) === layoutOf(base.spec)
+  );
+}

@@ -1,0 +1,25 @@
+/** A daemon of a former release ignores the settings of a schedule that it does not know, and would write in clear. */
+
+import { UserError } from "../base/errors.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { largeBackupLevel } from "../base/schedule-limits.ts";
+import type { ScheduleView } from "../transport/messages.generated.ts";
+
+type LaterSettings = Partial<Pick<ScheduleView, "encrypt" | "parallel" | "bandwidthMib" | "test">>;
+
+/** Must be called before `SetSchedule`. */
+export async function requireScheduleLevel(daemon: DaemonSession, settings: LaterSettings): Promise<void> {
+  const { encrypt, parallel, bandwidthMib, test } = settings;
+  if (![encrypt, parallel, bandwidthMib, test].some(Boolean)) return;
+  // Throws if there is no cluster, and lets the daemon catch up with the leader.
+  await daemon.read((asked, options) =>
+    asked.cluster.listBackups({ read: { consistent: true }, onlyProblems: true }, options),
+  );
+  const { program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const level = program?.level ?? 1;
+  if (level >= largeBackupLevel) return;
+  const what = "schedules of backups can have encryption, limits and tests";
+  throw new UserError("WRONG_STATE", `the cluster is at level ${level}; from level ${largeBackupLevel} on, ${what}`, {
+    next: "Upgrade all nodes; see `blixard cluster upgrade`.",
+  });
+}

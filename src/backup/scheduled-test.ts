@@ -1,0 +1,48 @@
+/** `backup schedule --test weekly`: a turn boots a copy from the backup that it has written. */
+
+import { createHash } from "node:crypto";
+import { UserError } from "../base/errors.ts";
+import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { notify } from "../cli/terminal/output.ts";
+import type { Progress } from "../cli/terminal/progress.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import { deleteCopy, testBackup, type TestedFile } from "./backup-test.ts";
+
+const aliveEveryMs = 10_000;
+
+/** A turn that is killed leaves its copy. The name is the same in each turn for this row, so the next one finds it. */
+function copyNameOf(key: string): string {
+  return `backup-test-${createHash("sha256").update(key).digest("hex").slice(0, 12)}`;
+}
+
+export async function deleteFormerCopy(daemon: DaemonSession, key: string): Promise<void> {
+  const name = copyNameOf(key);
+  const copy = (await listWorkloads(daemon, "vm", true)).vms.find((vm) => vm.name === name);
+  if (copy === undefined) return;
+  if (copy.settings?.labels.includes("backup-test=yes") === true) return deleteCopy(daemon, name);
+  throw new UserError("CONFLICT", `the test of the backup needs the name of VM ${name}, which is no copy of a test`, {
+    next: "Give that VM another name with `blixard vm rename`.",
+  });
+}
+
+/** `key` is that of the row of the backup. */
+export async function testInTurn(
+  daemon: DaemonSession,
+  key: string,
+  file: TestedFile,
+  progress: Progress,
+): Promise<void> {
+  let session: DaemonSession | undefined;
+  let alive: NodeJS.Timeout | undefined;
+  const waiting = (timeoutMs: number): DaemonSession => {
+    // A guest may boot for longer than a turn may be silent. This wait has its own limit.
+    alive ??= setInterval(() => progress.done("testing", "the copy boots"), aliveEveryMs);
+    return (session ??= new DaemonSession({ address: daemon.address, timeoutMs, isDefaultLimit: true, notify }));
+  };
+  try {
+    await testBackup({ daemon, cleaning: daemon, waiting }, file, copyNameOf(key));
+  } finally {
+    clearInterval(alive);
+    session?.close();
+  }
+}
