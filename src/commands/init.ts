@@ -1,3 +1,4 @@
+import { Flags } from "@oclif/core";
 import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
@@ -7,12 +8,15 @@ import { initMachine } from "../cli/work/machine-setup.ts";
 export default class Init extends LocalCommand {
   static override summary = "Make this machine the first one of a new cluster.";
   static override description =
-    "Checks the machine, starts its daemon, founds the cluster and registers the worker. With the Debian package, systemd runs the daemon. A second run changes nothing, but starts the daemon if it is stopped.";
+    "Checks the machine, starts its daemon, founds the cluster, registers the worker, and switches the web console on. With the Debian package, systemd runs the daemon. A second run changes nothing, but starts the daemon if it is stopped.";
   static override examples = [
     "<%= config.bin %> init",
     "<%= config.bin %> init --id n1 --listen 192.0.2.1 --data-dir /srv/blixard",
   ];
-  static override flags = setupFlags("the host name");
+  static override flags = {
+    ...setupFlags("the host name"),
+    "no-web": Flags.boolean({ description: "Do not switch the web console on." }),
+  };
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(Init);
@@ -21,7 +25,7 @@ export default class Init extends LocalCommand {
     const needsQemu = !flags["no-qemu"];
     await this.print(
       flags,
-      machineSetUp(await initMachine({ name, listen, dataDir, needsQemu, check, timeoutMs, notify })),
+      machineSetUp(await initMachine({ name, listen, dataDir, needsQemu, check, timeoutMs, notify }, !flags["no-web"])),
     );
   }
 }

@@ -31,6 +31,8 @@ import { shareOf } from "./state/shards.ts";
 import type { MachineState, Store } from "./state/state.ts";
 import { decideBatch, decideOperation } from "./decisions/tree.ts";
 import { decideUser } from "./decisions/user.ts";
+import { decideWeb } from "./decisions/web.ts";
+import { isWebCommand } from "./model/web-record.ts";
 import { decideAddresses } from "./decisions/vm-addresses.ts";
 import { decideVm } from "./decisions/vm-decision.ts";
 import { withVolume } from "./decisions/volume-laws.ts";
@@ -168,6 +170,7 @@ const timedKinds: ReadonlySet<Command["kind"]> = new Set([
   "user-add",
   "user-token",
   "user-login",
+  ...(["web-password", "web-login", "web-oidc-login"] as const),
   ...(["backup-schedule", "backup-run", "backup-advance", "backup-report"] as const),
 ]);
 
@@ -313,6 +316,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
       return decideCluster(state, command, moment, newest);
     default:
       if (isShardCommand(command)) return decideShard(state, command, index);
+      if (isWebCommand(command)) return decideWeb(state, command, moment);
       if (isSpanningCommand(command)) return decideSpanning(state, command, index);
       if (isNotifyCommand(command)) return decideNotify(state, command, moment);
       if (isMaintenanceCommand(command)) return decideMaintenance(state, command, index);

@@ -31,6 +31,7 @@ import {
   shapeWithout,
   type Shape,
 } from "./model/check-value.ts";
+import { webShapes } from "./model/web-record.ts";
 import { credentialShapes } from "./model/credential-record.ts";
 import { imageShapes, manifestProblem } from "./model/image-record.ts";
 import { isLabels, isRegion } from "./model/labels.ts";
@@ -104,6 +105,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...imageShapes,
   ...backupShapes,
   ...credentialShapes,
+  ...webShapes,
   ...projectShapes,
   ...notifyShapes,
   ...networkShapes,

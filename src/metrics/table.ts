@@ -28,7 +28,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 111;
+const methods = 119;
 const streams = 25;
 
 export const sections = {
@@ -331,8 +331,8 @@ export const sections = {
     blixard_connections: {
       type: "gauge",
       from: "node",
-      labels: { kind: 5 },
-      help: "Open connections by client: local, node, user, stranger, former (a removed node).",
+      labels: { kind: 6 },
+      help: "Open connections by client: local, node, user, web (the console), stranger, former (a removed node).",
     },
     blixard_handshakes_total: {
       type: "counter",

@@ -38,6 +38,7 @@ import { Certificates } from "./membership/certificates.ts";
 import { CheckDuty } from "./membership/check-duty.ts";
 import { Levels } from "./membership/levels.ts";
 import { checkedListen } from "./membership/own-address.ts";
+import { WebDuty } from "./membership/web-duty.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network } from "./network.ts";
 import { askAboutShard, askLevelTask, askPeer } from "./peers.ts";
@@ -220,7 +221,8 @@ function clusterPartsOf(node: LoadedNode, requests: Requests, log: Log, transpor
 
   const certificates = new Certificates({ ...node, requests, transport, log: log.for("keys", group) });
   const traceKeeping = new TraceKeeping({ ...node, name: node.config.name, requests });
-  return { levels, certificates, traceKeeping, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
+  const webDuty = new WebDuty({ ...node, requests, log: log.for("web") });
+  return { levels, certificates, traceKeeping, webDuty, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
 }
 
 function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transport: () => PeerTransport): Shards {

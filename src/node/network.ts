@@ -35,6 +35,7 @@ import type { Leases } from "./leases/leases.ts";
 import type { StoredAddresses } from "./membership/addresses.ts";
 import type { Certificates } from "./membership/certificates.ts";
 import type { CheckDuty } from "./membership/check-duty.ts";
+import type { WebDuty } from "./membership/web-duty.ts";
 import type { Levels } from "./membership/levels.ts";
 import { Membership } from "./membership/membership.ts";
 import type { Monitoring } from "./monitoring.ts";
@@ -46,6 +47,7 @@ import { withNodeNames } from "./services/node-names.ts";
 import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus, type StatusParts } from "./services/node-status.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
+import { limitWeb, webCallerOf } from "./services/web-limits.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
 import type { Encryption } from "./worker/encryption.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
@@ -88,6 +90,7 @@ export interface NetworkParts {
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
   readonly checkDuty: CheckDuty;
+  readonly webDuty: WebDuty;
   readonly monitoring: Pick<Monitoring, "pages" | "observer" | "open" | "close">;
   readonly maintenance: StatusParts["maintenance"];
   readonly reload: Reload;
@@ -135,7 +138,8 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     node: identity.stored.name,
     security,
     ...{ pages: monitoring.pages, observer: monitoring.observer },
-    handlers: serviceHandlers(servicePartsOf(parts, network)),
+    handlers: limitWeb(serviceHandlers(servicePartsOf(parts, network))),
+    identifySecret: (secret) => webCallerOf(replica.machine, secret),
     readerPatienceMs: config.readerPatienceMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),
     reword: (error) => withNodeNames(error, () => members(configurationInForce(replica.raft).configuration)),

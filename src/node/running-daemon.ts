@@ -21,6 +21,7 @@ import type { Leases } from "./leases/leases.ts";
 import type { StoredAddresses } from "./membership/addresses.ts";
 import type { Certificates } from "./membership/certificates.ts";
 import type { CheckDuty } from "./membership/check-duty.ts";
+import type { WebDuty } from "./membership/web-duty.ts";
 import type { Levels } from "./membership/levels.ts";
 import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Maintenance } from "./maintenance.ts";
@@ -77,6 +78,7 @@ export interface RunningParts {
   readonly network: Network;
   readonly traceReading: TraceReading;
   readonly checkDuty: CheckDuty;
+  readonly webDuty: WebDuty;
   readonly backupDuty: BackupDuty;
   readonly maintenance: Maintenance;
   readonly notifier: Notifier;
@@ -127,6 +129,7 @@ export class RunningDaemon implements Daemon {
     images.start();
     executor.start().catch((error: unknown) => void this.fail(error));
     checkDuty.start(network.bound);
+    this.#parts.webDuty.start(network);
     this.#parts.backupDuty.start(network.bound);
     const adapt = adaptTo(replica.raft, replica.packing);
     this.#endHousekeeping = every(housekeepingEveryMs, () => {
@@ -138,6 +141,7 @@ export class RunningDaemon implements Daemon {
       certificates.maintain();
       traceKeeping.maintain();
       checkDuty.maintain();
+      this.#parts.webDuty.maintain();
       this.#parts.backupDuty.maintain();
       this.#parts.maintenance.maintain();
       this.#parts.notifier.maintain();
@@ -244,12 +248,13 @@ export class RunningDaemon implements Daemon {
     executor.stop();
     this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
+    const webEnded = this.#parts.webDuty.stop();
     network.server.setServing(false);
     await this.#close("its leadership", shards.handOver());
     leases.stop();
     this.#endHousekeeping();
     monitoring.close();
-    await this.#close("the connections of clients", network.server.close(openCallsMs));
+    await this.#close("the connections of clients", network.server.close(openCallsMs), webEnded);
     await this.#close("the links of second copies", executor.shutdown.breakCopyLinks());
     await this.#close("the check of traces", traceReading.close(), checkEnded);
     await this.#close("the connections to peers", network.transport.close());
@@ -279,6 +284,7 @@ export class RunningDaemon implements Daemon {
     const { storage, loop, leases, network, checkDuty, traceReading, monitoring } = this.#parts;
     this.#parts.backupDuty.stop();
     this.#parts.shards.stop();
+    void this.#parts.webDuty.stop();
     const checkEnded = checkDuty.stop();
     monitoring.close();
     const ended = this.#report(error);

@@ -38,6 +38,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "cluster:verify": () => import("../commands/cluster/verify.ts"),
   "cluster:voters": () => import("../commands/cluster/voters.ts"),
   "cluster:wait": () => import("../commands/cluster/wait.ts"),
+  "cluster:web": () => import("../commands/cluster/web.ts"),
   completion: () => import("../commands/completion.ts"),
   "context:list": () => import("../commands/context/list.ts"),
   "context:remove": () => import("../commands/context/remove.ts"),

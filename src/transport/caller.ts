@@ -12,8 +12,16 @@ export type Caller =
   | { readonly kind: "node"; readonly id: NodeId }
   /** A node that the cluster has removed. It may connect to learn that. */
   | { readonly kind: "former"; readonly id: NodeId }
-  /** `number` distinguishes the user from a former one of the same name. */
-  | { readonly kind: "user"; readonly name: string; readonly role: Role; readonly number: number }
+  /** `number` distinguishes the user from a former one of the same name. `byWeb`: the web process passes on the call. */
+  | {
+      readonly kind: "user";
+      readonly name: string;
+      readonly role: Role;
+      readonly number: number;
+      readonly byWeb?: true;
+    }
+  /** The process of the web console, at its socket. In its own name, it can only ask the daemon to verify logins. */
+  | { readonly kind: "web" }
   /**
    * A process on this machine that administers the daemon. It needs no credentials. `mayBeNode`: daemons of this
    * cluster connect in the same way.
@@ -37,6 +45,9 @@ export const callerField = "blixard-caller";
  * the client is connected has checked its role.
  */
 export const clientField = "blixard-for";
+
+/** Header with the secret of the login for which the web process makes a call. */
+export const secretField = "blixard-secret";
 
 export const writeCaller = (caller: Caller): string => encodeURIComponent(JSON.stringify(caller));
 

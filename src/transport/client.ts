@@ -15,7 +15,7 @@ import {
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
-import { type Caller, clientField, writeCaller } from "./caller.ts";
+import { type Caller, clientField, secretField, writeCaller } from "./caller.ts";
 import { connectTimeoutMs, openChannel } from "./channel.ts";
 import { insecure } from "./credentials.ts";
 import { requestSection } from "./volume-sections.ts";
@@ -48,6 +48,8 @@ export interface ClientOptions {
   readonly silenceMs?: number;
   /** The client for whom a node makes the calls. */
   readonly client?: Caller | undefined;
+  /** For the web process: it uses only `socket`. `secret`: that of the login for which it makes the calls. */
+  readonly web?: { readonly secret: string | null };
 }
 
 export interface CallOptions {
@@ -153,7 +155,10 @@ export function connectClient(address: string, options: ClientOptions): Connecti
     task: callsOf(taskMethods, line),
     worker: callsOf(workerMethods, line),
     image: callsOf(imageMethods, line),
-    connectTo: (other, timeoutMs) => connectClient(other, { ...same, timeoutMs }),
+    connectTo(other, timeoutMs) {
+      if (options.web !== undefined) throw new UserError("UNREACHABLE", "the web console reaches only its own daemon");
+      return connectClient(other, { ...same, timeoutMs });
+    },
     openDisk: (move) => openVolumeStream(address, options, move),
     close: () => line.close(),
   };
@@ -199,11 +204,12 @@ class Line {
 
   constructor(
     address: string,
-    { timeoutMs, security = insecure, node, socket, others = [], silenceMs, client }: ClientOptions,
+    { timeoutMs, security = insecure, node, socket, others = [], silenceMs, client, web }: ClientOptions,
   ) {
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
+    if (web?.secret != null) this.#metadata.set(secretField, web.secret);
     this.#timeoutMs = timeoutMs;
-    const targets = [address, ...others].map((to): Target => {
+    const targets = (web === undefined ? [address, ...others] : []).map((to): Target => {
       return { address: to, open: () => openChannel(to, this.#notingRefusals(security), silenceMs, { node }) };
     });
     if (socket !== undefined)

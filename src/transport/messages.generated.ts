@@ -1836,16 +1836,19 @@ export function readCreateUserTokenRequest(reader: Reader, end: number): CreateU
 export interface UserTokenResponse {
   readonly token: string;
   readonly expiresAtMs: number;
+  readonly link: string;
 }
 
 export function writeUserTokenResponse(writer: Writer, message: Init<UserTokenResponse>): void {
   if (message.token) writer.string(10, message.token);
   if (message.expiresAtMs) writer.double(17, message.expiresAtMs);
+  if (message.link) writer.string(26, message.link);
 }
 
 export function readUserTokenResponse(reader: Reader, end: number): UserTokenResponse {
   let token: string = "";
   let expiresAtMs: number = 0;
+  let link: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1855,12 +1858,575 @@ export function readUserTokenResponse(reader: Reader, end: number): UserTokenRes
       case 17:
         expiresAtMs = reader.double();
         break;
+      case 26:
+        link = reader.string("link");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { token, expiresAtMs };
+  return { token, expiresAtMs, link };
+}
+
+export type GetWebRequest = Readonly<Record<string, never>>;
+
+export function writeGetWebRequest(_writer: Writer, _message: Init<GetWebRequest>): void {
+}
+
+export function readGetWebRequest(reader: Reader, end: number): GetWebRequest {
+  while (reader.at < end) {
+    reader.unknown(reader.uint());
+  }
+  reader.ended(end);
+  return {};
+}
+
+export interface WebStatus {
+  readonly isOn: boolean;
+  readonly port: number;
+  readonly loginSeconds: number;
+  readonly urls: readonly string[];
+  readonly proxies: readonly string[];
+  readonly files: WebFiles | null;
+  readonly oidc: OidcProvider | null;
+  readonly authority: string;
+  readonly authorityNames: readonly string[];
+  readonly servers: readonly WebServer[];
+}
+
+export function writeWebStatus(writer: Writer, message: Init<WebStatus>): void {
+  if (message.isOn) writer.bool(8, message.isOn);
+  if (message.port) writer.uint(16, message.port);
+  if (message.loginSeconds) writer.uint(24, message.loginSeconds);
+  for (const item of message.urls ?? []) writer.string(34, item);
+  for (const item of message.proxies ?? []) writer.string(42, item);
+  if (message.files !== undefined && message.files !== null) writer.nested(50, writeWebFiles, message.files);
+  if (message.oidc !== undefined && message.oidc !== null) writer.nested(58, writeOidcProvider, message.oidc);
+  if (message.authority) writer.string(66, message.authority);
+  for (const item of message.authorityNames ?? []) writer.string(74, item);
+  for (const item of message.servers ?? []) writer.nested(82, writeWebServer, item);
+}
+
+export function readWebStatus(reader: Reader, end: number): WebStatus {
+  let isOn: boolean = false;
+  let port: number = 0;
+  let loginSeconds: number = 0;
+  let urls: string[] | undefined;
+  let proxies: string[] | undefined;
+  let files: WebFiles | null = null;
+  let oidc: OidcProvider | null = null;
+  let authority: string = "";
+  let authorityNames: string[] | undefined;
+  let servers: WebServer[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        isOn = reader.bool();
+        break;
+      case 16:
+        port = reader.uint();
+        break;
+      case 24:
+        loginSeconds = reader.uint();
+        break;
+      case 34:
+        (urls ??= []).push(reader.string("urls"));
+        break;
+      case 42:
+        (proxies ??= []).push(reader.string("proxies"));
+        break;
+      case 50:
+        files = reader.nested(readWebFiles);
+        break;
+      case 58:
+        oidc = reader.nested(readOidcProvider);
+        break;
+      case 66:
+        authority = reader.string("authority");
+        break;
+      case 74:
+        (authorityNames ??= []).push(reader.string("authority_names"));
+        break;
+      case 82:
+        (servers ??= []).push(reader.nested(readWebServer));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { isOn, port, loginSeconds, urls: urls ?? none, proxies: proxies ?? none, files, oidc, authority, authorityNames: authorityNames ?? none, servers: servers ?? none };
+}
+
+export interface WebServer {
+  readonly name: string;
+  readonly state: string;
+  readonly url: string;
+  readonly user: string;
+  readonly problem: string;
+  readonly restriction: string;
+  readonly settingsIndex: number;
+}
+
+export function writeWebServer(writer: Writer, message: Init<WebServer>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.state) writer.string(18, message.state);
+  if (message.url) writer.string(26, message.url);
+  if (message.user) writer.string(34, message.user);
+  if (message.problem) writer.string(42, message.problem);
+  if (message.restriction) writer.string(50, message.restriction);
+  if (message.settingsIndex) writer.uint(56, message.settingsIndex);
+}
+
+export function readWebServer(reader: Reader, end: number): WebServer {
+  let name: string = "";
+  let state: string = "";
+  let url: string = "";
+  let user: string = "";
+  let problem: string = "";
+  let restriction: string = "";
+  let settingsIndex: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        state = reader.string("state");
+        break;
+      case 26:
+        url = reader.string("url");
+        break;
+      case 34:
+        user = reader.string("user");
+        break;
+      case 42:
+        problem = reader.string("problem");
+        break;
+      case 50:
+        restriction = reader.string("restriction");
+        break;
+      case 56:
+        settingsIndex = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, state, url, user, problem, restriction, settingsIndex };
+}
+
+export interface WebFiles {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+export function writeWebFiles(writer: Writer, message: Init<WebFiles>): void {
+  if (message.certificate) writer.string(10, message.certificate);
+  if (message.key) writer.string(18, message.key);
+}
+
+export function readWebFiles(reader: Reader, end: number): WebFiles {
+  let certificate: string = "";
+  let key: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        certificate = reader.string("certificate");
+        break;
+      case 18:
+        key = reader.string("key");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { certificate, key };
+}
+
+export interface OidcProvider {
+  readonly issuer: string;
+  readonly clientId: string;
+  readonly clientSecret: string;
+  readonly groupsClaim: string;
+  readonly roles: readonly OidcRole[];
+}
+
+export function writeOidcProvider(writer: Writer, message: Init<OidcProvider>): void {
+  if (message.issuer) writer.string(10, message.issuer);
+  if (message.clientId) writer.string(18, message.clientId);
+  if (message.clientSecret) writer.string(26, message.clientSecret);
+  if (message.groupsClaim) writer.string(34, message.groupsClaim);
+  for (const item of message.roles ?? []) writer.nested(42, writeOidcRole, item);
+}
+
+export function readOidcProvider(reader: Reader, end: number): OidcProvider {
+  let issuer: string = "";
+  let clientId: string = "";
+  let clientSecret: string = "";
+  let groupsClaim: string = "";
+  let roles: OidcRole[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        issuer = reader.string("issuer");
+        break;
+      case 18:
+        clientId = reader.string("client_id");
+        break;
+      case 26:
+        clientSecret = reader.string("client_secret");
+        break;
+      case 34:
+        groupsClaim = reader.string("groups_claim");
+        break;
+      case 42:
+        (roles ??= []).push(reader.nested(readOidcRole));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { issuer, clientId, clientSecret, groupsClaim, roles: roles ?? none };
+}
+
+export interface OidcRole {
+  readonly group: string;
+  readonly role: string;
+}
+
+export function writeOidcRole(writer: Writer, message: Init<OidcRole>): void {
+  if (message.group) writer.string(10, message.group);
+  if (message.role) writer.string(18, message.role);
+}
+
+export function readOidcRole(reader: Reader, end: number): OidcRole {
+  let group: string = "";
+  let role: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        group = reader.string("group");
+        break;
+      case 18:
+        role = reader.string("role");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { group, role };
+}
+
+export interface WebAddresses {
+  readonly values: readonly string[];
+}
+
+export function writeWebAddresses(writer: Writer, message: Init<WebAddresses>): void {
+  for (const item of message.values ?? []) writer.string(10, item);
+}
+
+export function readWebAddresses(reader: Reader, end: number): WebAddresses {
+  let values: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        (values ??= []).push(reader.string("values"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { values: values ?? none };
+}
+
+export interface SetWebRequest {
+  readonly request: RequestId | null;
+  readonly isOn: boolean | null;
+  readonly port: number | null;
+  readonly loginSeconds: number | null;
+  readonly urls: WebAddresses | null;
+  readonly proxies: WebAddresses | null;
+  readonly files: WebFiles | null;
+  readonly oidc: OidcProvider | null;
+}
+
+export function writeSetWebRequest(writer: Writer, message: Init<SetWebRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.isOn !== undefined && message.isOn !== null) writer.bool(16, message.isOn);
+  if (message.port !== undefined && message.port !== null) writer.uint(24, message.port);
+  if (message.loginSeconds !== undefined && message.loginSeconds !== null) writer.uint(32, message.loginSeconds);
+  if (message.urls !== undefined && message.urls !== null) writer.nested(42, writeWebAddresses, message.urls);
+  if (message.proxies !== undefined && message.proxies !== null) writer.nested(50, writeWebAddresses, message.proxies);
+  if (message.files !== undefined && message.files !== null) writer.nested(58, writeWebFiles, message.files);
+  if (message.oidc !== undefined && message.oidc !== null) writer.nested(66, writeOidcProvider, message.oidc);
+}
+
+export function readSetWebRequest(reader: Reader, end: number): SetWebRequest {
+  let request: RequestId | null = null;
+  let isOn: boolean | null = null;
+  let port: number | null = null;
+  let loginSeconds: number | null = null;
+  let urls: WebAddresses | null = null;
+  let proxies: WebAddresses | null = null;
+  let files: WebFiles | null = null;
+  let oidc: OidcProvider | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 16:
+        isOn = reader.bool();
+        break;
+      case 24:
+        port = reader.uint();
+        break;
+      case 32:
+        loginSeconds = reader.uint();
+        break;
+      case 42:
+        urls = reader.nested(readWebAddresses);
+        break;
+      case 50:
+        proxies = reader.nested(readWebAddresses);
+        break;
+      case 58:
+        files = reader.nested(readWebFiles);
+        break;
+      case 66:
+        oidc = reader.nested(readOidcProvider);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, isOn, port, loginSeconds, urls, proxies, files, oidc };
+}
+
+export interface SetWebResponse {
+  readonly changed: boolean;
+}
+
+export function writeSetWebResponse(writer: Writer, message: Init<SetWebResponse>): void {
+  if (message.changed) writer.bool(8, message.changed);
+}
+
+export function readSetWebResponse(reader: Reader, end: number): SetWebResponse {
+  let changed: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        changed = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { changed };
+}
+
+export interface LoginSecret {
+  readonly secret: string;
+}
+
+export function writeLoginSecret(writer: Writer, message: Init<LoginSecret>): void {
+  if (message.secret) writer.string(10, message.secret);
+}
+
+export function readLoginSecret(reader: Reader, end: number): LoginSecret {
+  let secret: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        secret = reader.string("secret");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { secret };
+}
+
+export interface PasswordRequest {
+  readonly name: string;
+  readonly password: string;
+  readonly source: string;
+  readonly device: string;
+  readonly tokenSecret: string;
+}
+
+export function writePasswordRequest(writer: Writer, message: Init<PasswordRequest>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.password) writer.string(18, message.password);
+  if (message.source) writer.string(26, message.source);
+  if (message.device) writer.string(34, message.device);
+  if (message.tokenSecret) writer.string(42, message.tokenSecret);
+}
+
+export function readPasswordRequest(reader: Reader, end: number): PasswordRequest {
+  let name: string = "";
+  let password: string = "";
+  let source: string = "";
+  let device: string = "";
+  let tokenSecret: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        password = reader.string("password");
+        break;
+      case 26:
+        source = reader.string("source");
+        break;
+      case 34:
+        device = reader.string("device");
+        break;
+      case 42:
+        tokenSecret = reader.string("token_secret");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, password, source, device, tokenSecret };
+}
+
+export interface OidcLoginRequest {
+  readonly seed: string;
+  readonly url: string;
+  readonly source: string;
+}
+
+export function writeOidcLoginRequest(writer: Writer, message: Init<OidcLoginRequest>): void {
+  if (message.seed) writer.string(10, message.seed);
+  if (message.url) writer.string(18, message.url);
+  if (message.source) writer.string(26, message.source);
+}
+
+export function readOidcLoginRequest(reader: Reader, end: number): OidcLoginRequest {
+  let seed: string = "";
+  let url: string = "";
+  let source: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        seed = reader.string("seed");
+        break;
+      case 18:
+        url = reader.string("url");
+        break;
+      case 26:
+        source = reader.string("source");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { seed, url, source };
+}
+
+export interface OidcRedirection {
+  readonly url: string;
+}
+
+export function writeOidcRedirection(writer: Writer, message: Init<OidcRedirection>): void {
+  if (message.url) writer.string(10, message.url);
+}
+
+export function readOidcRedirection(reader: Reader, end: number): OidcRedirection {
+  let url: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        url = reader.string("url");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { url };
+}
+
+export interface WebLogin {
+  readonly secret: string;
+  readonly name: string;
+  readonly expiresAtMs: number;
+  readonly device: string;
+}
+
+export function writeWebLogin(writer: Writer, message: Init<WebLogin>): void {
+  if (message.secret) writer.string(10, message.secret);
+  if (message.name) writer.string(18, message.name);
+  if (message.expiresAtMs) writer.double(25, message.expiresAtMs);
+  if (message.device) writer.string(34, message.device);
+}
+
+export function readWebLogin(reader: Reader, end: number): WebLogin {
+  let secret: string = "";
+  let name: string = "";
+  let expiresAtMs: number = 0;
+  let device: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        secret = reader.string("secret");
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 25:
+        expiresAtMs = reader.double();
+        break;
+      case 34:
+        device = reader.string("device");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { secret, name, expiresAtMs, device };
+}
+
+export type LogoutResponse = Readonly<Record<string, never>>;
+
+export function writeLogoutResponse(_writer: Writer, _message: Init<LogoutResponse>): void {
+}
+
+export function readLogoutResponse(reader: Reader, end: number): LogoutResponse {
+  while (reader.at < end) {
+    reader.unknown(reader.uint());
+  }
+  reader.ended(end);
+  return {};
 }
 
 export interface ListUsersRequest {
@@ -1922,6 +2488,8 @@ export interface UserInfo {
   readonly role: string;
   readonly keys: readonly string[];
   readonly invited: boolean;
+  readonly hasPassword: boolean;
+  readonly issuer: string;
 }
 
 export function writeUserInfo(writer: Writer, message: Init<UserInfo>): void {
@@ -1929,6 +2497,8 @@ export function writeUserInfo(writer: Writer, message: Init<UserInfo>): void {
   if (message.role) writer.string(18, message.role);
   for (const item of message.keys ?? []) writer.string(26, item);
   if (message.invited) writer.bool(32, message.invited);
+  if (message.hasPassword) writer.bool(40, message.hasPassword);
+  if (message.issuer) writer.string(50, message.issuer);
 }
 
 export function readUserInfo(reader: Reader, end: number): UserInfo {
@@ -1936,6 +2506,8 @@ export function readUserInfo(reader: Reader, end: number): UserInfo {
   let role: string = "";
   let keys: string[] | undefined;
   let invited: boolean = false;
+  let hasPassword: boolean = false;
+  let issuer: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -1951,12 +2523,18 @@ export function readUserInfo(reader: Reader, end: number): UserInfo {
       case 32:
         invited = reader.bool();
         break;
+      case 40:
+        hasPassword = reader.bool();
+        break;
+      case 50:
+        issuer = reader.string("issuer");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, role, keys: keys ?? none, invited };
+  return { name, role, keys: keys ?? none, invited, hasPassword, issuer };
 }
 
 export interface SetUserRoleRequest {
@@ -3418,6 +3996,7 @@ export interface NodeStatusResponse {
   readonly secondCopies: readonly SecondCopyStatus[];
   readonly mayRun: boolean;
   readonly mayReboot: boolean;
+  readonly web: WebServer | null;
   readonly caller: CallerStatus | null;
   readonly tree: TreeSize | null;
   readonly opened: number | null;
@@ -3451,6 +4030,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
   if (message.mayRun) writer.bool(208, message.mayRun);
   if (message.mayReboot) writer.bool(216, message.mayReboot);
+  if (message.web !== undefined && message.web !== null) writer.nested(322, writeWebServer, message.web);
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
   if (message.opened !== undefined && message.opened !== null) writer.uint(256, message.opened);
@@ -3484,6 +4064,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let secondCopies: SecondCopyStatus[] | undefined;
   let mayRun: boolean = false;
   let mayReboot: boolean = false;
+  let web: WebServer | null = null;
   let caller: CallerStatus | null = null;
   let tree: TreeSize | null = null;
   let opened: number | null = null;
@@ -3571,6 +4152,9 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 216:
         mayReboot = reader.bool();
         break;
+      case 322:
+        web = reader.nested(readWebServer);
+        break;
       case 242:
         caller = reader.nested(readCallerStatus);
         break;
@@ -3585,7 +4169,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, caller, tree, opened };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened };
 }
 
 export interface CallerStatus {
@@ -13460,6 +14044,62 @@ export const clusterMethods = {
     [false, false] as const,
     [writeLoginRequest, readLoginRequest],
     [writeLoginResponse, readLoginResponse],
+  ),
+  getWeb: method(
+    "/blixard.v1.Cluster/GetWeb",
+    ["viewer"],
+    [false, false] as const,
+    [writeGetWebRequest, readGetWebRequest],
+    [writeWebStatus, readWebStatus],
+  ),
+  setWeb: method(
+    "/blixard.v1.Cluster/SetWeb",
+    ["admin"],
+    [false, false] as const,
+    [writeSetWebRequest, readSetWebRequest],
+    [writeSetWebResponse, readSetWebResponse],
+  ),
+  checkLogin: method(
+    "/blixard.v1.Cluster/CheckLogin",
+    ["web"],
+    [false, false] as const,
+    [writeLoginSecret, readLoginSecret],
+    [writeCallerStatus, readCallerStatus],
+  ),
+  passwordLogin: method(
+    "/blixard.v1.Cluster/PasswordLogin",
+    ["web"],
+    [false, false] as const,
+    [writePasswordRequest, readPasswordRequest],
+    [writeWebLogin, readWebLogin],
+  ),
+  setPassword: method(
+    "/blixard.v1.Cluster/SetPassword",
+    ["web"],
+    [false, false] as const,
+    [writePasswordRequest, readPasswordRequest],
+    [writeWebLogin, readWebLogin],
+  ),
+  beginOidcLogin: method(
+    "/blixard.v1.Cluster/BeginOidcLogin",
+    ["web"],
+    [false, false] as const,
+    [writeOidcLoginRequest, readOidcLoginRequest],
+    [writeOidcRedirection, readOidcRedirection],
+  ),
+  finishOidcLogin: method(
+    "/blixard.v1.Cluster/FinishOidcLogin",
+    ["web"],
+    [false, false] as const,
+    [writeOidcLoginRequest, readOidcLoginRequest],
+    [writeWebLogin, readWebLogin],
+  ),
+  logout: method(
+    "/blixard.v1.Cluster/Logout",
+    ["web"],
+    [false, false] as const,
+    [writeLoginSecret, readLoginSecret],
+    [writeLogoutResponse, readLogoutResponse],
   ),
   contacts: method(
     "/blixard.v1.Cluster/Contacts",

@@ -5,7 +5,7 @@ import type { Role } from "../machine/model/role.ts";
 import type { Caller } from "./caller.ts";
 
 /** Each of these is one bit. A method has the bits of the roles that it names, a caller those that it satisfies. */
-const bits = { stranger: 1, former: 32, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
+const bits = { stranger: 1, former: 32, web: 64, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
 export type Requirement = keyof typeof bits;
 
 const isRequirement = (text: string): text is Requirement => Object.hasOwn(bits, text);
@@ -25,6 +25,8 @@ export function rightsOf(caller: Caller): number {
       return bits.stranger | bits.node;
     case "former":
       return bits.stranger | bits.former;
+    case "web":
+      return bits.web;
     case "user":
       return rightsOfRole[caller.role];
     case "local":
@@ -92,6 +94,8 @@ function nameOf(caller: Exclude<Caller, { kind: "stranger" }>): string {
       return `${caller.id} is a node`;
     case "former":
       return `node ${caller.id} was removed from the cluster`;
+    case "web":
+      return "the web console has no rights of its own";
     case "user":
       return `${caller.name} is ${caller.role}`;
     case "local":

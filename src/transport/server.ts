@@ -44,6 +44,7 @@ import { serveStream } from "./served-stream.ts";
 import { type SessionLimits, serveSession } from "./served-session.ts";
 import { type CallContext, type InParts, type ServiceHandlers, isInParts } from "./service.ts";
 import { toStatus } from "./status.ts";
+import type { IdentifySecret } from "./web-secrets.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
 import type { Security } from "./security.ts";
@@ -53,6 +54,7 @@ export interface ServerOptions {
   readonly node: string;
   readonly security: Security;
   readonly handlers: ServiceHandlers;
+  readonly identifySecret?: IdentifySecret;
   /** Pages for clients of HTTP/1.1. */
   readonly pages?: readonly Page[];
   /** Measures unary calls. */
@@ -80,6 +82,8 @@ export interface RunningServer {
   bind(address: string): Promise<string>;
   /** Also listens on the Unix socket for administrators. `address`: that of `bind`. Returns the path of the socket. */
   bindSocket(address: string): Promise<string>;
+  /** Does the same for the web process, which runs as the user `uid`; undefined: as the user of the daemon. */
+  bindWebSocket(address: string, uid: number | undefined): Promise<string>;
   /** Accepts calls of peers from now on. */
   servePeers(service: PeerService): void;
   /** Closes the connections of removed users and nodes, and of users whose role has changed. */
@@ -378,6 +382,7 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const listener = new Listener(options.security, {
     permissions: new Permissions(options.node, [...methods, ...reflectionMethods, ...pages]),
+    identifySecret: options.identifySecret,
     pages,
     methods: context.methods,
     streams: context.duplex,
@@ -392,6 +397,11 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
     async bindSocket(address) {
       const path = prepareSocketPath(address);
       await listener.listenForAdministrators(path, findGroup());
+      return path;
+    },
+    async bindWebSocket(address, uid) {
+      const path = prepareSocketPath(address).replace(/sock$/, "web");
+      await listener.listenForWeb(path, uid);
       return path;
     },
     servePeers(service) {

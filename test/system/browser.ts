@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { Browser, Locator, Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import type { Update } from "../../src/web/page-data.ts";
 import { processesIn } from "./own-processes.ts";
 import { programFile } from "./program.ts";
@@ -109,8 +109,14 @@ export class Tab {
   /** Errors in the console of the browser. Violations of the content security policy are among them. */
   readonly errors: string[] = [];
 
-  static async open(browser: Browser, url: string, { width, colorScheme }: Look): Promise<Tab> {
-    const context = await browser.newContext({ viewport: { width, height: 800 }, colorScheme, timezoneId: "UTC" });
+  static async open(browser: Browser, url: string, look: Look, options: BrowserContextOptions = {}): Promise<Tab> {
+    const { width, colorScheme } = look;
+    const context = await browser.newContext({
+      viewport: { width, height: 800 },
+      colorScheme,
+      timezoneId: "UTC",
+      ...options,
+    });
     const tab = new Tab(await context.newPage());
     await tab.page.goto(url);
     return tab;

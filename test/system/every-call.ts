@@ -14,6 +14,7 @@ import { askHealth, reflect } from "../unit/transport/standard-clients.ts";
 import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
 import type { TestNode } from "./test-node.ts";
+import { connectAsWeb } from "./web-socket.ts";
 
 /**
  * Runs `work`, which makes the `calls`: names such as `Vm.List`, with spaces between them; none if it only prepares
@@ -81,7 +82,8 @@ export async function callEverything(round: Round): Promise<void> {
   const mirror = client.openDisk(move).on("error", () => {});
   const refusal = refused(all(client.vm.carry(move)), "CONFLICT");
   await row("Vm.Carry Vm.MirrorDisk", () => client.vm.get({ name: move.name, read }));
-  for (const calls of [statusCalls, userCalls, keyCalls, listCalls, imageCalls, programCalls]) await calls(round);
+  for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, programCalls])
+    await calls(round);
   for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, memberCalls]) await calls(round);
   await row("Vm.Carry Vm.MirrorDisk", () => refusal.finally(() => mirror.destroy()));
 }
@@ -126,6 +128,24 @@ function fromOldest(open: (since: number) => AsyncIterable<unknown>, since = 0):
     if (error.code !== "COMPACTED") throw error;
     return fromOldest(open, Number(/\d+$/.exec(error.message)?.[0]));
   });
+}
+
+async function webCalls({ row, name: round, node, client: { cluster } }: Round): Promise<void> {
+  const [name, password] = [`web-${round}`, "a long password"];
+  await row("Cluster.SetWeb", () => cluster.setWeb({ ...newId(), isOn: true, port: 0 }));
+  const serves = async () => (await cluster.getWeb({})).servers[0]?.state === "serving";
+  await row("Cluster.GetWeb", () => eventually(serves, patienceMs, "the console"));
+  const { token } = await cluster.addUser({ ...newId(), name, role: "viewer" });
+  const connection = connectAsWeb(node, null);
+  const web = connection.cluster;
+  await row("Cluster.SetPassword", () => web.setPassword({ name, password, tokenSecret: token.split(".")[1] ?? "" }));
+  const { secret } = await row("Cluster.PasswordLogin", () => web.passwordLogin({ name, password }));
+  await row("Cluster.CheckLogin", () => web.checkLogin({ secret }));
+  await row("Cluster.Logout", () => web.logout({ secret }));
+  await row("Cluster.BeginOidcLogin", () => refused(web.beginOidcLogin({}), "WRONG_STATE"));
+  await row("Cluster.FinishOidcLogin", () => refused(web.finishOidcLogin({}), "WRONG_STATE"));
+  connection.close();
+  await cluster.setWeb({ ...newId(), isOn: false });
 }
 
 async function userCalls({ row, name, node, command, client: { cluster } }: Round): Promise<void> {

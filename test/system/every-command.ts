@@ -142,6 +142,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
           ["cluster secure", { without: [] }],
           ["user add anna --role viewer", { name: "anna", token: expect.any(String), expiresAt: expect.any(String) }],
           ["user token anna", { name: "anna", token: expect.any(String) }],
+          ["cluster web", { isOn: false, port: 8443, servers: [] }],
           ["user set anna --role operator", { name: "anna", role: "operator", changed: true }],
           ["user list --filter name=anna", { users: [{ name: "anna", role: "operator", keys: [], invited: true }] }],
           ["notify add ops --webhook http://127.0.0.1:1/", { name: "ops", changed: true }],
@@ -167,7 +168,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     [`trace show ${n1!.traces} --limit 1`, { event: expect.any(String) }],
     [`node start --id solo --data-dir ${solo} --listen ${background.slice(7)} --daemon`, { name: "solo" }],
     [`cluster init ${background}`, { clusterId: expect.any(String) }],
-    [`init --no-qemu --data-dir ${solo}`, { name: "solo", worker: { name: "solo" }, changed: true }],
+    [`init --no-qemu --no-web --data-dir ${solo}`, { name: "solo", worker: { name: "solo" }, changed: true }],
     [`node stop ${background}`, { stopped: true }],
     [`cluster readdress solo=127.0.0.1:1 --data-dir ${solo}`, { changed: [{ name: "solo", address: "127.0.0.1:1" }] }],
     [`verify ${join(solo, "traces")}`, { ok: true, kind: "accepted" }],
@@ -230,7 +231,7 @@ const maintenanceCommands = [
 
 /** The same commands with daemons of the first release. */
 const unknownToFormer = (directory: string): readonly (readonly [string, number, string])[] => [
-  ...["failover", "maintain --status", "balance"].map((it) => [`cluster ${it}`, 1, "NOT_IMPLEMENTED"] as const),
+  ...["failover", "web", "maintain --status", "balance"].map((it) => [`cluster ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ...["add ops --webhook http://127.0.0.1:1/", "list", "remove ops", "test ops"].map(
     (it) => [`notify ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),

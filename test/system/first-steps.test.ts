@@ -59,6 +59,7 @@ step("init checks the machine before it changes anything", async () => {
 step("init founds a cluster with a worker, and a second run changes nothing", async () => {
   const { stdout } = succeeded(await setUp("n1", "init --id n1 --listen 127.0.0.1"));
   expect(stdout).toMatch(/founded[^]*127\.0\.0\.1:7100[^]*worker with[^]*Next steps[^]*vm create box/);
+  expect(stdout).toMatch(/console +https:\/\/127\.0\.0\.1:8443\n[^]*user add anna/);
   await json("n1", "worker register --cpus 3");
   const [before, settings] = [await json("n1", "node status"), readFileSync(join(dataOf("n1"), "node.yaml"), "utf8")];
   expect(await json("n1", "init")).toMatchObject({ changed: false, clusterId: before.clusterId, worker: { cpus: 3 } });
@@ -77,7 +78,11 @@ step("a cluster on loopback warns, and grows after a new address", async () => {
   expect(existsSync(dataOf("n2"))).toBe(false);
   await json("n1", "node stop");
   succeeded(await setUp("n1", "cluster readdress n1=192.0.2.1:7100"));
-  expect(succeeded(await setUp("n1", "init --json")).json).toMatchObject({ address: "192.0.2.1:7100", changed: true });
+  expect(succeeded(await setUp("n1", "init --json")).json).toMatchObject({
+    address: "192.0.2.1:7100",
+    web: "https://192.0.2.1:8443",
+    changed: true,
+  });
 });
 
 step("a server and a witness join with one command each", async () => {
@@ -89,6 +94,7 @@ step("a server and a witness join with one command each", async () => {
   const joined = succeeded(await setUp("n2", `join ${token} --json`));
   expect(joined.json).toMatchObject({ name: "n2", address: "192.0.2.2:7100", role: "voter", worker: { name: "n2" } });
   expect(joined.stderr).toContain("--witness");
+  expect(joined.json.web).toBe("https://192.0.2.2:8443");
   expect(await json("n2", `join ${token}`)).toMatchObject({ changed: false });
   const witness = `join ${await tokenFor("n3")} --witness --listen 0.0.0.0 --json --data-dir ${dataOf("n3")}`;
   const third = succeeded(await on("n3", witness, { PATH: "/nonexistent" })).json;

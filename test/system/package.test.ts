@@ -106,6 +106,39 @@ step("an installed daemon keeps its VMs through restarts, a crash and an upgrade
   await expectSame(before);
 });
 
+step("the web console runs as a user of its own, and ends and returns with the unit", async () => {
+  const server = () => json("cluster", "web").servers[0];
+  const processes = (): readonly string[] =>
+    readdirSync(machine.path("/proc")).filter((pid) => {
+      const line = /^\d+$/.test(pid) ? machine.run("cat", `/proc/${pid}/cmdline`).stdout : "";
+      return line.includes("console-program");
+    });
+  const serving = { state: "serving", url: "https://127.0.0.1:443", user: "blixard-web", restriction: "" };
+  expect(json("cluster", "web", "--on", "--port", "443").servers).toMatchObject([serving]);
+  const [pid] = processes();
+  const status = machine.do("cat", `/proc/${pid}/status`);
+  expect(status).toMatch(new RegExp(`^Uid:(\\s+${machine.do("id", "-u", "blixard-web")}){4}$`, "m"));
+  expect(status).toMatch(/^Groups:\s*$[^]*^CapPrm:\s+0+$/m);
+  const asWeb = (...command: readonly string[]) =>
+    machine.run("setpriv", "--reuid", "blixard-web", "--regid", "blixard-web", "--clear-groups", ...command);
+  expect(asWeb("ls", data).stderr).toContain("Permission denied");
+  expect(asWeb("blixard", "vm", "list", "--addr", address).status).not.toBe(0);
+
+  writeFileSync(
+    machine.path("/root/authority.pem"),
+    machine.do("blixard", "cluster", "web", "--addr", address, "--authority"),
+  );
+  const script = `fetch("https://127.0.0.1/session").then((answer) => answer.text()).then(console.log)`;
+  const session = () => machine.do("env", "NODE_EXTRA_CA_CERTS=/root/authority.pem", program(), "-e", script);
+  expect(session()).toContain('"user":null');
+  machine.do("systemctl", "stop", unit);
+  expect(processes()).toEqual([]);
+  machine.do("systemctl", "start", unit);
+  await eventually(() => server()?.state === "serving", waitMs, "the console");
+  expect(session()).toContain('"user":null');
+  json("cluster", "web", "--off");
+});
+
 step("a daemon that would fail again after a restart stays stopped", () => {
   const start = (text: string): readonly string[] => {
     write(text);

@@ -26,6 +26,7 @@ import type { At, Step } from "./golden-log.ts";
 /** The commands of the first release, whose program applies these steps. */
 type LaterCommand =
   | Extract<Command, { kind: `backup-${string}` | `shard${string}` | `batch-${string}` | `notify-${string}` }>
+  | Extract<Command, { kind: `web-${string}` }>
   | AccessCommand
   | Extract<
       Command,

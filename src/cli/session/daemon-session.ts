@@ -75,6 +75,11 @@ export class DaemonSession {
     this.#connection = connect(address, { timeoutMs: timeoutMs ?? defaultRequestMs });
   }
 
+  /** For calls that need neither retries nor a request id from this class. */
+  get connection(): Connection {
+    return this.#connection;
+  }
+
   /** Sends a request that changes nothing, as often as needed. */
   async read<T>(
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,

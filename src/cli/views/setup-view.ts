@@ -25,11 +25,14 @@ const firstSteps = [
   ["blixard cluster token n2", "add a machine"],
 ] as const;
 
+const loginStep = ["blixard user add anna --role admin", "get a link that logs you in to the console"] as const;
+
 export function machineSetUp(setup: MachineSetup): Answer {
   const { status, startedBy, file, entered, worker, isRegistered, warnings } = setup;
   const { name, nodeId, clusterId, address, dataDir } = status;
   const members = status.groups[0]?.members ?? [];
   const role = members.find(({ id }) => id === nodeId)?.role ?? "learner";
+  const web = status.web?.url || null;
   const changed = startedBy !== null || entered !== null || isRegistered;
   const unchanged = `${name} is a member of its cluster already${changed ? "" : "; nothing was changed"}`;
   const headline =
@@ -37,17 +40,33 @@ export function machineSetUp(setup: MachineSetup): Answer {
   const fields = [
     ["name", name],
     ["address", isLoopback(parseAddress(address).host) ? `${address} (other machines cannot reach it)` : address],
+    ...(web === null ? [] : [["console", web]]),
     ["data", dataDir],
     ...(file === null ? [] : [["settings", file]]),
     ...(startedBy === null ? [] : [["daemon", daemonTexts[startedBy]]]),
     ["role", `${role}, ${worker === null ? "a witness without VMs" : offerOf(worker)}`],
   ];
-  const steps = firstSteps.map(([command, purpose]) => `  ${command.padEnd(48)}# ${purpose}`);
+  const steps = [...(web === null ? [] : [loginStep]), ...firstSteps].map(
+    ([command, purpose]) => `  ${command.padEnd(48)}# ${purpose}`,
+  );
   const hasTwoVoters = members.filter((member) => member.role.startsWith("voter")).length === 2;
   const third =
     "a cluster of two voters stops when either fails; add a third machine, if need be with `join --witness`";
   return {
-    json: { name, nodeId, clusterId, address, dataDir, role, worker, startedBy, settingsFile: file, changed, warnings },
+    json: {
+      name,
+      nodeId,
+      clusterId,
+      address,
+      dataDir,
+      role,
+      worker,
+      startedBy,
+      settingsFile: file,
+      web,
+      changed,
+      warnings,
+    },
     notes: hasTwoVoters ? [third] : [],
     text: () =>
       [

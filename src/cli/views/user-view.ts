@@ -17,8 +17,15 @@ export const userListing: Listing<UserInfo> = {
     role: { cell: ({ role }) => role },
     keys: { cell: ({ keys }) => String(keys.length), right: true },
     token: { cell: ({ invited }) => (invited ? "not used" : "") },
+    web: { cell: ({ hasPassword, issuer }) => (hasPassword ? "password" : issuer) },
   },
-  usual: () => ["name", "role", "keys", "token"],
+  usual: (users) => [
+    "name",
+    "role",
+    "keys",
+    "token",
+    ...(users.some((user) => user.hasPassword || user.issuer) ? ["web"] : []),
+  ],
   filters: ["name", "role"],
 };
 
@@ -32,12 +39,15 @@ export function userList({ users, freshness }: ListUsersResponse, choice: Choice
 }
 
 /** Prints only the token on stdout, so that scripts can read it. */
-export function userToken(name: string, { token, expiresAtMs }: UserTokenResponse): Answer {
+export function userToken(name: string, { token, link, expiresAtMs }: UserTokenResponse): Answer {
   const expiresAt = new Date(expiresAtMs).toISOString();
   return {
-    json: { token, name, expiresAt },
+    json: { token, name, expiresAt, ...(link !== "" && { link }) },
     text: () => token,
-    notes: [`lets ${name} log in once with \`blixard login\`, until ${expiresAt}`],
+    notes: [
+      `lets ${name} log in once with \`blixard login\`, until ${expiresAt}`,
+      ...(link === "" ? [] : [`or, instead, set a password for the web console at ${link}`]),
+    ],
   };
 }
 

@@ -1,20 +1,22 @@
 /** `init` and `join`: from a machine without a daemon to a member that runs VMs. Each step is skipped if it is done. */
 
-import { UserError } from "../../base/errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { type Invitation, invitationIn } from "../../transport/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
 import { clockProblem } from "../session/clock-difference.ts";
 import { DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
 import type { MachineSetup } from "../views/setup-view.ts";
+import { webWarnings } from "../views/web-view.ts";
 import { nodeNameOf, ownHostTowards, reachableHost } from "./machine-choices.ts";
 import { type MachineDaemon, type WantedDaemon, ensureDaemon } from "./machine-daemon.ts";
+import { changeWeb, settledWeb } from "./web-change.ts";
 
 export interface SetupOptions extends Pick<WantedDaemon, "name" | "listen" | "dataDir" | "needsQemu" | "check"> {
   readonly timeoutMs: number | undefined;
   readonly notify: (line: string) => void;
 }
 
-export async function initMachine(options: SetupOptions): Promise<MachineSetup> {
+export async function initMachine(options: SetupOptions, wantsWeb: boolean): Promise<MachineSetup> {
   const defaults = { defaultName: nodeNameOf(), defaultHost: () => reachableHost() };
   return withDaemon({ ...options, ...defaults }, async (daemon, before) => {
     const members = before.groups[0]?.members ?? [];
@@ -25,7 +27,13 @@ export async function initMachine(options: SetupOptions): Promise<MachineSetup> 
         .once((asked, call) => asked.cluster.initialize({}, call), defaultWaitMs)
         .then(() => true, unlessDone));
     // A member of a larger cluster that is no worker is a witness.
-    return { entered: isFounded ? "founded" : null, ...(await ensureWorker(daemon, before, members.length <= 1)) };
+    const worker = await ensureWorker(daemon, before, members.length <= 1);
+    // Only with the first worker, so that a later run does not undo `cluster web --off`.
+    if (wantsWeb && (isFounded || worker.isRegistered))
+      await changeWeb(daemon, { isOn: true }).catch((error: unknown) =>
+        options.notify(`warning: the web console was not switched on: ${withAdvice(error)}`),
+      );
+    return { entered: isFounded ? "founded" : null, ...worker };
   });
 }
 
@@ -105,7 +113,12 @@ async function withDaemon(
   const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({}, call));
   try {
     const steps = await work(daemon, await status());
-    return { ...started, ...steps, status: await status() };
+    // The machine is set up, whatever happens to its console.
+    const { servers } = await settledWeb(daemon).catch(() => ({ servers: [] }));
+    const after = await status();
+    const own = servers.filter(({ name }) => name === after.name);
+    for (const warning of webWarnings({ servers: own })) notify(`warning: ${warning}`);
+    return { ...started, ...steps, status: after };
   } finally {
     daemon.close();
   }

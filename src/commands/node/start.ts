@@ -216,6 +216,7 @@ export default class NodeStart extends LocalCommand {
       backupCommand: programCommand(import.meta.url, "../../backup/backup-program"),
       targetCommand: programCommand(import.meta.url, "../../backup/target-program"),
       notifyCommand: programCommand(import.meta.url, "../../notify/notify-program"),
+      webCommand: programCommand(import.meta.url, "../../web/server/console-program"),
       ...(flags.verify ? { traceCheck: checkCommand } : {}),
       ...givenOptions(flags),
     };

@@ -3,6 +3,8 @@
 import type { LoginToken, TokenIssued, UserCommand, UserRecord } from "../model/credential-record.ts";
 import { userSubject } from "../model/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
+import type { LoginRecord } from "../model/web-record.ts";
+import { listLogins } from "../state/logins.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Moment } from "../model/moment.ts";
 
@@ -27,6 +29,7 @@ export function decideUser(state: MachineState, command: UserCommand, moment: Mo
   const known = { name, keys, user };
   switch (command.kind) {
     case "user-token": {
+      if (user.oidc !== undefined) return refuse("WRONG_STATE", "user-of-provider", name);
       const token = tokenOf(command, moment);
       return accept(issued(command, moment), userWrite({ ...known, user: { ...user, token } }));
     }
@@ -36,27 +39,48 @@ export function decideUser(state: MachineState, command: UserCommand, moment: Mo
       const { role } = command;
       return accept({ changed: role !== user.role }, userWrite({ ...known, user: { ...user, role } }));
     }
-    case "user-remove":
-      return accept({ changed: true }, { table: "credential", key: userSubject(name), record: null });
+    case "user-remove": {
+      const ends = loginEnds(state, ({ number }) => number === user.number);
+      return accept({ changed: true }, { table: "credential", key: userSubject(name), record: null }, ...ends);
+    }
   }
 }
 
-function decideAdd(state: MachineState, command: Command<"user-add">, moment: Moment): Decision {
+/** Returns the writes that delete the chosen logins of the web console. */
+export function loginEnds(
+  state: MachineState,
+  isChosen: (login: LoginRecord, key: string) => boolean,
+): readonly Write[] {
+  return listLogins(state).flatMap(([key, login]) =>
+    isChosen(login, key) ? { table: "login", key, record: null } : [],
+  );
+}
+
+/** Returns null if there is room for a further user. */
+export function fullRefusal(state: MachineState): Decision | null {
   const users = state.credentials.keys().filter((subject) => subject.startsWith(userSubject("")));
-  if (users.length >= userLimit) return refuse("OVERLOADED", "too-many-users", userLimit);
+  return users.length >= userLimit ? refuse("OVERLOADED", "too-many-users", userLimit) : null;
+}
+
+/** Returns null if `sha256` is the hash of the valid token of the user. */
+export function tokenRefusal({ name, user: { token } }: KnownUser, sha256: string, { nowMs }: Moment): Decision | null {
+  if (token === null) return refuse("WRONG_STATE", "login-token-used", name);
+  if (token.sha256 !== sha256) return refuse("CONFLICT", "login-secret-wrong", name);
+  return nowMs >= token.expiresAtMs ? refuse("WRONG_STATE", "login-token-expired", name) : null;
+}
+
+function decideAdd(state: MachineState, command: Command<"user-add">, moment: Moment): Decision {
   const { name, role } = command;
   const user = { number: moment.index, role, token: tokenOf(command, moment) };
-  return accept(issued(command, moment), userWrite({ name, keys: [], user }));
+  return fullRefusal(state) ?? accept(issued(command, moment), userWrite({ name, keys: [], user }));
 }
 
 /** A login may be repeated with the same key, because the reply may have been lost. */
-function decideLogin(known: KnownUser, { sha256, publicKey }: Command<"user-login">, { nowMs }: Moment): Decision {
+function decideLogin(known: KnownUser, { sha256, publicKey }: Command<"user-login">, moment: Moment): Decision {
   const { name, keys, user } = known;
-  const { token } = user;
   if (keys.includes(publicKey)) return accept({ changed: false });
-  if (token === null) return refuse("WRONG_STATE", "login-token-used", name);
-  if (token.sha256 !== sha256) return refuse("CONFLICT", "login-secret-wrong", name);
-  if (nowMs >= token.expiresAtMs) return refuse("WRONG_STATE", "login-token-expired", name);
+  const refusal = tokenRefusal(known, sha256, moment);
+  if (refusal !== null) return refusal;
   if (keys.length >= keyLimit) return refuse("OVERLOADED", "too-many-keys", name, keyLimit);
   const write = userWrite({ name, keys: [...keys, publicKey], user: { ...user, token: null } });
   return accept({ changed: true }, write);
@@ -72,6 +96,6 @@ function issued({ sha256, ttlMs }: Issue, { dateMs }: Moment): TokenIssued {
   return { sha256, expiresAtMs: dateMs + ttlMs };
 }
 
-function userWrite({ name, keys, user }: KnownUser): Write {
+export function userWrite({ name, keys, user }: KnownUser): Write {
   return { table: "credential", key: userSubject(name), record: { keys, user } };
 }

@@ -6,6 +6,7 @@
 import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
 import type { NewDisk } from "./vm-disks.ts";
 import type { ErrorCode } from "../../base/errors.ts";
+import type { WebCommand } from "./web-record.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { AdminCommand } from "./drain-record.ts";
 import type { MaintenanceCommand } from "./round-record.ts";
@@ -372,6 +373,7 @@ export type Command =
   | SettingCommand
   | ImageCommand
   | CredentialCommand
+  | WebCommand
   | BackupCommand
   | MaintenanceCommand
   | ProjectCommand

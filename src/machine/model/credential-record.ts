@@ -32,6 +32,10 @@ export interface UserRecord {
   readonly role: Role;
   /** With this token the user registers a key. Null if it was used. */
   readonly token: LoginToken | null;
+  /** Hash of the password for the web console. */
+  readonly password?: string;
+  /** The identity of a user who logs in by OpenID Connect. Such a user has no token, key or password. */
+  readonly oidc?: { readonly issuer: string; readonly subject: string };
 }
 
 export interface LoginToken {

@@ -6,6 +6,7 @@
 import type { ErrorCode } from "../../base/errors.ts";
 import type { BatchItem, BatchRecord } from "./commands.ts";
 import type { AuthorityRecord, CredentialRecord } from "./credential-record.ts";
+import type { LoginRecord, WebRecord } from "./web-record.ts";
 import type { ImageRecord } from "./image-record.ts";
 import type { Phrase, Value } from "../texts/phrase.ts";
 import type { ReservationRecord } from "./reservation.ts";
@@ -43,6 +44,8 @@ export type Write =
   | { readonly table: "network"; readonly key: string; readonly record: NetworkRecord | null }
   | { readonly table: "credential"; readonly key: string; readonly record: CredentialRecord | null }
   | { readonly table: "authority"; readonly key: string; readonly record: AuthorityRecord | null }
+  | { readonly table: "web"; readonly key: string; readonly record: WebRecord }
+  | { readonly table: "login"; readonly key: string; readonly record: LoginRecord | null }
   | { readonly table: "checkpoint"; readonly key: string; readonly record: CheckpointRecord | null }
   | { readonly table: "acknowledgement"; readonly key: string; readonly record: AcknowledgementRecord | null }
   | { readonly table: "schedule"; readonly key: string; readonly record: ScheduleRecord | null }

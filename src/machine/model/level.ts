@@ -136,10 +136,11 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, backups can be encrypted, limited and tested, leases change while VMs run, and guests get the mitigations of their processor",
+      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, and guests get the mitigations of their processor",
     commands: [
       "trace-acknowledge",
       ...(["notify-set", "notify-remove", "notify-report", "notify-result"] as const),
+      ...(["web-set", "web-authority", "web-password", "web-login", "web-oidc-login", "web-logout"] as const),
       ...(["return-give-up", "worker-shutdown", "failover-set", "terms-set"] as const),
       ...(["maintenance-begin", "maintenance-step", "maintenance-fail", "maintenance-stop"] as const),
     ],
@@ -150,7 +151,7 @@ export const levels: Readonly<Record<number, Level>> = {
       ...(["backup-schedule.settings.bandwidthMib", "backup-schedule.settings.test"] as const),
       ...(["backup-report.effort", "backup-report.good.verifiedMs", "backup-report.good.testedMs"] as const),
     ],
-    tables: ["round", "acknowledgement", "target", "incident"],
+    tables: ["web", "login", "round", "acknowledgement", "target", "incident"],
     entryKinds: [],
   },
 };
@@ -270,6 +271,9 @@ export const termsLevel = 6;
 
 /** From this level on, the cluster sends notifications (`incident-record.ts`). */
 export const notifyLevel = 6;
+
+/** From this level on, voters serve the web console, and users have logins (`web-record.ts`). */
+export const webLevel = 6;
 
 /** From this level on, join tokens contain addresses, and every leader can change the address of a member. */
 export const addressLevel = 6;

@@ -27,6 +27,7 @@ import type {
 import type { RowText } from "../tables/row-change.ts";
 import type { ReservationRecord } from "../model/reservation.ts";
 import type { AuthorityRecord, CredentialRecord } from "../model/credential-record.ts";
+import type { LoginRecord, WebRecord } from "../model/web-record.ts";
 import type { AcknowledgementRecord } from "../model/violation-record.ts";
 import type { IncidentRecord, TargetRecord } from "../model/incident-record.ts";
 import type { CheckpointRecord } from "../model/checkpoint-record.ts";
@@ -76,6 +77,9 @@ export interface MachineState {
   readonly credentials: ReadableTable<CredentialRecord>;
   /** By the SHA-256 of the public key. */
   readonly authorities: ReadableTable<AuthorityRecord>;
+  readonly web: ReadableTable<WebRecord>;
+  /** By the SHA-256 of the secret. */
+  readonly logins: ReadableTable<LoginRecord>;
   /** The latest checkpoints of the traces, by `checkpointKey`. */
   readonly checkpoints: ReadableTable<CheckpointRecord>;
   /** The latest acknowledgements of violations, with keys like those of checkpoints. */
@@ -167,6 +171,8 @@ export interface Store extends MachineState {
   readonly networks: Table<NetworkRecord>;
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
+  readonly web: Table<WebRecord>;
+  readonly logins: Table<LoginRecord>;
   readonly checkpoints: Table<CheckpointRecord>;
   readonly acknowledgements: Table<AcknowledgementRecord>;
   readonly schedules: Table<ScheduleRecord>;
@@ -337,6 +343,8 @@ function emptyStore(): Store {
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),
+    web: new Table("web", json<WebRecord>(), sum),
+    logins: new Table("login", json<LoginRecord>(), sum),
     checkpoints: new Table("checkpoint", json<CheckpointRecord>(), sum),
     acknowledgements: new Table("acknowledgement", json<AcknowledgementRecord>(), sum),
     schedules: new Table("schedule", json<ScheduleRecord>(), sum),

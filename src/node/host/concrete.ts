@@ -385,6 +385,7 @@ import { markEqual, takeEqualMark } from "../../vm/equal-mark.ts";
 export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
+export { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-certificate.ts";
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";

@@ -89,6 +89,8 @@ export interface DaemonOptions {
   readonly targetCommand?: readonly string[];
   /** The command that delivers a notification. Default: none, so deliveries fail. */
   readonly notifyCommand?: readonly string[];
+  /** The command that serves the web console. Default: none, so it fails. */
+  readonly webCommand?: readonly string[];
   /** Size in MiB at which a trace file is closed and the next one begun. */
   readonly traceFileMib?: number;
   /** Size in MiB of all trace files at which the oldest are removed. Default: a tenth of the file system. */
@@ -138,6 +140,7 @@ export interface DaemonConfig {
   readonly backupCommand: readonly string[];
   readonly targetCommand: readonly string[];
   readonly notifyCommand: readonly string[];
+  readonly webCommand: readonly string[];
   readonly traceRotateBytes: number;
   /** Null: a tenth of the file system. */
   readonly traceBudgetBytes: number | null;
@@ -185,6 +188,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     backupCommand: options.backupCommand ?? ["false"],
     targetCommand: options.targetCommand ?? ["false"],
     notifyCommand: options.notifyCommand ?? ["false"],
+    webCommand: options.webCommand ?? ["false"],
     checkAfterMs: options.checkAfterMs ?? 60_000,
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,

@@ -36,6 +36,8 @@ import type { FailoverHandlers } from "./failover-service.ts";
 import type { MaintenanceHandlers } from "./maintenance-service.ts";
 import type { RestoreHandlers } from "./restore-service.ts";
 import type { ScheduleHandlers } from "./schedule-service.ts";
+import type { LoginHandlers } from "./login-service.ts";
+import type { WebHandlers } from "./web-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { acknowledgeViolation, reportViolation } from "./violation-service.ts";
 import { readEvents } from "./event-service.ts";
@@ -76,6 +78,8 @@ type ClusterHandlers = Omit<
   | keyof MaintenanceHandlers
   | keyof ShardHandlers
   | keyof UserHandlers
+  | keyof WebHandlers
+  | keyof LoginHandlers
   | keyof ProjectHandlers
   | keyof NetworkHandlers
   | "networkStatus"

@@ -16,6 +16,10 @@ export function requireHostAccess(caller: Caller, driver: DriverName): void {
 /** Throws if the caller may not create this VM, because it would give access to a worker. */
 export function requireResources(caller: Caller, spec: VmSpec): void {
   requireHostAccess(caller, spec.driver);
+  if (caller.kind === "user" && caller.byWeb && spec.driver === "process" && spec.health?.probe.kind === "exec")
+    throw new UserError("FORBIDDEN", "the web console and its API cannot name a health check that runs on a worker", {
+      next: "Use the command line.",
+    });
   if (!usesWorker(spec) || caller.kind !== "user" || caller.role === "admin") return;
   throw new UserError(
     "FORBIDDEN",

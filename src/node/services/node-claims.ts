@@ -8,6 +8,7 @@ import { hostOf, ipv4Number, parseIp } from "../../base/ip-address.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { encryptedPort, nicsOf, plainPort } from "../../machine/model/nic.ts";
 import type { PublishedPort, SpecPatch } from "../../machine/model/records.ts";
+import { webSettingsOf } from "../../machine/state/logins.ts";
 import { portText } from "../../machine/state/ports.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { type Member, members } from "../../raft/configuration.ts";
@@ -66,13 +67,15 @@ export function refuseNodeInPool(nodes: KnownNodes, first: string, last: string)
 }
 
 /** The address does not matter: a VM moves between nodes, and a daemon may listen on more than it advertises. */
-function useOf({ members: all, config }: KnownNodes, { protocol, port }: PublishedPort): string | null {
+function useOf({ machine, members: all, config }: KnownNodes, { protocol, port }: PublishedPort): string | null {
   if (protocol === "udp")
     return port === plainPort || port === encryptedPort ? "workers carry private networks on this port" : null;
   const isAt = (address: string | null): boolean => address !== null && parseAddress(address, 0).port === port;
   const member = all.find(({ address }) => isAt(address));
   if (member !== undefined) return `the daemon of node ${member.name} listens on this port`;
   if (isAt(config.listen) || isAt(config.metrics)) return "this daemon listens on this port";
+  const web = webSettingsOf(machine);
+  if (web.isOn && web.port === port) return "the web console listens on this port";
   const { first, last } = config.diskPorts;
   return first <= port && port <= last
     ? `workers receive second copies on ports ${first} to ${last} (--disk-ports)`

@@ -16,6 +16,7 @@ import type { DaemonConfig } from "../host/config.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
+import type { WebDuty } from "../membership/web-duty.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "./views.ts";
@@ -34,6 +35,7 @@ export interface StatusParts {
   readonly storage: Storage;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly checkDuty: Pick<CheckDuty, "status">;
+  readonly webDuty: Pick<WebDuty, "status">;
   readonly maintenance: { readonly status: Pick<NodeStatusResponse, "stopping" | "mayRun" | "mayReboot"> };
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly certificates: Pick<Certificates, "canSign">;
@@ -58,6 +60,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     ...build,
     dataDir: config.dataDir,
     program: levels.program(),
+    web: parts.webDuty.status,
     nextLevel: levels.nextSummary,
     groups: [{ ...group, members: groupMembers }, ...shards.map(groupStatus)],
     databaseBytes,

@@ -40,6 +40,8 @@ import { restoreHandlers } from "./restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./schedule-service.ts";
 import { userHandlers } from "./user-service.ts";
+import { type LoginParts, loginHandlers } from "./login-service.ts";
+import { type WebParts, webHandlers } from "./web-service.ts";
 import { vmService } from "./vm-service.ts";
 import { workerService } from "./worker-service.ts";
 import type { CopyKeeper } from "../worker/copy-keeper.ts";
@@ -51,7 +53,7 @@ import { shardHandlers } from "./shard-service.ts";
 import type { AddressParts } from "./address-service.ts";
 import type { ClaimParts } from "./node-claims.ts";
 
-export interface DaemonParts extends BackupParts, ClaimParts, AddressParts {
+export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: ClaimParts["config"] & NotifyParts["config"];
   readonly dataDir: string;
@@ -116,6 +118,8 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...maintenanceHandlers({ ...parts, resolveNode }),
       ...shardHandlers(parts),
       ...userHandlers(parts),
+      ...webHandlers(parts),
+      ...loginHandlers({ ...parts, log: parts.log.for("web") }),
       ...projectHandlers(parts),
       ...networkHandlers(parts),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),

@@ -20,14 +20,12 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { createSecret, formatToken, hashOfSecret } from "../host/concrete.ts";
-import type { Certificates } from "../membership/certificates.ts";
 import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, timeoutOf } from "./service-parts.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import { type WebParts, welcomeLink } from "./web-service.ts";
 
-export interface UserServiceParts extends ServiceParts {
-  readonly certificates: Certificates;
-}
+export type UserServiceParts = WebParts;
 
 export type UserHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -52,7 +50,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
       const freshness = await readAs(parts, read, context);
       const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
         ...{ name, role: user.role, keys },
-        invited: user.token !== null,
+        ...{ invited: user.token !== null, hasPassword: user.password !== undefined, issuer: user.oidc?.issuer ?? "" },
       }));
       return { freshness, users };
     },
@@ -106,12 +104,13 @@ async function issueToken(
     timeoutOf(context),
   );
   const token = formatToken({ name: asked.name, secret, pin });
-  if (value.sha256 === sha256) return { token, expiresAtMs: value.expiresAtMs };
+  const link = await welcomeLink(parts, asked.name, secret);
+  if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
   // This is a repeated request, whose first response was lost together with the secret.
   const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };
   const envelope = oneTimeEnvelope(another, clientIdOf(context.caller, randomUUID()));
   const { expiresAtMs } = (await requests.execute<TokenIssued>(envelope, timeoutOf(context))).value;
-  return { token, expiresAtMs };
+  return { token, link, expiresAtMs };
 }
 
 async function login(

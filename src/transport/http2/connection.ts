@@ -17,6 +17,7 @@ import { type Limits, isStranger } from "../limits.ts";
 import { type Page, PageRequest, answerPage, beginsPage } from "../pages.ts";
 import { type Permissions, rightsOf } from "../permissions.ts";
 import { toStatus } from "../status.ts";
+import { type IdentifySecret, WebSecrets } from "../web-secrets.ts";
 import { encodingRefusal, unpackerOf } from "./compression.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
@@ -58,6 +59,7 @@ export interface StreamService {
 
 export interface ConnectionParts {
   readonly permissions: Permissions;
+  readonly identifySecret?: IdentifySecret | undefined;
   /** Methods and streams that are served here, by path. */
   readonly methods: ReadonlyMap<string, UnaryMethod>;
   readonly streams: ReadonlyMap<string, StreamService>;
@@ -109,6 +111,7 @@ export class Connection implements CallConnection, IncomingEvents {
   readonly #frames = new IncomingFrames(this, "client");
   readonly #calls = new Map<number, ServedCall>();
   #relay: Relay | undefined;
+  #secrets: WebSecrets | undefined;
   /** The client has sent the HTTP/2 preface. */
   #isGreeted = false;
   /** The request of a client that speaks HTTP/1.1. */
@@ -142,6 +145,11 @@ export class Connection implements CallConnection, IncomingEvents {
 
   get largestRequest(): number {
     return this.#stranger === null ? maxMessageBytes : this.#parts.limits.strangerRequestBytes;
+  }
+
+  /** True if a login for which this connection has made calls has ended. */
+  get hasRevokedSecret(): boolean {
+    return this.#secrets?.isRevoked === true;
   }
 
   get #mostCalls(): number {
@@ -215,11 +223,12 @@ export class Connection implements CallConnection, IncomingEvents {
     // Every call passes here, so this is the only check.
     const may = this.#parts.permissions.of(request.path);
     if (may === undefined) return this.#refuse(stream, refusalOf(request), last);
-    if ((may & this.#rights) === 0) {
-      const refusal = toStatus(this.#parts.permissions.refusal(request.path, this.caller));
+    const sender = request.secret === undefined ? this.caller : this.#holderOf(request.secret);
+    if ((may & (sender === this.caller ? this.#rights : rightsOf(sender))) === 0) {
+      const refusal = toStatus(this.#parts.permissions.refusal(request.path, sender));
       return this.#refuse(stream, statusBlock(refusal, false), last);
     }
-    const caller = request.client === undefined ? this.caller : readClient(this.caller, request.client);
+    const caller = request.client === undefined ? sender : readClient(sender, request.client);
     if (caller === null) return this.#refuse(stream, statusBlock(toStatus(forwardRefusal), false), last);
     const unsupported = encodingRefusal(request.encoding);
     if (unsupported !== undefined) return this.#refuse(stream, statusBlock(unsupported, false), last);
@@ -292,6 +301,11 @@ export class Connection implements CallConnection, IncomingEvents {
     this.writer.write(numberFrame(frameType.reset, stream, code));
     if (isRelayed) this.#relay?.cancel(stream);
     call?.cancel();
+  }
+
+  #holderOf(secret: string): Caller {
+    this.#secrets ??= new WebSecrets(this.#parts.identifySecret ?? (() => undefined));
+    return this.#secrets.callerOf(this.caller, secret);
   }
 
   #countBytes(call: ServedCall, held: number): void {

@@ -54,8 +54,21 @@ export class Listener {
    * given. A file that is already there is replaced: a former process has left it.
    */
   async listenForAdministrators(path: string, group: number | undefined): Promise<void> {
+    await this.#listenAt(path, administrator);
+    if (group === undefined) return;
+    chownSync(path, -1, group);
+    chmodSync(path, 0o660);
+  }
+
+  /** Also listens on the Unix socket of the web process, which only the user `uid` can use. */
+  async listenForWeb(path: string, uid: number | undefined): Promise<void> {
+    if (!this.#servers.some((server) => server.address() === path)) await this.#listenAt(path, { kind: "web" });
+    if (uid !== undefined) chownSync(path, uid, -1);
+  }
+
+  async #listenAt(path: string, caller: Caller): Promise<void> {
     rmSync(path, { force: true });
-    const server = createServer((socket) => this.#serve(socket, administrator));
+    const server = createServer((socket) => this.#serve(socket, caller));
     const listening = once(server, "listening");
     const before = process.umask(0o177);
     try {
@@ -67,9 +80,6 @@ export class Listener {
     // It must be closed first: that removes the file, which belongs to the next process as soon as the port is free.
     this.#servers.unshift(server.on("error", () => {}));
     this.#startTicks();
-    if (group === undefined) return;
-    chownSync(path, -1, group);
-    chmodSync(path, 0o660);
   }
 
   /** Accepts no new connections and calls; resolves when all existing connections have closed. */
@@ -111,7 +121,8 @@ export class Listener {
 
   /** Closes the connections of removed users and nodes, and of users whose role has changed. */
   closeRevoked(): void {
-    for (const connection of this.#connections) if (isRevoked(this.#security, connection.caller)) connection.destroy();
+    for (const connection of this.#connections)
+      if (isRevoked(this.#security, connection.caller) || connection.hasRevokedSecret) connection.destroy();
   }
 
   #startTicks(): void {

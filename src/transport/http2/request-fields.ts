@@ -1,6 +1,6 @@
 /** Properties of a call that are read from its header fields. */
 
-import { clientField } from "../caller.ts";
+import { clientField, secretField } from "../caller.ts";
 import type { Field } from "./header-block.ts";
 
 export interface RequestFields {
@@ -17,6 +17,8 @@ export interface RequestFields {
   readonly encoding: string;
   /** The client for whom a node makes this request, as `writeCaller` returns it. */
   readonly client: string | undefined;
+  /** The secret of the login for which the web process makes this request. */
+  readonly secret: string | undefined;
 }
 
 const timeoutForm = /^(\d{1,8})([HMSmun])$/;
@@ -30,10 +32,12 @@ export function requestIn(fields: readonly Field[]): RequestFields {
   let isWellFormed = true;
   let encoding = "identity";
   let client: string | undefined;
+  let secret: string | undefined;
   for (const { name, value } of fields) {
     if (name === ":path") path = path === undefined ? value : "";
     else if (name === ":method") isPost = value === "POST";
     else if (name === clientField) client = value;
+    else if (name === secretField) secret = value;
     else if (name === "content-type") hasGrpcType = value.startsWith("application/grpc");
     else if (name === "grpc-timeout") {
       const [, digits, unit] = timeoutForm.exec(value) ?? [];
@@ -41,5 +45,5 @@ export function requestIn(fields: readonly Field[]): RequestFields {
       else deadline = Date.now() + Number(digits) * (unitMs[unit] as number);
     } else if (name === "grpc-encoding") encoding = value;
   }
-  return { path: path ?? "", deadline, isPost, isGrpc: isPost && hasGrpcType, isWellFormed, encoding, client };
+  return { path: path ?? "", deadline, isPost, isGrpc: isPost && hasGrpcType, isWellFormed, encoding, client, secret };
 }

@@ -33,7 +33,8 @@ export const nodeDays = 365;
 
 const ecdsaWithSha256 = sequence(identifier("1.2.840.10045.4.3.2"));
 const commonName = identifier("2.5.4.3");
-const names = {
+export const extensionNames = {
+  nameConstraints: "2.5.29.30",
   basicConstraints: "2.5.29.19",
   keyUsage: "2.5.29.15",
   extendedKeyUsage: "2.5.29.37",
@@ -72,10 +73,10 @@ export function subjectOf(certificate: X509Certificate): Subject | undefined {
 export function certifyAuthority(clusterId: string, keys: KeyPair, nowMs: number): X509Certificate {
   const name = `blixard ${clusterId}`;
   const extensions = [
-    extension(names.basicConstraints, sequence(yes), true),
+    extension(extensionNames.basicConstraints, sequence(yes), true),
     // Only to sign certificates and revocation lists.
-    extension(names.keyUsage, bits(Buffer.from([0b0000_0110]), 1), true),
-    extension(names.subjectKeyIdentifier, octets(identifierOf(keys.publicKey))),
+    extension(extensionNames.keyUsage, bits(Buffer.from([0b0000_0110]), 1), true),
+    extension(extensionNames.subjectKeyIdentifier, octets(identifierOf(keys.publicKey))),
   ];
   return certify(name, keys.publicKey, extensions, { name, keys }, nowMs, authorityDays);
 }
@@ -119,26 +120,26 @@ const hostName = (name: string): Buffer => implicit(2, Buffer.from(name));
 function extensionsOf(publicKey: KeyObject, issuer: KeyPair, ...subject: readonly Buffer[]): readonly Buffer[] {
   const [asServer, asClient] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"].map(identifier) as [Buffer, Buffer];
   return [
-    extension(names.keyUsage, bits(Buffer.from([0b1000_0000]), 7), true),
-    extension(names.extendedKeyUsage, sequence(asServer, asClient)),
-    extension(names.subjectAltName, sequence(...subject)),
-    extension(names.subjectKeyIdentifier, octets(identifierOf(publicKey))),
-    extension(names.authorityKeyIdentifier, sequence(implicit(0, identifierOf(issuer.publicKey)))),
+    extension(extensionNames.keyUsage, bits(Buffer.from([0b1000_0000]), 7), true),
+    extension(extensionNames.extendedKeyUsage, sequence(asServer, asClient)),
+    extension(extensionNames.subjectAltName, sequence(...subject)),
+    extension(extensionNames.subjectKeyIdentifier, octets(identifierOf(publicKey))),
+    extension(extensionNames.authorityKeyIdentifier, sequence(implicit(0, identifierOf(issuer.publicKey)))),
   ];
 }
 
-function extension(name: string, value: Buffer, isCritical = false): Buffer {
+export function extension(name: string, value: Buffer, isCritical = false): Buffer {
   return sequence(identifier(name), ...(isCritical ? [yes] : []), octets(value));
 }
 
 /** Returns 160 bits of the hash of the public key (RFC 7093, 2, method 1). */
-function identifierOf(key: KeyObject): Buffer {
+export function identifierOf(key: KeyObject): Buffer {
   // A point on P-256 is the last part of the encoded key: one byte for its form, and two numbers of 32 bytes.
   const point = key.export({ type: "spki", format: "der" }).subarray(-65);
   return createHash("sha256").update(point).digest().subarray(0, 20);
 }
 
-function certify(
+export function certify(
   subject: string,
   publicKey: KeyObject,
   extensions: readonly Buffer[],

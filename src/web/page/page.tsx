@@ -9,6 +9,7 @@ import { followLinks, here, withQuery } from "./address.ts";
 import { onKey } from "./keys.tsx";
 import { Found, List } from "./list.tsx";
 import { type Live, useLive } from "./live.ts";
+import { LoginGate } from "./login.tsx";
 import { Overview } from "./overview.tsx";
 import { ActionOutcome, Loading, Prose } from "./parts.tsx";
 import { takeToken } from "./server.ts";
@@ -115,4 +116,9 @@ function Content({ page }: { page: PageData | null }) {
 }
 
 takeToken();
-render(<App />, document.body);
+render(
+  <LoginGate>
+    <App />
+  </LoginGate>,
+  document.body,
+);

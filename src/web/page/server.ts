@@ -2,6 +2,9 @@
 
 import type { CallError, Outcome } from "../page-data.ts";
 
+/** The HTTPS console knows its user by a cookie, `blixard web` by a token. */
+export const isConsole = location.protocol === "https:";
+
 /** Moves the token from the address to the storage of this origin. All ports of 127.0.0.1 would share a cookie. */
 export function takeToken(): boolean {
   if (!/^#[\w-]{43}$/.test(location.hash)) return false;
@@ -14,8 +17,10 @@ export function takeToken(): boolean {
 export async function* linesOf(path: string, options: RequestInit): AsyncGenerator<string> {
   const response = await fetch(path, {
     ...options,
-    headers: { authorization: `Bearer ${localStorage.getItem("token")}` },
+    headers: isConsole ? {} : { authorization: `Bearer ${localStorage.getItem("token")}` },
   });
+  // The login has ended, so the page shows its form.
+  if (isConsole && response.status === 401) location.reload();
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
@@ -25,9 +30,9 @@ export async function* linesOf(path: string, options: RequestInit): AsyncGenerat
   }
 }
 
-const noServer: CallError = {
-  ...{ code: "UNREACHABLE", message: "`blixard web` does not answer", mayRepeat: true },
-  next: "See whether it still runs.",
+export const noServer: CallError = {
+  ...{ code: "UNREACHABLE", message: `${isConsole ? "this node" : "`blixard web`"} does not answer`, mayRepeat: true },
+  next: isConsole ? "Try again, or open the console at another node." : "See whether it still runs.",
 };
 
 export async function* stream<T>(

@@ -4,6 +4,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Frame, PageData } from "../page-data.ts";
 import { hrefOf, plainText } from "../sentence.ts";
 import { go, queried } from "./address.ts";
+import { Account, useOtherConsoles } from "./login.tsx";
+import { isConsole } from "./server.ts";
 import { Prose, Said, timeText } from "./parts.tsx";
 
 const pages = {
@@ -39,6 +41,7 @@ export function Top({ frame, page }: { frame: Frame | null; page: PageData | nul
           {frame.verdict.word}
         </a>
       )}
+      <Account />
     </header>
   );
 }
@@ -73,9 +76,20 @@ function Find({ page }: { page: PageData | null }) {
 
 export function Notices({ frame, lostMs }: { frame: Frame | null; lostMs: number | null }) {
   const { notices = [], refusals } = frame ?? {};
+  const others = useOtherConsoles();
   return (
     <>
-      {lostMs !== null && (
+      {lostMs !== null && isConsole && (
+        <p class="notice bad">
+          <b>No connection</b> to this node since {timeText(lostMs)}. You see the state of that moment.{" "}
+          {others.map(({ name, url }) => (
+            <a class="elsewhere" href={url}>
+              Continue at {name}
+            </a>
+          ))}
+        </p>
+      )}
+      {lostMs !== null && !isConsole && (
         <p class="notice bad">
           <b>No connection</b> to <code>blixard web</code> since {timeText(lostMs)}. You see the state of that moment.
           If it has ended, start it again and open its new address.

@@ -2,11 +2,12 @@
 
 import { setMaxListeners } from "node:events";
 import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 
-/** Connects to the member at an address, or with null to the daemon that the user has named. */
-export type Connect = (member: string | null) => DaemonSession;
+/** Connects to the member at an address, or with null to the daemon that the user has named. Null: it may not. */
+export type Connect = (member: string | null) => DaemonSession | null;
 
 const answerMs = 4_000;
 /** Requests that are being repeated may still use the former connection. */
@@ -21,7 +22,7 @@ export class DaemonLink {
 
   /** Throws if the daemon does not answer, or belongs to no cluster. */
   static async open(connect: Connect): Promise<DaemonLink> {
-    const session = connect(null);
+    const session = present(connect(null), "the first daemon may be asked");
     try {
       const status = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
       if (status.clusterId !== "") return new DaemonLink(connect, session, status);
@@ -68,6 +69,7 @@ export class DaemonLink {
     const others = (groups[0]?.members ?? []).filter(({ id }) => id !== nodeId).slice(0, mostTried);
     for (const address of [...others.map((member) => member.address), null]) {
       const session = this.#connect(address);
+      if (session === null) continue;
       const status = await this.#statusOf(session).catch(() => null);
       if (status !== null && isGood(status)) return this.#take(session, status);
       session.close();

@@ -143,6 +143,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "shards-set", "shard-prefer", "shard-retire", "shard-recover", "shard-plan", "shard-move"),
   ...row(notAboutVms, "shard-found", "shard-open", "shard-settle", "shard-part", "shard-drop"),
   ...row(notAboutVms, "batch-begin", "batch-lock", "batch-decide", "batch-finish", "batch-end"),
+  ...row(notAboutVms, "web-set", "web-authority", "web-password", "web-login", "web-oidc-login", "web-logout"),
   ...row(notAboutVms, "network-create", "network-delete"),
   ...row(notAboutVms, "notify-set", "notify-remove", "notify-report", "notify-result"),
   ...row(notAboutVms, "project-create", "project-set", "project-delete"),

@@ -57,6 +57,7 @@ async function rebootOwner(site: Site): Promise<void> {
   await site.give("cluster wait --caught-up");
   await reboot(site, machine);
   await site.give(`worker undrain ${machine.name}`);
+  expect(await site.give("cluster web --on")).toMatchObject({ isOn: true });
   expect(await site.give("cluster failover")).toMatchObject({ afterMs: null });
   expect(await site.give("cluster maintain --status")).toMatchObject({ state: "none" });
   expect(await site.give("cluster balance --dry-run")).toMatchObject({ moved: 0 });

@@ -27,6 +27,7 @@ const callers = {
   admin: { kind: "user", name: "anna", role: "admin", number: 7 },
   // The Unix socket does not ask who connects.
   socket: { kind: "stranger" },
+  web: { kind: "web" },
   open: { kind: "local", role: "admin", mayBeNode: true },
 } satisfies Record<string, Caller>;
 
@@ -39,14 +40,15 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Peer: { "former node open": "Connect", "node open": "PullSnapshot" },
   Cluster: {
     [everybody]: "Identify AddMember Login",
+    web: "CheckLogin PasswordLogin SetPassword BeginOidcLogin FinishOidcLogin Logout",
     [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus ListBackupFiles ListRestores",
     [`node ${operators}`]: "Trace RestoreBackup",
     "node open": "ReadCheckpoint TunnelKey",
     [users]:
-      "Events Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetFailover",
+      "Events GetWeb Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetFailover",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
     [admins]:
-      "Initialize JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
+      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

@@ -36,6 +36,7 @@ const promised = {
     "verify",
     "voters",
     "wait",
+    "web",
   ],
   context: ["list", "remove"],
   image: ["import", "inspect", "list", "pull", "remove"],

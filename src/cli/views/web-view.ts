@@ -1,0 +1,56 @@
+/** The answer of `cluster web`. */
+
+import { X509Certificate } from "node:crypto";
+import type { WebServer, WebStatus } from "../../transport/messages.generated.ts";
+import { formatDuration } from "../flags/duration.ts";
+import type { Answer } from "../terminal/answer.ts";
+import { type Column, renderTable } from "./table.ts";
+
+const columns: readonly Column<WebServer>[] = [
+  { heading: "NODE", cell: ({ name }) => name },
+  { heading: "STATE", cell: ({ state }) => (state === "unknown" ? "no answer" : state) },
+  { heading: "ADDRESS", cell: ({ url }) => url },
+  { heading: "RUNS AS", cell: ({ user, url }) => user || (url === "" ? "" : "the user of the daemon") },
+];
+
+export function webAnswer(status: WebStatus): Answer {
+  const { isOn, port, loginSeconds, urls, proxies, files, oidc, authority, authorityNames } = status;
+  const servers = status.servers.map(({ settingsIndex: _index, ...server }) => server);
+  const fingerprint = authority === "" ? "" : new X509Certificate(authority).fingerprint256;
+  const groups = oidc?.roles.map(({ group, role }) => `${group}=${role}`).join(", ");
+  const fields = [
+    ["port", port === 0 ? "a free one on each node" : String(port)],
+    ["also at", urls.join(", ")],
+    ["proxies", proxies.join(", ")],
+    ["certificate", files === null ? "from the authority of the console" : `${files.certificate}, with ${files.key}`],
+    ["authority", authority === "" ? "" : `valid only for ${authorityNames.join(", ")}`],
+    ["SHA-256", fingerprint],
+    ["logins last", formatDuration(loginSeconds * 1000)],
+    ["provider", oidc === null ? "" : `${oidc.issuer}, client ${oidc.clientId}`],
+    ["roles", oidc === null ? "" : `${groups} (claim ${oidc.groupsClaim})`],
+  ].flatMap(([label = "", value]) => (value === "" ? [] : [`  ${label.padEnd(13)}${value}`]));
+  const provider = oidc && {
+    issuer: oidc.issuer,
+    clientId: oidc.clientId,
+    groupsClaim: oidc.groupsClaim,
+    roles: oidc.roles,
+  };
+  return {
+    json: { isOn, port, loginSeconds, urls, proxies, files, oidc: provider, authority, authorityNames, servers },
+    notes: isOn
+      ? webWarnings(status).map((text) => `warning: ${text}`)
+      : ["switch it on with `blixard cluster web --on`"],
+    text: (paint) =>
+      isOn
+        ? ["the web console is on", ...fields, "", renderTable(columns, status.servers, paint)].join("\n")
+        : "the web console is off",
+  };
+}
+
+export function webWarnings({ servers }: Pick<WebStatus, "servers">): readonly string[] {
+  return servers.flatMap(({ name, state, problem, restriction }) => [
+    ...(restriction === "" ? [] : [`${name} serves the web console only on loopback: ${restriction}`]),
+    ...(problem === "" || state !== "serving" ? [] : [`${name} keeps its former certificate: ${problem}`]),
+    ...(state === "failed" ? [`${name} does not serve the web console: ${problem}`] : []),
+  ]);
+}

@@ -1,0 +1,21 @@
+/** Changes the settings of the web console, and waits until the voters follow them. */
+
+import type { SetWebRequest, WebStatus } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
+
+export async function changeWeb(daemon: DaemonSession, change: Init<SetWebRequest>): Promise<WebStatus> {
+  await daemon.write((asked, request, options) => asked.cluster.setWeb({ ...change, request }, options), {
+    defaultMs: defaultWaitMs,
+  });
+  return settledWeb(daemon);
+}
+
+/** Waits until each voter that answers serves the console, or has failed. */
+export function settledWeb(daemon: DaemonSession): Promise<WebStatus> {
+  return daemon.wait(async (asked, options) => {
+    const value = await asked.cluster.getWeb({}, options);
+    const names = value.servers.flatMap(({ name, state }) => (state === "starting" ? [name] : []));
+    return names.length === 0 ? { done: true, value } : { done: false, state: `waiting for ${names.join(", ")}` };
+  }, "the voters to serve the web console");
+}

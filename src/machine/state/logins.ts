@@ -1,0 +1,34 @@
+/** Questions about the web console and its logins (`web-record.ts`). */
+
+import type { Role } from "../model/role.ts";
+import { type LoginRecord, type WebSettings, defaultWebSettings, webKey } from "../model/web-record.ts";
+import { type User, getUser, listUsers } from "./query.ts";
+import type { MachineState } from "./state.ts";
+
+export interface Holder {
+  readonly name: string;
+  readonly role: Role;
+  readonly number: number;
+}
+
+export function webSettingsOf(state: MachineState): WebSettings {
+  return state.web.get(webKey)?.settings ?? defaultWebSettings;
+}
+
+/** Returns the user for whom the secret with this hash stands at this time. */
+export function holderOf(state: MachineState, sha256: string, dateMs: number): Holder | undefined {
+  const login = state.logins.get(sha256);
+  if (login === undefined || dateMs >= login.expiresAtMs) return undefined;
+  const { user } = getUser(state, login.name) ?? {};
+  return user?.number === login.number ? { name: login.name, role: user.role, number: user.number } : undefined;
+}
+
+/** Returns all logins with their keys, also the expired ones. */
+export function listLogins(state: MachineState): readonly (readonly [string, LoginRecord])[] {
+  return state.logins.keys().map((key) => [key, state.logins.get(key) as LoginRecord]);
+}
+
+/** Returns the user whom a provider of OpenID Connect knows as `subject`. */
+export function oidcUserOf(state: MachineState, issuer: string, subject: string): User | undefined {
+  return listUsers(state).find(({ user: { oidc } }) => oidc?.issuer === issuer && oidc.subject === subject);
+}

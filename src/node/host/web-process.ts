@@ -1,0 +1,114 @@
+/** Runs the process of the web console. It gets its orders on stdin, and ends when that is closed. */
+
+import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
+import { promisify } from "node:util";
+import type { Log } from "./log.ts";
+
+export interface WebAccount {
+  readonly name: string;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** The first line. It cannot change while the process runs. */
+export interface WebPlace {
+  readonly host: string;
+  readonly port: number;
+  /** Null: the process keeps the user of the daemon. */
+  readonly account: WebAccount | null;
+  /** The address of the daemon, for messages, and the socket at which the process reaches it. */
+  readonly address: string;
+  readonly socket: string;
+}
+
+/** Each further line. */
+export interface WebOrders {
+  readonly key: string;
+  readonly cert: string;
+  readonly urls: readonly string[];
+  readonly proxies: readonly string[];
+  /** The host of the provider of OpenID Connect. Empty: there is none. */
+  readonly provider: string;
+}
+
+/** The only line that the process prints. */
+export type WebReport = { readonly port: number } | { readonly problem: string };
+
+/** The process serves strangers, so the daemon reads only this much of what it prints. */
+const mostPrinted = 16_384;
+const run = promisify(execFile);
+
+/**
+ * Returns the user for the process, or why it cannot have one without rights. The Debian package creates the first of
+ * the two.
+ */
+export async function findWebAccount(): Promise<WebAccount | string> {
+  if (process.geteuid?.() !== 0) return "the daemon does not run as root, so it cannot start a process as another user";
+  for (const name of ["blixard-web", "nobody"]) {
+    const ask = async (option: string): Promise<string> => (await run("id", [option, "--", name])).stdout.trim();
+    const [uid = "0", gid = "0", group] = await Promise.all(["-u", "-g", "-gn"].map(ask)).catch(() => []);
+    // The group `blixard` administers the daemon.
+    if (uid !== "0" && gid !== "0" && group !== "blixard") return { name, uid: Number(uid), gid: Number(gid) };
+  }
+  return "this machine has no user blixard-web; create it with `useradd --system blixard-web`";
+}
+
+export class WebProcess {
+  /** Null while it starts. */
+  report: WebReport | null = null;
+  hasEnded = false;
+  readonly ended: Promise<void>;
+  readonly #child: ChildProcessWithoutNullStreams;
+  #orders = "";
+
+  constructor([program = "", ...args]: readonly string[], place: WebPlace, log: Log) {
+    const child = (this.#child = spawn(program, args, { cwd: "/", env: webEnvironment() }));
+    let [printed, said] = ["", ""];
+    child.stdout.setEncoding("utf8").on("data", (text: string) => {
+      if (this.report !== null || printed.length > mostPrinted) return;
+      printed += text;
+      if (printed.includes("\n")) this.report = reportIn(printed);
+    });
+    child.stderr.setEncoding("utf8").on("data", (text: string) => {
+      if (said.length > mostPrinted) return;
+      said += text;
+      log.warn("the web process has printed an error", { error: text.slice(0, mostPrinted) });
+    });
+    child.once("error", (error) => (this.report = { problem: `its process did not start: ${error.message}` }));
+    this.ended = new Promise((resolve) =>
+      child.once("close", (status, signal) => {
+        if (this.report === null || "port" in this.report)
+          this.report = { problem: `its process has ended with ${signal ?? `status ${status}`}` };
+        this.hasEnded = true;
+        resolve();
+      }),
+    );
+    child.stdin.on("error", () => undefined).write(`${JSON.stringify(place)}\n`);
+  }
+
+  /** Sends the orders if they have changed. */
+  order(orders: WebOrders): void {
+    const line = `${JSON.stringify(orders)}\n`;
+    if (line !== this.#orders) this.#child.stdin.write((this.#orders = line));
+  }
+
+  stop(): Promise<void> {
+    this.#child.kill("SIGKILL");
+    return this.ended;
+  }
+}
+
+/** What downloads and conversions of images need. Other variables of the daemon may be secrets. */
+function webEnvironment(): NodeJS.ProcessEnv {
+  const needed = /^(PATH|LANG|TZ|TMPDIR|NODE_EXTRA_CA_CERTS|BLIXARD_IMAGE_CATALOGUE|(HTTPS?|NO)_PROXY)$/i;
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => needed.test(name)));
+}
+
+function reportIn(printed: string): WebReport {
+  try {
+    const { port, problem } = JSON.parse(printed) as { readonly port?: unknown; readonly problem?: unknown };
+    return Number.isInteger(port) ? { port: port as number } : { problem: String(problem).slice(0, 400) };
+  } catch {
+    return { problem: "its process gave no answer" };
+  }
+}

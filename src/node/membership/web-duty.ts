@@ -1,0 +1,147 @@
+/** On each voter: runs the process of the web console while that is switched on, and gives it its certificate. */
+
+import { isIP } from "node:net";
+import { isLoopback } from "../../base/loopback-address.ts";
+import { type WebRecord, webKey } from "../../machine/model/web-record.ts";
+import { type Member, allVoters } from "../../raft/configuration.ts";
+import type { NodeId } from "../../raft/message.ts";
+import { committedConfiguration } from "../../raft/state.ts";
+import type { Clock } from "../../shell/ports.ts";
+import { parseAddress } from "../../transport/address.ts";
+import type { WebServer } from "../../transport/messages.generated.ts";
+import type { TlsKeys } from "../../transport/security.ts";
+import type { RunningServer } from "../../transport/server.ts";
+import type { DaemonConfig } from "../host/config.ts";
+import type { Log } from "../host/log.ts";
+import { type WebAccount, WebProcess, findWebAccount } from "../host/web-process.ts";
+import { type WebKeyParts, WebKeys } from "./web-keys.ts";
+
+export interface WebDutyParts extends WebKeyParts {
+  readonly self: NodeId;
+  readonly config: Pick<DaemonConfig, "webCommand" | "open">;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+interface DaemonNetwork {
+  readonly server: Pick<RunningServer, "bindWebSocket">;
+  readonly bound: string;
+}
+
+interface Started {
+  readonly process: WebProcess;
+  /** The port of the settings, which may be 0. */
+  readonly port: number;
+  readonly atMs: number;
+  readonly user: string;
+  readonly restriction: string;
+}
+
+const lookEveryMs = 1_000;
+const restartMs = { first: 1_000, longest: 30_000 };
+const none = { name: "", url: "", user: "", problem: "", restriction: "" };
+
+export class WebDuty {
+  readonly #parts: WebDutyParts;
+  readonly #keys: WebKeys;
+  #network: DaemonNetwork | null = null;
+  #started: Started | null = null;
+  #pauseMs: number = restartMs.first;
+  /** Why the last look has failed. The process may serve on with its former certificate. */
+  #problem = "";
+  #self: Member | undefined;
+  #settingsIndex = 0;
+  #look: Promise<void> | null = null;
+  #lookAtMs = 0;
+
+  constructor(parts: WebDutyParts) {
+    this.#parts = parts;
+    this.#keys = new WebKeys(parts);
+  }
+
+  get status(): WebServer {
+    const [settingsIndex, self] = [this.#settingsIndex, this.#self];
+    if (self === undefined) return { ...none, state: "off", settingsIndex };
+    const { process, user = "", restriction = "" } = this.#started ?? {};
+    const report = process?.report ?? null;
+    const known = { ...none, name: self.name, user, restriction, settingsIndex, problem: this.#problem };
+    if (report === null) return { ...known, state: this.#problem === "" ? "starting" : "failed" };
+    if ("problem" in report) return { ...known, state: "failed", problem: report.problem };
+    const host = restriction === "" ? parseAddress(self.address).host : "127.0.0.1";
+    return { ...known, state: "serving", url: `https://${isIP(host) === 6 ? `[${host}]` : host}:${report.port}` };
+  }
+
+  start(network: DaemonNetwork): void {
+    this.#network = network;
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    const { replica, clock, log } = this.#parts;
+    const [web, network] = [replica.machine.web.get(webKey), this.#network];
+    if (web === undefined || network === null || this.#look !== null) return;
+    if (clock() < this.#lookAtMs && web.settingsIndex === this.#settingsIndex) return;
+    const note = (problem: string): void => {
+      if (problem !== "" && problem !== this.#problem) log.warn("the web console has a problem", { problem });
+      [this.#problem, this.#settingsIndex, this.#look] = [problem, web.settingsIndex, null];
+      this.#lookAtMs = clock() + lookEveryMs;
+    };
+    this.#look = this.#follow(web, network).then(
+      () => note(""),
+      (error: unknown) => note(error instanceof Error ? error.message : String(error)),
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#network = null;
+    await this.#end();
+  }
+
+  async #follow({ settings, settingsIndex }: WebRecord, network: DaemonNetwork): Promise<void> {
+    const { replica, self, clock, log } = this.#parts;
+    const { configuration } = committedConfiguration(replica.raft);
+    this.#self = settings.isOn ? allVoters(configuration).find(({ id }) => id === self) : undefined;
+    if (this.#self === undefined) return this.#end();
+    if (replica.raft.role === "Leader" && settings.files === undefined)
+      await this.#keys
+        .maintainAuthority(configuration, settings)
+        .catch((error: unknown) => log.debug("the authority of the console is behind", { error: String(error) }));
+    const { process, port, atMs = 0 } = this.#started ?? {};
+    const isDue = clock() >= atMs + this.#pauseMs || settingsIndex !== this.#settingsIndex;
+    if (process !== undefined && (port !== settings.port || (process.hasEnded && isDue))) {
+      const isSteady = clock() >= atMs + 2 * restartMs.longest;
+      this.#pauseMs = isSteady ? restartMs.first : Math.min(restartMs.longest, 2 * this.#pauseMs);
+      await this.#end();
+    }
+    const keys: TlsKeys | null =
+      settings.files === undefined ? this.#keys.issued(this.#self, settings) : await this.#keys.read(settings.files);
+    if (keys === null) return;
+    if (this.#started === null) await this.#begin(settings.port, network);
+    const { urls = [], proxies = [], oidc } = settings;
+    this.#started?.process.order({ ...keys, urls, proxies, provider: oidc ? new URL(oidc.issuer).host : "" });
+  }
+
+  async #begin(port: number, { server, bound }: DaemonNetwork): Promise<void> {
+    const { config, clock, log } = this.#parts;
+    const found = await findWebAccount();
+    const account: WebAccount | null = typeof found === "string" ? null : found;
+    const open = config.open ? "the daemon runs with --open, so every user of the machine is an admin" : "";
+    const restriction = typeof found === "string" ? found : open;
+    const own = parseAddress(bound).host;
+    const host = restriction === "" ? own : "127.0.0.1";
+    const socket = await server.bindWebSocket(bound, account?.uid);
+    if (this.#network === null) return;
+    if (restriction !== "" && !isLoopback(own)) log.warn("the web console serves only on loopback", { restriction });
+    const process = new WebProcess(config.webCommand, { host, port, account, address: bound, socket }, log);
+    this.#started = { process, port, atMs: clock(), user: account?.name ?? "", restriction };
+    void process.ended.then(() => {
+      if (this.#started?.process === process) log.warn("the web console starts again soon", { ...process.report });
+    });
+  }
+
+  async #end(): Promise<void> {
+    const process = this.#started?.process;
+    this.#started = null;
+    await process?.stop();
+  }
+}

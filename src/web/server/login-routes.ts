@@ -1,0 +1,98 @@
+/** The routes with which a browser logs in and out. They only pass on what it sends: the daemon decides. */
+
+import { randomBytes } from "node:crypto";
+import type { ServerResponse } from "node:http";
+import type { WebOrders } from "../../node/host/web-process.ts";
+import type { WebLogin } from "../../transport/messages.generated.ts";
+import type { LoginState, OtherConsole } from "../login-data.ts";
+import { cookieOf, setCookie, sourceOf } from "./console-guard.ts";
+import { type Exchange, type Route, fieldsOf, sendJson } from "./route.ts";
+import type { Visitor } from "./visitor.ts";
+import type { Visitors } from "./visitors.ts";
+
+export interface LoginParts {
+  readonly visitors: Pick<Visitors, "daemon" | "userOf">;
+  readonly orders: () => Pick<WebOrders, "proxies" | "provider">;
+}
+
+const deviceMs = 400 * 86_400_000;
+/** The time that a user has at the provider. */
+const providerMs = 15 * 60_000;
+
+export function loginRoutes(parts: LoginParts): readonly Route[] {
+  const post = (path: string, handle: (parts: LoginParts, exchange: Exchange) => Promise<void>): Route => {
+    return { method: "POST", path, may: "anyone", mostBodyBytes: 8_192, handle: (exchange) => handle(parts, exchange) };
+  };
+  return [
+    { method: "GET", path: "/session", may: "anyone", handle: (exchange) => sendState(parts, exchange) },
+    { method: "GET", path: "/session/nodes", may: "viewer", handle: sendNodes },
+    post("/session/password", byPassword),
+    post("/session/link", byLink),
+    post("/session/oidc-begin", beginAtProvider),
+    post("/session/oidc-finish", finishAtProvider),
+    post("/session/end", logOut),
+  ];
+}
+
+async function sendState({ visitors, orders }: LoginParts, { request, response }: Exchange): Promise<void> {
+  const value: LoginState = { user: await visitors.userOf(cookieOf(request, "login")), provider: orders().provider };
+  sendJson(response, 200, { value });
+}
+
+async function sendNodes({ response }: Exchange, { link }: Visitor): Promise<void> {
+  const { servers } = await link.session.read((daemon, options) => daemon.cluster.getWeb({}, options));
+  const value: readonly OtherConsole[] = servers
+    .filter(({ name, url, restriction }) => name !== link.status.name && url !== "" && restriction === "")
+    .map(({ name, url }) => ({ name, url }));
+  sendJson(response, 200, { value });
+}
+
+const source = ({ orders }: LoginParts, { request }: Exchange): string =>
+  sourceOf(request.socket.remoteAddress, request.headers, orders().proxies);
+
+async function byPassword(parts: LoginParts, exchange: Exchange): Promise<void> {
+  const fields = await fieldsOf(exchange);
+  const asked = { name: fields.text("name"), password: fields.text("password"), source: source(parts, exchange) };
+  const device = cookieOf(exchange.request, "device");
+  sendLogin(exchange.response, await parts.visitors.daemon.cluster.passwordLogin({ ...asked, device }));
+}
+
+async function byLink(parts: LoginParts, exchange: Exchange): Promise<void> {
+  const fields = await fieldsOf(exchange);
+  const asked = { name: fields.text("name"), password: fields.text("password"), tokenSecret: fields.text("secret") };
+  const { cluster } = parts.visitors.daemon;
+  sendLogin(exchange.response, await cluster.setPassword({ ...asked, source: source(parts, exchange) }));
+}
+
+/** The provider sends the browser to a page, whose script finishes the login. So all cookies can be strict. */
+const returnUrl = ({ request: { headers } }: Exchange): string => `${headers.origin ?? `https://${headers.host}`}/oidc`;
+
+async function beginAtProvider({ visitors }: LoginParts, exchange: Exchange): Promise<void> {
+  await fieldsOf(exchange);
+  const seed = randomBytes(32).toString("base64url");
+  const { url } = await visitors.daemon.cluster.beginOidcLogin({ seed, url: returnUrl(exchange) });
+  setCookie(exchange.response, "oidc", seed, providerMs);
+  sendJson(exchange.response, 200, { value: { url } });
+}
+
+async function finishAtProvider(parts: LoginParts, exchange: Exchange): Promise<void> {
+  const query = new URLSearchParams((await fieldsOf(exchange)).text("query"));
+  const asked = { seed: cookieOf(exchange.request, "oidc"), url: `${returnUrl(exchange)}?${query}` };
+  setCookie(exchange.response, "oidc", "", 0);
+  const { cluster } = parts.visitors.daemon;
+  sendLogin(exchange.response, await cluster.finishOidcLogin({ ...asked, source: source(parts, exchange) }));
+}
+
+/** The browser forgets the login also if the cluster cannot record its end. */
+async function logOut({ visitors }: LoginParts, exchange: Exchange): Promise<void> {
+  await fieldsOf(exchange);
+  setCookie(exchange.response, "login", "", 0);
+  await visitors.daemon.cluster.logout({ secret: cookieOf(exchange.request, "login") });
+  sendJson(exchange.response, 200, { value: {} });
+}
+
+function sendLogin(response: ServerResponse, { secret, name, expiresAtMs, device }: WebLogin): void {
+  setCookie(response, "login", secret, expiresAtMs - Date.now());
+  if (device !== "") setCookie(response, "device", device, deviceMs);
+  sendJson(response, 200, { value: { name } });
+}

@@ -1,0 +1,96 @@
+/** The users of the HTTPS console. Each login has a connection and a mirror of its own, so none sees more than it may. */
+
+import { UserError } from "../../base/errors.ts";
+import { userErrorOf } from "../../cli/session/failure.ts";
+import { type WebSocketPlace, connectForLogins, sessionOfLogin } from "../../cli/session/web-connection.ts";
+import type { Role } from "../../machine/model/role.ts";
+import type { Connection } from "../../transport/client.ts";
+import type { CallerStatus } from "../../transport/messages.generated.ts";
+import { DaemonLink } from "./daemon-link.ts";
+import { Repeater, inParallel } from "./repeater.ts";
+import type { Exchange } from "./route.ts";
+import { Visitor } from "./visitor.ts";
+
+interface Visit {
+  readonly role: string;
+  readonly visitor: Promise<Visitor>;
+  readonly open: Set<Exchange>;
+  usedMs: number;
+}
+
+const ranks: readonly string[] = ["viewer", "operator", "admin"] satisfies readonly Role[];
+const checkEveryMs = 1_000;
+/** After so long without a request, the mirror of a login stops asking the daemon. */
+const idleMs = 60_000;
+const mostOpen = 200;
+const settings = { isReadOnly: false, context: null, commandFlags: [] };
+
+export class Visitors {
+  /** For the calls that verify logins. */
+  readonly daemon: Connection;
+  readonly #place: WebSocketPlace;
+  /** By secret. */
+  readonly #visits = new Map<string, Visit>();
+
+  constructor(place: WebSocketPlace) {
+    this.#place = place;
+    this.daemon = connectForLogins(place);
+    new Repeater().start(
+      () => inParallel([...this.#visits], 8, ([secret, visit]) => this.#check(secret, visit)),
+      () => checkEveryMs,
+      new AbortController().signal,
+    );
+  }
+
+  /** Returns null if the daemon does not know the secret. */
+  async userOf(secret: string): Promise<CallerStatus | null> {
+    if (secret === "") return null;
+    return this.daemon.cluster
+      .checkLogin({ secret })
+      .catch((error: unknown) => (userErrorOf(error)?.code === "UNAUTHENTICATED" ? null : Promise.reject(error)));
+  }
+
+  /** Throws unless the secret is that of a user with this role or a higher one. */
+  async admit(exchange: Exchange, secret: string, role: Role, advice: string): Promise<Visitor> {
+    const user = await this.userOf(secret);
+    if (user === null) {
+      const message = secret === "" ? "you are not logged in" : "your login or token is not valid, or has ended";
+      throw new UserError("UNAUTHENTICATED", message, { next: advice });
+    }
+    if (ranks.indexOf(user.role) < ranks.indexOf(role))
+      throw new UserError("FORBIDDEN", `${user.name} is ${user.role}; this needs ${role}`, { next: "Ask an admin." });
+    const visit = this.#visitOf(secret, user.role);
+    if (visit.open.size >= mostOpen)
+      throw new UserError("OVERLOADED", `a login may have ${mostOpen} requests at a time`, { next: "Try again." });
+    if (!exchange.signal.aborted) visit.open.add(exchange);
+    exchange.signal.addEventListener("abort", () => (visit.open.delete(exchange), (visit.usedMs = performance.now())));
+    return visit.visitor;
+  }
+
+  #visitOf(secret: string, role: string): Visit {
+    const known = this.#visits.get(secret);
+    if (known?.role === role) return known;
+    if (known !== undefined) this.#end(secret, known);
+    const connect = (member: string | null) => (member === null ? sessionOfLogin(this.#place, secret) : null);
+    const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings));
+    const visit = { role, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
+    visitor.catch(() => this.#visits.get(secret) === visit && this.#visits.delete(secret));
+    this.#visits.set(secret, visit);
+    return visit;
+  }
+
+  /** The mirror has what the former role could read, so it ends with a change of the role, too. */
+  async #check(secret: string, visit: Visit): Promise<void> {
+    const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
+    if (isIdle || (await this.userOf(secret))?.role !== visit.role) this.#end(secret, visit);
+  }
+
+  #end(secret: string, visit: Visit): void {
+    if (this.#visits.get(secret) === visit) this.#visits.delete(secret);
+    for (const { response } of visit.open) response.destroy();
+    visit.visitor.then(
+      (visitor) => visitor.close(),
+      () => undefined,
+    );
+  }
+}

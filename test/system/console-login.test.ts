@@ -1,0 +1,82 @@
+/** The HTTPS console in a browser: the link, the password, the end of a login, and the death of a node. */
+
+import { beforeAll, describe, expect, test } from "vitest";
+import { type Tab, patienceMs } from "./browser.ts";
+import { type ConsoleSite, useConsole } from "./console-cluster.ts";
+import { useRun } from "./run.ts";
+import { createVm, hasBrowser, narrow, wide } from "./web-cluster.ts";
+
+const run = useRun();
+const { start, open } = useConsole(run);
+let site: ConsoleSite;
+
+/** Chromium logs each refused request. */
+function forgetErrors(tab: Tab, expected: RegExp): void {
+  expect(tab.errors.splice(0).filter((error) => !expected.test(error))).toEqual([]);
+}
+
+async function logIn(tab: Tab, name: string, password: string): Promise<void> {
+  await tab.sees("Log in", "h1");
+  await tab.fill("Name", name);
+  await tab.fill("Password", password);
+  await tab.page.keyboard.press("Enter");
+}
+
+describe.skipIf(!hasBrowser)("in a browser", () => {
+  beforeAll(async () => {
+    site = await start({ nodes: 3 });
+    await createVm("mail", site.cluster.node("n1"), "--driver", "process");
+  });
+
+  test("a user sets a password by the link, logs out and in, and is out after `user remove`", async () => {
+    const { any } = site.cluster;
+    const { link } = await any.json(["user", "add", "anna", "--role", "operator"]);
+    const tab = await open(narrow, link, { as: null });
+    await tab.fill(/^Password/, "correct horse battery");
+    await tab.fill("The same again", "correct horse");
+    await tab.press("Set the password and log in");
+    await tab.sees("The two passwords differ");
+    await tab.fill("The same again", "correct horse battery");
+    await tab.press("Set the password and log in");
+    await tab.sees("anna", "header");
+    expect(await tab.overflow()).toBe(0);
+    expect(await tab.page.evaluate("document.cookie")).toBe("");
+    const cookies = await tab.page.context().cookies();
+    expect(cookies).toMatchObject([1, 2].map(() => ({ secure: true, httpOnly: true, sameSite: "Strict" })));
+
+    await tab.press("Log out");
+    await tab.sees("Log in", "h1");
+    const former = { cookie: cookies.map(({ name, value }) => `${name}=${value}`).join("; ") };
+    expect((await site.ask("/live", { as: former })).status).toBe(401);
+    await tab.page.goto(`${site.urlOf()}/vms/mail`);
+    await logIn(tab, "anna", "correct horse");
+    await tab.sees("The name or the password is wrong");
+    await logIn(tab, "Anna", "correct horse battery");
+    await tab.sees(/^mail$/, "h1");
+
+    await any.json(["user", "remove", "anna"]);
+    await tab.sees("Log in", "h1");
+    expect(await tab.page.locator("body").innerText()).not.toContain("mail");
+    forgetErrors(tab, /401|net::ERR_/);
+  });
+
+  test("a login goes on at another node after its node was killed", async () => {
+    const [n1, n3] = [site.cluster.node("n1"), site.cluster.node("n3")];
+    const { name, password } = await site.addUser("ben", "operator");
+    const tab = await open(wide, "/vms/mail", { as: null, node: n3 });
+    await Promise.all([tab.page.waitForResponse("**/session/nodes"), logIn(tab, name, password)]);
+    await tab.sees(/^mail$/, "h1");
+    const { generation } = await site.cluster.vm("mail", n1);
+    await n3.kill9();
+    await tab.sees("No connection to this node", ".notice");
+    await tab.press("Continue at n2", "link");
+    await tab.page.waitForURL(`${site.urlOf(site.cluster.node("n2"))}/vms/mail`);
+    await Promise.all([tab.page.waitForResponse("**/call/Vm.Restart"), tab.press("Restart")]);
+    const restarted = async () => (await site.cluster.vm("mail", n1)).generation;
+    await expect.poll(restarted, { timeout: patienceMs }).toBe(generation + 1);
+    expect((await n1.json(["cluster", "web"])).servers[2]).toMatchObject({ name: "n3", state: "unknown" });
+    await n3.start();
+    await site.web();
+    forgetErrors(tab, /net::ERR_/);
+  });
+});
