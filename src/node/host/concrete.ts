@@ -370,6 +370,7 @@ export const snapshotFiles = {
 };
 
 export { local } from "../../transport/caller.ts";
+export { vmViewBytes } from "../../transport/message-size.ts";
 export { servePages } from "../../transport/pages.ts";
 export { insecure } from "../../transport/credentials.ts";
 export {

@@ -54,7 +54,7 @@ export function typedFields(vm: VmRecord, details: ViewDetails): Init<VmView> {
 }
 
 /** Returns the request that creates a VM with this specification, but without its secret settings. */
-export function requestFor(spec: VmSpec, start: boolean): Init<VmCreateRequest> {
+function requestFor(spec: VmSpec, start: boolean): Init<VmCreateRequest> {
   const { driver, cpus, memoryMib, imageDigest, run, publish, restart, health, labels, place, folders, devices } = spec;
   const { hostname, sshKeys } = spec.cloudInit ?? {};
   const hasNics = spec.network !== undefined || spec.nics !== undefined;

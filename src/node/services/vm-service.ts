@@ -8,26 +8,25 @@ import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../machine/model/records.ts";
-import {
-  type Read,
-  type RequestId,
-  type VmCreateRequest,
-  type VmListRequest,
-  type VmListResponse,
-  type VmMigrateRequest,
-  type VmRenameRequest,
-  type VmResponse,
-  type VmStopRequest,
-  type VmView,
-  writeVmView,
+import type {
+  Read,
+  RequestId,
+  VmCreateRequest,
+  VmListRequest,
+  VmListResponse,
+  VmMigrateRequest,
+  VmRenameRequest,
+  VmResponse,
+  VmStopRequest,
+  VmView,
 } from "../../transport/messages.generated.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../transport/service.ts";
-import { encode, type Init } from "../../transport/wire.ts";
+import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
 import { ConsoleRecords } from "./access-record.ts";
 import { archiveHandlers } from "./archive-service.ts";
 import { consoleOf } from "./console-stream.ts";
-import { maxMessageBytes, monotonicClock } from "../host/concrete.ts";
+import { maxMessageBytes, monotonicClock, vmViewBytes } from "../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../machine/model/image-record.ts";
 import { withBoundVolume } from "./bound-vms.ts";
@@ -97,7 +96,7 @@ export async function* listKind(
     const vms: Init<VmView>[] = [];
     for (const vm of slice.filter(isAsked)) {
       const view = vmView(machine, vm, names.get(vm.owner) ?? "", knownHere(parts, vm, silenceOf), typed);
-      textBytes += typed ? encode(writeVmView, view).length : textBytesOf(view);
+      textBytes += typed ? vmViewBytes(view) : textBytesOf(view);
       const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
       if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
       vms.push(view);
