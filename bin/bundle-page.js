@@ -5,6 +5,7 @@ import { join } from "node:path";
 /** The packages that become a part of the page, with the files of their licences. */
 const libraries = {
   preact: ["LICENSE"],
+  uplot: ["LICENSE"],
   "@xterm/xterm": ["LICENSE"],
   "@novnc/novnc": [
     "LICENSE.txt",
@@ -21,7 +22,9 @@ export async function bundlePage(root, directory) {
   rmSync(directory, { recursive: true, force: true });
   await build({
     ...{ bundle: true, minify: true, format: "esm", target: "es2022", legalComments: "none", logLevel: "error" },
-    entryPoints: ["page.tsx", "blixard.css", "console.ts", "screen.ts", "frame.css"].map((name) => join(source, name)),
+    entryPoints: ["page.tsx", "blixard.css", "console.ts", "screen.ts", "frame.css", "charts.ts", "charts.css"].map(
+      (name) => join(source, name),
+    ),
     outdir: directory,
   });
   for (const name of ["page.html", "console.html", "screen.html"])

@@ -4,6 +4,7 @@
  */
 
 import {
+  allMetrics,
   type CounterName,
   type HistogramName,
   type LabelsOf,
@@ -89,7 +90,7 @@ export class Registry {
     const report: Report = (name, labels, value) =>
       void read.set(name, `${read.get(name) ?? ""}${name}${braced(textOf(labels))} ${value}\n`);
     for (const source of this.#sources) source(report);
-    return Object.entries(table as Readonly<Record<string, MetricRow>>)
+    return Object.entries(allMetrics as Readonly<Record<string, MetricRow>>)
       .map(([key, { type, help }]) => {
         const name = key as MetricName;
         const counted = [...(this.#counted.get(name) ?? [])].map(([labels, series]) =>

@@ -3,6 +3,8 @@
  * from this table.
  */
 
+import { usageTable } from "./usage-table.ts";
+
 export interface MetricRow {
   readonly type: "counter" | "gauge" | "histogram";
   /**
@@ -28,7 +30,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 119;
+const methods = 122;
 const streams = 25;
 
 export const sections = {
@@ -373,6 +375,7 @@ export const sections = {
       help: "Lines that were not checked, because they follow an acknowledged violation.",
     },
   },
+  "usage, with --usage-metrics": usageTable,
   process: {
     blixard_event_loop_late_seconds: {
       type: "histogram",
@@ -414,6 +417,7 @@ export const sections = {
   },
 } as const satisfies Readonly<Record<string, Readonly<Record<string, MetricRow>>>>;
 
+/** The metrics that every daemon has. */
 export const table = {
   ...sections["consensus"],
   ...sections["cluster"],
@@ -424,12 +428,15 @@ export const table = {
   ...sections["process"],
 };
 
-export type MetricName = keyof typeof table;
-type OfType<Type> = { [Name in MetricName]: (typeof table)[Name]["type"] extends Type ? Name : never }[MetricName];
+export const allMetrics = { ...table, ...usageTable };
+type Rows = typeof allMetrics;
+
+export type MetricName = keyof Rows;
+type OfType<Type> = { [Name in MetricName]: Rows[Name]["type"] extends Type ? Name : never }[MetricName];
 export type CounterName = OfType<"counter">;
 export type HistogramName = OfType<"histogram">;
 /** Values that are read when the metrics are requested. */
 export type ReadName = OfType<"counter" | "gauge">;
 export type LabelsOf<Name extends MetricName> = {
-  readonly [Label in keyof (typeof table)[Name]["labels"]]: string;
+  readonly [Label in keyof Rows[Name]["labels"]]: string;
 };

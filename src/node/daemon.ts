@@ -55,6 +55,7 @@ import { LocalImages } from "./worker/local-images.ts";
 import { LocalNetworks } from "./worker/local-networks.ts";
 import { LocalOverlay } from "./worker/local-overlay.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
+import { UsageKeeper } from "./worker/usage-keeper.ts";
 import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
 import { Shards } from "./shards/shards.ts";
@@ -146,7 +147,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const leases: Leases = new Leases({ ...node, requests, executor, log, failoverCount: monitoring.failoverCount });
 
   const reload = new Reload({ ...node, inForce, readOptions, log });
-  const own = { ...node, ...cluster, shards, log, monitoring, reload };
+  const usage = new UsageKeeper({ ...node, ...networking, executor, requests, log: log.for("samples") });
+  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const maintenance = new Maintenance({ ...parts, inForce, transport: () => network.transport });
   const network: Network = await openNetwork({
@@ -161,7 +163,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     backupDuty: new BackupDuty(parts),
     notifier: new Notifier({ ...parts, log: log.for("notify") }),
   });
-  monitoring.start({ ...parts, ...network, health: leases.duties.health }, () => daemon.isEnding);
+  monitoring.start({ ...parts, ...network, inForce, health: leases.duties.health }, () => daemon.isEnding);
   return daemon;
 }
 

@@ -9,6 +9,7 @@ import type { CallObserver } from "../transport/call-observer.ts";
 import type { Page, PageServer } from "../transport/pages.ts";
 import { servePages } from "./host/concrete.ts";
 import type { Log } from "./host/log.ts";
+import type { InForce } from "./host/reload.ts";
 import type { Loop } from "../shell/loop.ts";
 import type { Clock } from "../shell/ports.ts";
 import { stackOf } from "./host/stack.ts";
@@ -16,11 +17,18 @@ import { observeCalls } from "./metrics/call-count.ts";
 import { FailoverCount } from "./metrics/failover-count.ts";
 import { reportProcess } from "./metrics/process-report.ts";
 import { RaftCount, type RoleChange } from "./metrics/raft-count.ts";
+import { reportUsage } from "./metrics/usage-report.ts";
 import { VmCount } from "./metrics/vm-count.ts";
 import type { Requests } from "./requests/requests.ts";
 import { monitoringPages } from "./services/monitoring-pages.ts";
 import { type ReportParts, reportState } from "./services/state-report.ts";
 import { WaitingVms } from "./services/waiting-vms.ts";
+import type { UsageKeeper } from "./worker/usage-keeper.ts";
+
+interface StartParts extends Omit<ReportParts, "waiting"> {
+  readonly inForce: InForce;
+  readonly usage: UsageKeeper;
+}
 
 interface Options {
   readonly registry: Registry;
@@ -74,10 +82,13 @@ export class Monitoring {
   }
 
   /** Must be called when the daemon runs. From then on, the metrics include its state. */
-  start(parts: Omit<ReportParts, "waiting">, isEnding: () => boolean): void {
+  start(parts: StartParts, isEnding: () => boolean): void {
     const all = { ...parts, waiting: new WaitingVms(this.#clock) };
     this.#registry.addSource((report) => reportState(all, report));
     this.#registry.addSource(reportProcess);
+    this.#registry.addSource((report) => {
+      if (parts.inForce.config.usageMetrics) reportUsage(parts.usage.sampler, report);
+    });
     this.#isEnding = isEnding;
   }
 

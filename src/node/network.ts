@@ -85,6 +85,7 @@ export interface NetworkParts {
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly runs: RunDirectories;
   readonly executor: LocalExecutor;
+  readonly usage: DaemonParts["usage"];
   readonly leases: Leases;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;

@@ -36,6 +36,7 @@ import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalNetworks } from "./worker/local-networks.ts";
 import type { LocalOverlay } from "./worker/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
+import type { UsageKeeper } from "./worker/usage-keeper.ts";
 import { groupName } from "../machine/model/shard-layout.ts";
 import type { Shards } from "./shards/shards.ts";
 
@@ -82,6 +83,7 @@ export interface RunningParts {
   readonly backupDuty: BackupDuty;
   readonly maintenance: Maintenance;
   readonly notifier: Notifier;
+  readonly usage: UsageKeeper;
   readonly monitoring: Monitoring;
   readonly reload: Reload;
 }
@@ -146,6 +148,7 @@ export class RunningDaemon implements Daemon {
       this.#parts.maintenance.maintain();
       this.#parts.notifier.maintain();
       executor.snapshotDuty.maintain();
+      this.#parts.usage.maintain();
       qemu.maintain();
       overlay.maintain();
       networks.maintain();
@@ -260,6 +263,7 @@ export class RunningDaemon implements Daemon {
     await this.#close("the connections to peers", network.transport.close());
     await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches());
     await this.#close("the networks of VMs", this.#parts.networks.stop());
+    await this.#close("the samples for graphs", this.#parts.usage.stop());
     trace.close();
     await this.#close("the storage", storage.close());
     this.#resolveStopped(ended);

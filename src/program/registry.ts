@@ -142,6 +142,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "vm:start": () => import("../commands/vm/start.ts"),
   "vm:status": () => import("../commands/vm/status.ts"),
   "vm:stop": () => import("../commands/vm/stop.ts"),
+  "vm:top": () => import("../commands/vm/top.ts"),
   "vm:vnc": () => import("../commands/vm/vnc.ts"),
   "vm:wait": () => import("../commands/vm/wait.ts"),
   "volume:attach": () => import("../commands/volume/attach.ts"),
@@ -156,6 +157,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "worker:register": () => import("../commands/worker/register.ts"),
   "worker:remove": () => import("../commands/worker/remove.ts"),
   "worker:status": () => import("../commands/worker/status.ts"),
+  "worker:top": () => import("../commands/worker/top.ts"),
   "worker:undrain": () => import("../commands/worker/undrain.ts"),
 };
 

@@ -12303,6 +12303,283 @@ export function readProgram(reader: Reader, end: number): Program {
   return { argv: argv ?? none, env: env ?? none, cwd };
 }
 
+export interface UsageRequest {
+  readonly name: string;
+  readonly range: string;
+  readonly localId: string;
+}
+
+export function writeUsageRequest(writer: Writer, message: Init<UsageRequest>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.range) writer.string(18, message.range);
+  if (message.localId) writer.string(26, message.localId);
+}
+
+export function readUsageRequest(reader: Reader, end: number): UsageRequest {
+  let name: string = "";
+  let range: string = "";
+  let localId: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        range = reader.string("range");
+        break;
+      case 26:
+        localId = reader.string("local_id");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, range, localId };
+}
+
+export interface UsageResponse {
+  readonly name: string;
+  readonly worker: string;
+  readonly range: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly stepMs: number;
+  readonly points: readonly UsagePoint[];
+  readonly latest: UsagePoint | null;
+  readonly marks: readonly UsageMark[];
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly missing: readonly string[];
+}
+
+export function writeUsageResponse(writer: Writer, message: Init<UsageResponse>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.worker) writer.string(18, message.worker);
+  if (message.range) writer.string(26, message.range);
+  if (message.fromMs) writer.double(33, message.fromMs);
+  if (message.untilMs) writer.double(41, message.untilMs);
+  if (message.stepMs) writer.uint(48, message.stepMs);
+  for (const item of message.points ?? []) writer.nested(58, writeUsagePoint, item);
+  if (message.latest !== undefined && message.latest !== null) writer.nested(66, writeUsagePoint, message.latest);
+  for (const item of message.marks ?? []) writer.nested(74, writeUsageMark, item);
+  if (message.cpus) writer.uint(80, message.cpus);
+  if (message.memoryBytes) writer.uint(88, message.memoryBytes);
+  for (const item of message.missing ?? []) writer.string(98, item);
+}
+
+export function readUsageResponse(reader: Reader, end: number): UsageResponse {
+  let name: string = "";
+  let worker: string = "";
+  let range: string = "";
+  let fromMs: number = 0;
+  let untilMs: number = 0;
+  let stepMs: number = 0;
+  let points: UsagePoint[] | undefined;
+  let latest: UsagePoint | null = null;
+  let marks: UsageMark[] | undefined;
+  let cpus: number = 0;
+  let memoryBytes: number = 0;
+  let missing: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        worker = reader.string("worker");
+        break;
+      case 26:
+        range = reader.string("range");
+        break;
+      case 33:
+        fromMs = reader.double();
+        break;
+      case 41:
+        untilMs = reader.double();
+        break;
+      case 48:
+        stepMs = reader.uint();
+        break;
+      case 58:
+        (points ??= []).push(reader.nested(readUsagePoint));
+        break;
+      case 66:
+        latest = reader.nested(readUsagePoint);
+        break;
+      case 74:
+        (marks ??= []).push(reader.nested(readUsageMark));
+        break;
+      case 80:
+        cpus = reader.uint();
+        break;
+      case 88:
+        memoryBytes = reader.uint();
+        break;
+      case 98:
+        (missing ??= []).push(reader.string("missing"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, worker, range, fromMs, untilMs, stepMs, points: points ?? none, latest, marks: marks ?? none, cpus, memoryBytes, missing: missing ?? none };
+}
+
+export interface UsagePoint {
+  readonly timeMs: number;
+  readonly cpuPercent: number | null;
+  readonly memoryBytes: number | null;
+  readonly diskRead: number | null;
+  readonly diskWritten: number | null;
+  readonly received: number | null;
+  readonly sent: number | null;
+}
+
+export function writeUsagePoint(writer: Writer, message: Init<UsagePoint>): void {
+  if (message.timeMs) writer.double(9, message.timeMs);
+  if (message.cpuPercent !== undefined && message.cpuPercent !== null) writer.double(17, message.cpuPercent);
+  if (message.memoryBytes !== undefined && message.memoryBytes !== null) writer.double(25, message.memoryBytes);
+  if (message.diskRead !== undefined && message.diskRead !== null) writer.double(33, message.diskRead);
+  if (message.diskWritten !== undefined && message.diskWritten !== null) writer.double(41, message.diskWritten);
+  if (message.received !== undefined && message.received !== null) writer.double(49, message.received);
+  if (message.sent !== undefined && message.sent !== null) writer.double(57, message.sent);
+}
+
+export function readUsagePoint(reader: Reader, end: number): UsagePoint {
+  let timeMs: number = 0;
+  let cpuPercent: number | null = null;
+  let memoryBytes: number | null = null;
+  let diskRead: number | null = null;
+  let diskWritten: number | null = null;
+  let received: number | null = null;
+  let sent: number | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 9:
+        timeMs = reader.double();
+        break;
+      case 17:
+        cpuPercent = reader.double();
+        break;
+      case 25:
+        memoryBytes = reader.double();
+        break;
+      case 33:
+        diskRead = reader.double();
+        break;
+      case 41:
+        diskWritten = reader.double();
+        break;
+      case 49:
+        received = reader.double();
+        break;
+      case 57:
+        sent = reader.double();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { timeMs, cpuPercent, memoryBytes, diskRead, diskWritten, received, sent };
+}
+
+export interface UsageMark {
+  readonly timeMs: number;
+  readonly kind: string;
+  readonly vm: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+export function writeUsageMark(writer: Writer, message: Init<UsageMark>): void {
+  if (message.timeMs) writer.double(9, message.timeMs);
+  if (message.kind) writer.string(18, message.kind);
+  if (message.vm) writer.string(26, message.vm);
+  if (message.from) writer.string(34, message.from);
+  if (message.to) writer.string(42, message.to);
+}
+
+export function readUsageMark(reader: Reader, end: number): UsageMark {
+  let timeMs: number = 0;
+  let kind: string = "";
+  let vm: string = "";
+  let from: string = "";
+  let to: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 9:
+        timeMs = reader.double();
+        break;
+      case 18:
+        kind = reader.string("kind");
+        break;
+      case 26:
+        vm = reader.string("vm");
+        break;
+      case 34:
+        from = reader.string("from");
+        break;
+      case 42:
+        to = reader.string("to");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { timeMs, kind, vm, from, to };
+}
+
+export interface HandOverSamplesRequest {
+  readonly uuid: string;
+  readonly samples: Buffer;
+}
+
+export function writeHandOverSamplesRequest(writer: Writer, message: Init<HandOverSamplesRequest>): void {
+  if (message.uuid) writer.string(10, message.uuid);
+  if (message.samples !== undefined && message.samples.length > 0) writer.bytes(18, message.samples);
+}
+
+export function readHandOverSamplesRequest(reader: Reader, end: number): HandOverSamplesRequest {
+  let uuid: string = "";
+  let samples: Buffer = noBytes;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        uuid = reader.string("uuid");
+        break;
+      case 18:
+        samples = reader.bytes();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { uuid, samples };
+}
+
+export type HandOverSamplesResponse = Readonly<Record<string, never>>;
+
+export function writeHandOverSamplesResponse(_writer: Writer, _message: Init<HandOverSamplesResponse>): void {
+}
+
+export function readHandOverSamplesResponse(reader: Reader, end: number): HandOverSamplesResponse {
+  while (reader.at < end) {
+    reader.unknown(reader.uint());
+  }
+  reader.ended(end);
+  return {};
+}
+
 export interface ReservationListResponse {
   readonly freshness: Freshness | null;
   readonly reservations: readonly ReservationView[];
@@ -14345,6 +14622,13 @@ export const vmMethods = {
     [writeVmNameRequest, readVmNameRequest],
     [writeVmInspectResponse, readVmInspectResponse],
   ),
+  usage: method(
+    "/blixard.v1.Vm/Usage",
+    ["node","viewer"],
+    [false, false] as const,
+    [writeUsageRequest, readUsageRequest],
+    [writeUsageResponse, readUsageResponse],
+  ),
   exec: method(
     "/blixard.v1.Vm/Exec",
     ["node","operator"],
@@ -14745,6 +15029,20 @@ export const workerMethods = {
     [false, false] as const,
     [writeWorkerListRequest, readWorkerListRequest],
     [writeReservationListResponse, readReservationListResponse],
+  ),
+  usage: method(
+    "/blixard.v1.Worker/Usage",
+    ["node","viewer"],
+    [false, false] as const,
+    [writeUsageRequest, readUsageRequest],
+    [writeUsageResponse, readUsageResponse],
+  ),
+  handOverSamples: method(
+    "/blixard.v1.Worker/HandOverSamples",
+    ["node"],
+    [false, false] as const,
+    [writeHandOverSamplesRequest, readHandOverSamplesRequest],
+    [writeHandOverSamplesResponse, readHandOverSamplesResponse],
   ),
 };
 

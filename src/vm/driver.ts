@@ -9,6 +9,7 @@ import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
+import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { Freeze } from "./freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "./held-volume.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
@@ -202,6 +203,14 @@ export type GuestOutput =
   /** Always the last item. */
   | { readonly kind: "exit"; readonly code: number };
 
+/** What a VM has used since its process began. Times are by `performance.now`. */
+export interface VmCounts extends Omit<Reading, "cpus"> {
+  /** Those that the guest reports. `device` is the MAC address. */
+  readonly interfaces: readonly DeviceCount[];
+  /** Names of its tap devices, whose traffic the kernel counts. */
+  readonly taps: readonly string[];
+}
+
 /** A VM that was started or adopted. */
 export interface VmHandle {
   readonly identity: VmIdentity;
@@ -270,6 +279,11 @@ export interface VmHandle {
   readonly link?: VmLink | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */
   readonly addresses?: ((spec: VmSpec) => Promise<readonly string[]>) | undefined;
+  /**
+   * Returns what the VM has used, or null if it has ended. QEMU does not count the traffic of its user network, so the
+   * guest is asked about the interfaces with the addresses `macs`.
+   */
+  counts(macs: readonly string[]): Promise<VmCounts | null>;
   /** Releases the VM without affecting it. For the shutdown of the daemon, after which the VM continues to run. */
   close(): void;
 }

@@ -11,6 +11,7 @@
  *     ID kill                           kill the command
  *     ID o DATA, ID e DATA              from the agent: output of the command on stdout and stderr, in base64
  *     ID x CODE                         from the agent: the exit code; 128 + number after a signal
+ *     0 net                             the agent answers with `0 net MAC,RECEIVED,SENT …`: the bytes of each interface
  */
 
 import { randomBytes } from "node:crypto";
@@ -18,6 +19,7 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
+import type { DeviceCount } from "../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "./driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
 import type { Freeze } from "./freeze-result.ts";
@@ -31,6 +33,8 @@ export interface Agent {
   whileFrozen?(hold: () => Promise<void>): Promise<Freeze>;
   /** Returns the network interfaces of the guest; none if it does not answer. */
   interfaces?(): Promise<readonly GuestInterface[]>;
+  /** Returns the traffic of each interface by its MAC address. Without an agent, it returns none after up to a minute. */
+  traffic(): Promise<readonly DeviceCount[]>;
   /** Called when a daemon adopts the VM, whose file systems may be frozen. */
   thaw?(): Promise<void>;
   close(): void;
@@ -42,6 +46,8 @@ const helloMs = 15_000;
 /** A connection over which nothing has come for this time is opened again, once. */
 const firstHelloMs = 3_000;
 const retryMs = 100;
+/** Former agents, and guests without one, never answer `net`. They are asked again after this time. */
+const trafficMs = 60_000;
 const argumentBytes = 64 * 1024;
 const lineLimitBytes = 256 * 1024;
 /** Limit of the output that waits for the reader. Beyond it, the guest has to wait. */
@@ -66,6 +72,7 @@ export class GuestAgent implements Agent {
   #buffer = "";
   #hasHeard = false;
   #closed = false;
+  #onTraffic: (words: readonly string[]) => void = () => undefined;
 
   constructor(name: string, dir: RunDir) {
     this.#name = name;
@@ -95,13 +102,32 @@ export class GuestAgent implements Agent {
       await this.#ask("hello", [], signal, undefined, firstEndMs).next();
     } catch (error) {
       if (!(error instanceof UserError) || error.code !== "TIMEOUT" || performance.now() >= endMs) throw error;
-      // Another greeting may wait on this connection.
-      if (!this.#hasHeard && this.#runs.size === 0) {
-        this.#socket?.removeAllListeners("close").destroy();
-        this.#socket = null;
-      }
+      this.#dropSilentConnection();
       await this.#ask("hello", [], signal, undefined, endMs).next();
     }
+  }
+
+  #dropSilentConnection(): void {
+    // Another greeting may wait on this connection.
+    if (this.#hasHeard || this.#runs.size > 0) return;
+    this.#socket?.removeAllListeners("close").destroy();
+    this.#socket = null;
+  }
+
+  /** Calls must not overlap. */
+  async traffic(): Promise<readonly DeviceCount[]> {
+    const socket = await this.#connect(performance.now() + firstHelloMs, new AbortController().signal);
+    const words = await new Promise<readonly string[] | null>((resolve) => {
+      const timer = setTimeout(resolve, trafficMs, null).unref();
+      this.#onTraffic = (answer) => (clearTimeout(timer), resolve(answer));
+      socket.write("0 net\n");
+    });
+    if (words === null) this.#dropSilentConnection();
+    const timeMs = performance.now();
+    return (words ?? []).map((word) => {
+      const [device = "", input, output] = word.split(",");
+      return { device, timeMs, input: Number(input), output: Number(output) };
+    });
   }
 
   close(): void {
@@ -222,7 +248,9 @@ export class GuestAgent implements Agent {
 
   /** Handles a line of the agent. Ignores lines with an unknown id, such as answers to a previous daemon. */
   #handle(line: string): void {
-    const [id = "", kind, word = ""] = line.trim().split(" ");
+    const [id = "", kind, ...words] = line.trim().split(" ");
+    if (kind === "net") return this.#onTraffic(words);
+    const [word = ""] = words;
     const run = this.#runs.get(id);
     if (run === undefined) return;
     if (kind === "a") return run.more();
@@ -238,6 +266,7 @@ export class GuestAgent implements Agent {
   }
 
   #fail(why: string): void {
+    this.#onTraffic([]);
     for (const run of this.#runs.values()) {
       run.failure ??= new UserError(
         "OUTCOME_UNKNOWN",

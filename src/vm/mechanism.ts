@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
+import type { DeviceCount } from "../usage/meter.ts";
 import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisks, Waits } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
 import type { HeldVolume, WriteTracking } from "./held-volume.ts";
@@ -50,6 +51,8 @@ export interface VmControl {
   holdVolume?(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume>;
   /** Calls `hold`, and adds what the guest has written since an earlier hold, if that is known. */
   trackWrites?(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume>;
+  /** Returns the traffic of each disk of the guest. Default: that of the process counts. */
+  diskCounts?(): Promise<readonly DeviceCount[]>;
   /** See `VmHandle.fitDisks`. */
   fitDisks?(volume: Volume): Promise<WaitingDisks | null>;
   /** Connects to the screen of the guest. Null if it has none. */

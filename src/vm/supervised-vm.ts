@@ -17,6 +17,7 @@ import type {
   GuestOutput,
   RunDir,
   StopOptions,
+  VmCounts,
   VmHandle,
   VmIdentity,
   VmMemory,
@@ -31,6 +32,7 @@ import { whileFrozen } from "./guest-freeze.ts";
 import { holdSharedVolume } from "./held-volume.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
+import { VmCounters } from "./vm-counters.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { isRunning, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
@@ -62,6 +64,7 @@ export class SupervisedVm implements VmHandle {
   readonly #watchdog: Watchdog;
   readonly #agent: Agent;
   readonly #console: ConsoleInput;
+  readonly #counters: VmCounters;
   readonly #watch: NodeJS.Timeout;
   #settle: (exit: VmExit) => void = () => undefined;
   #exit: VmExit | null = null;
@@ -93,6 +96,7 @@ export class SupervisedVm implements VmHandle {
     this.#agent = mechanism.agent?.(identity.name, dir) ?? new GuestAgent(identity.name, dir);
     this.#console = new ConsoleInput(identity.name, dir, mechanism.consoleSocket);
     this.#control = mechanism.control(identity, dir, () => this.#checkProcess());
+    this.#counters = new VmCounters(identity, this.#control, this.#agent);
     this.#watch = setInterval(() => this.#checkProcessAndConsole(), watchIntervalMs).unref();
     if (child === null) void this.#agent.thaw?.();
     else this.#await(child);
@@ -208,6 +212,10 @@ export class SupervisedVm implements VmHandle {
     const interfaces = this.#agent.interfaces?.bind(this.#agent);
     if (interfaces === undefined) return undefined;
     return async (spec) => guestAddresses(await interfaces(), spec, this.identity.uuid);
+  }
+
+  async counts(macs: readonly string[]): Promise<VmCounts | null> {
+    return this.#closed || this.#exit !== null ? null : this.#counters.read(macs);
   }
 
   get fitDisks(): VmHandle["fitDisks"] {

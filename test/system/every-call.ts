@@ -244,6 +244,8 @@ async function listCalls({ row, node, client: { vm, service, task, worker } }: R
   await row("Task.List", () => task.list({ read, after: "" }));
   await row("Worker.List", () => worker.list({ read }));
   await row("Worker.Reservations", () => worker.reservations({ read }));
+  await row("Worker.Usage", () => worker.usage({ name: node.id, range: "week" }));
+  await row("Worker.HandOverSamples", () => refused(worker.handOverSamples({ uuid: randomUUID() }), "WRONG_STATE"));
   await row("Worker.PlanDrain", () => worker.planDrain({ node: node.id, live: true }));
   await row("Worker.PlanBalance", () => worker.planBalance({}));
   await row("Worker.SetAdmin", async () => {
@@ -296,6 +298,7 @@ async function vmCalls({ row, name, client: { vm } }: Round): Promise<void> {
   await row("Vm.Start", () => settled(vm, name, "running", vm.start(named())));
   await row("Vm.Get", () => vm.get({ name }));
   await row("Vm.Inspect", () => vm.inspect({ name }));
+  await row("Vm.Usage", () => vm.usage({ name, range: "week" }));
   await row("Vm.Logs", () => all(vm.logs({ name, tail: 10 })));
   await row("Vm.Type", () => refused(vm.type({ name, data: Buffer.from("\n") }), "WRONG_STATE"));
   await row("Vm.Exec Vm.Feed", async () => {

@@ -93,6 +93,8 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["vm status web", { name: "web" }],
     ["vm logs web --tail 1", expect.anything()],
     ["vm inspect web", { vm: { name: "web" } }],
+    ...(isNew ? ([["vm top web", { name: "web", range: "hour", missing: [] }]] as const) : []),
+    ...(isNew ? ([["worker top n1 --range week", { name: "n1", range: "week", missing: [] }]] as const) : []),
     ["export", { vms: { web: { driver: "process", memory: "128MiB" } }, services: {} }],
     ["vm exec web -- echo said", { code: 0, stdout: "said\n", stderr: "" }],
     ...(isNew ? diskCommands(directory) : []),

@@ -95,6 +95,10 @@ export default class NodeStart extends LocalCommand {
         "Serve /metrics, /livez and /readyz without TLS at this loopback address, for all users of the machine. The port of --listen serves them, too.",
       helpValue: "HOST:PORT",
     }),
+    "usage-metrics": Flags.boolean({
+      description: "Add the use of processor, memory, disk and network by this worker and each of its VMs to /metrics.",
+      allowNo: true,
+    }),
     "log-level": Flags.option({ options: ["debug", "info", "warn", "error"] as const })({
       description: "Least important messages that are logged.",
       default: "info",
@@ -254,6 +258,7 @@ interface GivenFlags {
   readonly "drain-on-shutdown"?: boolean | undefined;
   readonly "shutdown-timeout"?: number | undefined;
   readonly metrics?: string | undefined;
+  readonly "usage-metrics"?: boolean | undefined;
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
   readonly "trace-full"?: "remove" | "stop" | undefined;
@@ -282,6 +287,7 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     drainOnShutdown: flags["drain-on-shutdown"],
     shutdownTimeoutMs: flags["shutdown-timeout"],
     metrics: flags.metrics,
+    usageMetrics: flags["usage-metrics"],
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],
     traceFull: flags["trace-full"],

@@ -42,6 +42,8 @@ export interface DaemonOptions {
   readonly open?: boolean;
   /** Loopback address at which metrics are served without TLS. Default: only at the port of the daemon. */
   readonly metrics?: string;
+  /** The metrics include what this worker and each of its VMs use. */
+  readonly usageMetrics?: boolean;
   readonly logLevel?: LogLevel;
   readonly logFormat?: LogFormat;
   /** The log goes to the journal of systemd. */
@@ -120,6 +122,7 @@ export interface DaemonConfig {
   readonly shutdownTimeoutMs: number;
   readonly open: boolean;
   readonly metrics: string | null;
+  readonly usageMetrics: boolean;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
   readonly isJournal: boolean;
@@ -172,6 +175,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     ...maintenanceSettings(options),
     open: options.open ?? false,
     metrics: options.metrics === undefined ? null : metricsAddress(options.metrics),
+    usageMetrics: options.usageMetrics ?? false,
     logLevel: options.logLevel ?? "info",
     logFormat: options.logFormat ?? "json",
     isJournal: options.isJournal ?? false,

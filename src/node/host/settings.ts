@@ -39,6 +39,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   "shutdown-timeout": ({ shutdownTimeoutMs }) => duration(shutdownTimeoutMs),
   open: ({ open }) => yesOrNo(open),
   metrics: ({ metrics }) => metrics ?? "",
+  "usage-metrics": ({ usageMetrics }) => yesOrNo(usageMetrics),
   "log-level": ({ logLevel }) => logLevel,
   "log-format": ({ logFormat }) => logFormat,
   heartbeat: ({ raft }) => duration(raft.heartbeatMs),
@@ -61,6 +62,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
 /** A running daemon takes over changes of these settings. */
 const changeable = new Set([
   "log-level",
+  "usage-metrics",
   "history-entries",
   "history-memory",
   "trace-file-size",
@@ -99,6 +101,7 @@ export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfi
     ...former,
     ...{ logLevel, history, traceRotateBytes, traceBudgetBytes, traceFull },
     ...{ maintenanceRun, rebootCommand, drainOnShutdown, shutdownTimeoutMs },
+    usageMetrics: next.usageMetrics,
     sources: { ...next.sources, ...sources },
   };
 }

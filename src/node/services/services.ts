@@ -39,6 +39,7 @@ import type { TraceReading } from "./trace-reading.ts";
 import { restoreHandlers } from "./restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./schedule-service.ts";
+import { type UsageParts, usageHandlers } from "./usage-service.ts";
 import { userHandlers } from "./user-service.ts";
 import { type LoginParts, loginHandlers } from "./login-service.ts";
 import { type WebParts, webHandlers } from "./web-service.ts";
@@ -83,6 +84,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   /** A section of the volume of a VM that moves from here. */
   readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
   readonly targetReadings: TargetReadings;
+  readonly usage: UsageParts["usage"];
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
@@ -108,6 +110,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     resolveNode,
     localPid: (uuid: string) => parts.handleOf(uuid)?.identity.pid ?? 0,
   };
+  const usage = usageHandlers(parts, resolveNode);
   return {
     cluster: {
       ...clusterService(parts),
@@ -126,10 +129,10 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },
     kv: kvService(parts),
-    vm: vmService(vm),
+    vm: { ...vmService(vm), ...usage.vm },
     service: serviceService(vm),
     task: taskService(vm),
-    worker: workerService({ ...parts, resolveNode }),
+    worker: { ...workerService({ ...parts, resolveNode }), ...usage.worker },
     image: imageService({ ...parts, self: parts.self.id, resolveNode }),
   };
 }

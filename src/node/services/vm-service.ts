@@ -175,7 +175,7 @@ async function renameVm(
   return changeVm(parts, request, { kind: "vm-rename", name, newName }, context);
 }
 
-export function vmService(parts: VmServiceParts): ServiceHandlers["vm"] {
+export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "usage"> {
   const nameOf = (name: string): Name => parseWorkload("vm", name);
   const inputs = new ExecInputs();
   const consoleRecords = new ConsoleRecords(monotonicClock);

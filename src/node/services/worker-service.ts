@@ -57,7 +57,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   readonly overlay: Pick<LocalOverlay, "describe" | "correct">;
 }
 
-export function workerService(parts: WorkerServiceParts): ServiceHandlers["worker"] {
+export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["worker"], "usage" | "handOverSamples"> {
   const { replica } = parts;
   return {
     register: (request, context) => register(parts, request, context),

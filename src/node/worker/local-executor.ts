@@ -126,6 +126,11 @@ export class LocalExecutor {
     return this.#vms.handleOf(uuid);
   }
 
+  /** Returns the handles of all processes, by uuid. */
+  handles(): ReadonlyMap<string, VmHandle> {
+    return this.#vms.handles();
+  }
+
   /** Returns whether a VM certainly has no process here, and cannot get one before this worker has a lease again. */
   isGone(uuid: string): boolean {
     return this.#vms.handleOf(uuid) === undefined && this.leased.known() && !this.#options.mayRun();

@@ -159,6 +159,11 @@ export class LocalNetworks {
     return { pid: joined.pid, closed, unconnected, probes: await joined.process.probe(plan) };
   }
 
+  /** Returns a process in the namespace of each network. */
+  pids(): readonly number[] {
+    return [...this.#applied.values()].flatMap(({ joined }) => joined?.pid || []);
+  }
+
   #problemOf(network: string): string {
     const { machine, self } = this.#options;
     const general = machine().workers.get(self)?.overlay?.problem ?? this.#logged.get("");

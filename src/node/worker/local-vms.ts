@@ -60,6 +60,10 @@ export class LocalVms {
     return this.#handles.get(uuid);
   }
 
+  handles(): ReadonlyMap<string, VmHandle> {
+    return this.#handles;
+  }
+
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
   filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated"> {
     const { machine, runs } = this.#options;

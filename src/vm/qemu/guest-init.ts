@@ -139,12 +139,22 @@ run() {
   wait $out $err
   echo "$id x $code" >&3; rm -rf $dir
 }
+# It starts no process, because the worker asks every few seconds.
+traffic() {
+  counts=
+  for device in /sys/class/net/eth*; do
+    read -r mac < $device/address && read -r rx < $device/statistics/rx_bytes &&
+      read -r tx < $device/statistics/tx_bytes && counts="$counts $mac,$rx,$tx"
+  done
+  echo "$1 net$counts" >&3
+}
 agent() {
   exec 3<>"/dev/$1"
   while :; do
     if read -r id verb words <&3; then
       case "$verb" in
         hello) echo "$id hello" >&3 ;;
+        net) traffic $id 2>/dev/null ;;
         run) ( trap - INT TERM USR1 USR2; piped=; run $id $words ) & ;;
         pipe) ( trap - INT TERM USR1 USR2; piped=1; run $id $words ) & ;;
         i) [ -p /tmp/exec.$id/q ] && echo "$words" 2>/dev/null 1<>/tmp/exec.$id/q ;;

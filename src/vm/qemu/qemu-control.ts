@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
+import type { DeviceCount } from "../../usage/meter.ts";
 import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
 import type { HeldVolume, WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
@@ -41,6 +42,11 @@ const statusWords: Readonly<Record<string, "paused" | "blocked" | "internal-erro
   "internal-error": "internal-error",
   "io-error": "blocked",
 };
+
+interface BlockStats {
+  readonly qdev?: string;
+  readonly stats: { readonly rd_bytes: number; readonly wr_bytes: number };
+}
 
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
@@ -169,6 +175,15 @@ export class QemuControl implements VmControl {
   async fitDisks(volume: Volume): Promise<WaitingDisks | null> {
     await this.#released;
     return this.#bitmaps.alone(() => this.memory.changeDisks(() => this.#disks.fit(volume)));
+  }
+
+  /** These are the requests of the guest, without those of backups, moves and the second copy. */
+  async diskCounts(): Promise<readonly DeviceCount[]> {
+    const found = ((await this.#try("query-blockstats", {}, firstConnectMs)) ?? []) as readonly BlockStats[];
+    const timeMs = performance.now();
+    return found.flatMap(({ qdev, stats }) =>
+      qdev ? [{ device: qdev, timeMs, input: stats.rd_bytes, output: stats.wr_bytes }] : [],
+    );
   }
 
   /** Only machines like a PC have a screen. */

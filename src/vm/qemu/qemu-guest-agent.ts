@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
 import { type Agent, checkArguments } from "../guest-agent.ts";
 import { type Freeze, freezeResult } from "../freeze-result.ts";
@@ -24,6 +25,8 @@ const freezeMs = 10_000;
 const outputMs = 60_000;
 /** A guest without an agent never answers, and other requests wait for this one. */
 const interfacesMs = 2_000;
+/** After such a request, the traffic is not asked for again for this time. */
+const silentMs = 60_000;
 const inputLimit = 1024 * 1024;
 const thawing = "guest-fsfreeze-thaw";
 const poll = { firstMs: 20, lastMs: 500 };
@@ -39,6 +42,7 @@ interface CommandState {
 interface AgentInterface {
   readonly "hardware-address"?: string;
   readonly "ip-addresses"?: readonly { readonly "ip-address": string }[];
+  readonly statistics?: { readonly "rx-bytes": number; readonly "tx-bytes": number };
 }
 
 /** The agent has answered with an error. */
@@ -50,6 +54,7 @@ export class QemuGuestAgent implements Agent {
   #last: Promise<unknown> = Promise.resolve();
   #socket: Socket | null = null;
   #isClosed = false;
+  #trafficFromMs = 0;
 
   constructor(name: string, dir: RunDir) {
     this.#name = name;
@@ -131,6 +136,18 @@ export class QemuGuestAgent implements Agent {
         mac,
         addresses: addresses.map((address) => address["ip-address"]),
       }),
+    );
+  }
+
+  async traffic(): Promise<readonly DeviceCount[]> {
+    if (performance.now() < this.#trafficFromMs) return [];
+    const found = await this.#ask("guest-network-get-interfaces", {}, interfacesMs).catch((error: unknown) => {
+      if (!(error instanceof AgentError)) this.#trafficFromMs = performance.now() + silentMs;
+      return [];
+    });
+    const timeMs = performance.now();
+    return (found as readonly AgentInterface[]).flatMap(({ "hardware-address": mac = "", statistics: counted }) =>
+      counted ? [{ device: mac.toLowerCase(), timeMs, input: counted["rx-bytes"], output: counted["tx-bytes"] }] : [],
     );
   }
 

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { WorkerRow, WorkersPage } from "../page-data.ts";
 import { useShell } from "./action.ts";
 import { CallDialog, CloseButton, Dialog, Field } from "./dialog.tsx";
+import { WorkerGraphs } from "./graphs.tsx";
 import { ChangeButton, Command, Pager, StateWord } from "./parts.tsx";
 
 const percent = (share: number) => ({ width: `${(100 * share).toFixed(2)}%` });
@@ -192,6 +193,7 @@ export function Workers({ page: { workers, paging, seed } }: { page: WorkersPage
         {workers.length === 0 ? <Command words={["worker", "register"]} /> : <WorkerTable workers={workers} isWhole />}
         <Pager paging={paging} />
       </section>
+      <WorkerGraphs names={workers.map(({ name }) => name)} />
       <section>
         <h2>Add a worker</h2>
         <p class="quiet">

@@ -4,6 +4,7 @@ import { fullName } from "../../base/workload-name.ts";
 import type { WorkloadPage } from "../page-data.ts";
 import { asSentence, timelineHref } from "../sentence.ts";
 import { useShell } from "./action.ts";
+import { VmGraphs } from "./graphs.tsx";
 import { Guest } from "./guest.tsx";
 import { Lanes } from "./lanes.tsx";
 import { ChangeButton, Heading, Prose, StateWord, timeText } from "./parts.tsx";
@@ -48,6 +49,7 @@ export function Workload({ page }: { page: WorkloadPage }) {
       <div class="columns">
         <div>
           <Guest key={page.uuid} page={page} />
+          {kind === "vm" && <VmGraphs name={name} />}
           <section>
             <Heading title="What happened">
               <a href={timelineHref({ about: fullName(kind, name) })}>All steps, with the verdict</a>

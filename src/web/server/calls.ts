@@ -12,6 +12,7 @@ import type { VmNameRequest, VmResponse, VmView } from "../../transport/messages
 import type { Kind } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
 import type { Fields } from "./fields.ts";
+import { usageCalls } from "./usage-calls.ts";
 import { changeOf, createRequest, planData, requestLike } from "./vm-forms.ts";
 import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 
@@ -143,6 +144,7 @@ const table: Readonly<Record<string, Call>> = {
     },
   },
   "Vm.ChangeSnapshot": { is: "once", run: snapshot },
+  ...usageCalls,
   "Vm.Logs": logs("vm"),
   "Vm.Type": {
     is: "input",

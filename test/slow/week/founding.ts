@@ -64,6 +64,8 @@ async function readEverything(site: Site): Promise<void> {
   const answers: Readonly<Record<string, Json>> = {
     "vm list": { vms },
     top: { machines: three, vms: expect.arrayContaining(vms.map((vm) => expect.objectContaining(vm))) },
+    "vm top db": { worker: ownerName, cpus: 1 },
+    [`worker top ${ownerName}`]: { missing: [] },
     "service list": { services: [{ name: "api" }] },
     "reservation list": { reservations: three },
     "worker list": { workers: three },

@@ -54,7 +54,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Vm: {
     "node open":
       "Carry MirrorDisk ReadDisk LinkCopy ExtendDisk ListLocalSnapshots ReadLocalSnapshot DeleteLocalSnapshot",
-    [`node ${users}`]: "Logs Inspect ListSnapshots",
+    [`node ${users}`]: "Logs Inspect Usage ListSnapshots",
     [`node ${operators}`]:
       "Exec Ssh Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ReplaceDisk ChangeSnapshot",
     [users]: "List Get Plan ListVolumes",
@@ -64,7 +64,8 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Service: { [users]: "List Get Logs Plan", [operators]: "Stop Restart Remove Migrate", [admins]: "Start" },
   Task: { [users]: "List Get Logs", [operators]: "Cancel Remove", [admins]: "Submit" },
   Worker: {
-    [`node ${users}`]: "List",
+    "node open": "HandOverSamples",
+    [`node ${users}`]: "List Usage",
     [users]: "Reservations PlanDrain PlanBalance",
     [operators]: "SetAdmin",
     [`node ${admins}`]: "Register",

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { methodLabel } from "../../../src/node/metrics/call-count.ts";
 import { expect, test } from "vitest";
 import { Registry } from "../../../src/metrics/registry.ts";
-import { type MetricRow, table } from "../../../src/metrics/table.ts";
+import { allMetrics, type MetricRow, table } from "../../../src/metrics/table.ts";
 import * as messages from "../../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../../src/transport/wire.ts";
 
@@ -16,7 +16,7 @@ const missing = spawnSync("promtool", ["--version"]).error === undefined ? null 
 /** Returns a registry in which every metric has a series. */
 function fullRegistry(): Registry {
   const registry = new Registry();
-  for (const [name, { type, labels }] of rows) {
+  for (const [name, { type, labels }] of Object.entries(allMetrics)) {
     const values = Object.fromEntries(Object.keys(labels).map((label) => [label, "x"])) as never;
     if (type === "histogram") registry.histogram(name as never, values).observe(0.01);
     else registry.addSource((report) => report(name as never, values, 1));

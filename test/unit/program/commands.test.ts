@@ -78,11 +78,12 @@ const promised = {
     "start",
     "status",
     "stop",
+    "top",
     "vnc",
     "wait",
   ],
   volume: ["attach", "create", "delete", "detach", "forget", "list"],
-  worker: ["drain", "list", "register", "remove", "status", "undrain"],
+  worker: ["drain", "list", "register", "remove", "status", "top", "undrain"],
 };
 const promisedIds = [
   ...Object.entries(promised).flatMap(([topic, verbs]) => verbs.map((verb) => `${topic}:${verb}`)),

@@ -1,0 +1,120 @@
+/**
+ * The histories of a worker, with one file for each. A history in use is in memory, and `save` writes its changes. So
+ * it stays complete while the disk is full, and a crash loses only what came after the last `save`.
+ */
+
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { History } from "./history.ts";
+
+const draftEnding = ".new";
+/** A history leaves the memory after it was not used between so many calls of `save`. */
+const idleSaves = 3;
+
+export class HistoryFiles {
+  readonly #directory: string;
+  readonly #loaded = new Map<string, { readonly history: History; unusedSaves: number }>();
+  /** The last work on each history. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Returns the ids of all histories. */
+  async list(): Promise<readonly string[]> {
+    const names = await readdir(this.#directory).catch((error: unknown) => whenAbsent(error, []));
+    const ids = names.map((name) => (name.endsWith(draftEnding) ? name.slice(0, -draftEnding.length) : name));
+    return [...new Set([...ids, ...this.#loaded.keys()])];
+  }
+
+  /** Reads or changes a history. A file that is missing or damaged gives an empty one. */
+  use<T>(id: string, work: (history: History) => T): Promise<T> {
+    return this.#inTurn(id, async () => work(await this.#load(id)));
+  }
+
+  /** Merges the history of another worker into the one here. Resolves when the result is durable. */
+  receive(id: string, other: History): Promise<void> {
+    return this.#inTurn(id, async () => {
+      const history = await this.#load(id);
+      history.merge(other);
+      history.noteUnwritten();
+      await this.#write(id, history, true);
+    });
+  }
+
+  /** Deletes a history. With `send`, only after that has passed it on. */
+  remove(id: string, send?: (bytes: Buffer) => Promise<unknown>): Promise<void> {
+    return this.#inTurn(id, async () => {
+      if (send !== undefined) await send((await this.#load(id)).encode());
+      this.#loaded.delete(id);
+      for (const ending of ["", draftEnding]) await rm(join(this.#directory, id + ending), { force: true });
+    });
+  }
+
+  /**
+   * Writes all changes, one file after the other, because the writes of the log need the same threads. Returns the
+   * first error, or null. What has failed is written by a later call.
+   */
+  async save(): Promise<Error | null> {
+    let failure: Error | null = null;
+    for (const [id, entry] of [...this.#loaded]) {
+      const saveOne = async (): Promise<void> => {
+        if (this.#loaded.get(id) !== entry) return;
+        if (entry.history.hasChanges) await this.#write(id, entry.history, false);
+        else if (++entry.unusedSaves >= idleSaves) this.#loaded.delete(id);
+      };
+      await this.#inTurn(id, saveOne).catch((error: Error) => (failure ??= error));
+    }
+    return failure;
+  }
+
+  #inTurn<T>(id: string, work: () => Promise<T>): Promise<T> {
+    const done = (this.#turns.get(id) ?? Promise.resolve()).then(work);
+    const forget = (): void => void (this.#turns.get(id) === turn && this.#turns.delete(id));
+    const turn: Promise<void> = done.then(forget, forget);
+    this.#turns.set(id, turn);
+    return done;
+  }
+
+  async #load(id: string): Promise<History> {
+    let entry = this.#loaded.get(id);
+    if (entry === undefined) {
+      const bytes = await readFile(join(this.#directory, id)).catch((error: unknown) => whenAbsent(error, null));
+      entry = { history: (bytes && History.decode(bytes)) ?? new History(), unusedSaves: 0 };
+      this.#loaded.set(id, entry);
+    }
+    entry.unusedSaves = 0;
+    return entry.history;
+  }
+
+  async #write(id: string, history: History, flush: boolean): Promise<void> {
+    const path = join(this.#directory, id);
+    const changes = history.takeChanges();
+    try {
+      if (changes !== null) return await writeInPlace(path, changes);
+      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+      await writeFile(path + draftEnding, history.encode(), { mode: 0o600, flush });
+      await rename(path + draftEnding, path);
+    } catch (error) {
+      history.noteUnwritten();
+      // A part of a draft would take the last free space from the log.
+      await rm(path + draftEnding, { force: true }).catch(() => undefined);
+      throw error;
+    }
+  }
+}
+
+async function writeInPlace(path: string, changes: NonNullable<ReturnType<History["takeChanges"]>>): Promise<void> {
+  const file = await open(path, "r+");
+  try {
+    for (const { offset, bytes } of changes) await file.write(bytes, 0, bytes.length, offset);
+  } finally {
+    await file.close();
+  }
+}
+
+function whenAbsent<T>(error: unknown, value: T): T {
+  if ((error as NodeJS.ErrnoException).code === "ENOENT") return value;
+  throw error;
+}
