@@ -9258,6 +9258,114 @@ export function readVmMigrateRequest(reader: Reader, end: number): VmMigrateRequ
   return { request, name, to, live };
 }
 
+export interface PlanMigrateRequest {
+  readonly name: string;
+}
+
+export function writePlanMigrateRequest(writer: Writer, message: Init<PlanMigrateRequest>): void {
+  if (message.name) writer.string(10, message.name);
+}
+
+export function readPlanMigrateRequest(reader: Reader, end: number): PlanMigrateRequest {
+  let name: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name };
+}
+
+export interface MigratePlan {
+  readonly refusal: string;
+  readonly liveRefusal: string;
+  readonly targets: readonly MigrateTarget[];
+}
+
+export function writeMigratePlan(writer: Writer, message: Init<MigratePlan>): void {
+  if (message.refusal) writer.string(10, message.refusal);
+  if (message.liveRefusal) writer.string(18, message.liveRefusal);
+  for (const item of message.targets ?? []) writer.nested(26, writeMigrateTarget, item);
+}
+
+export function readMigratePlan(reader: Reader, end: number): MigratePlan {
+  let refusal: string = "";
+  let liveRefusal: string = "";
+  let targets: MigrateTarget[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        refusal = reader.string("refusal");
+        break;
+      case 18:
+        liveRefusal = reader.string("live_refusal");
+        break;
+      case 26:
+        (targets ??= []).push(reader.nested(readMigrateTarget));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { refusal, liveRefusal, targets: targets ?? none };
+}
+
+export interface MigrateTarget {
+  readonly name: string;
+  readonly refusal: string;
+  readonly liveRefusal: string;
+  readonly freeMemoryMib: number;
+  readonly hasCopy: boolean;
+}
+
+export function writeMigrateTarget(writer: Writer, message: Init<MigrateTarget>): void {
+  if (message.name) writer.string(10, message.name);
+  if (message.refusal) writer.string(18, message.refusal);
+  if (message.liveRefusal) writer.string(26, message.liveRefusal);
+  if (message.freeMemoryMib) writer.uint(32, message.freeMemoryMib);
+  if (message.hasCopy) writer.bool(40, message.hasCopy);
+}
+
+export function readMigrateTarget(reader: Reader, end: number): MigrateTarget {
+  let name: string = "";
+  let refusal: string = "";
+  let liveRefusal: string = "";
+  let freeMemoryMib: number = 0;
+  let hasCopy: boolean = false;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        name = reader.string("name");
+        break;
+      case 18:
+        refusal = reader.string("refusal");
+        break;
+      case 26:
+        liveRefusal = reader.string("live_refusal");
+        break;
+      case 32:
+        freeMemoryMib = reader.uint();
+        break;
+      case 40:
+        hasCopy = reader.bool();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { name, refusal, liveRefusal, freeMemoryMib, hasCopy };
+}
+
 export interface VmCarryRequest {
   readonly name: string;
   readonly uuid: string;
@@ -14866,6 +14974,13 @@ export const vmMethods = {
     [false, false] as const,
     [writeVmCreateRequest, readVmCreateRequest],
     [writeVmPlanResponse, readVmPlanResponse],
+  ),
+  planMigrate: method(
+    "/blixard.v1.Vm/PlanMigrate",
+    ["viewer"],
+    [false, false] as const,
+    [writePlanMigrateRequest, readPlanMigrateRequest],
+    [writeMigratePlan, readMigratePlan],
   ),
 };
 

@@ -297,6 +297,7 @@ async function vmCalls({ row, name, client: { vm } }: Round): Promise<void> {
   await row("Vm.Stop", () => settled(vm, name, "stopped", vm.stop(named())));
   await row("Vm.Start", () => settled(vm, name, "running", vm.start(named())));
   await row("Vm.Get", () => vm.get({ name }));
+  await row("Vm.PlanMigrate", () => vm.planMigrate({ name }));
   await row("Vm.Inspect", () => vm.inspect({ name }));
   await row("Vm.Usage", () => vm.usage({ name, range: "week" }));
   await row("Vm.Logs", () => all(vm.logs({ name, tail: 10 })));

@@ -177,7 +177,7 @@ export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Ref
 }
 
 /** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
-function needOf(vm: VmRecord): VmSpec {
+export function needOf(vm: VmRecord): VmSpec {
   const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
   // On another worker, it has another process.
   return {

@@ -172,7 +172,7 @@ function bestOf(
 }
 
 /** Returns the reason of a refusal, without the advice for users of `vm migrate`. */
-function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): string {
+export function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): string {
   const title = titleOf(spec.name);
   const text = (value: unknown): string => textOf(value as Phrase, levelOf(state));
   const [wording, , first, second] = message;

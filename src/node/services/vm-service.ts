@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
+import { type MigrationPlan, planMigration } from "../../machine/decisions/migration-plan.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../machine/model/records.ts";
@@ -165,6 +166,15 @@ async function migrateVm(
   return changeVm(parts, request, command, context);
 }
 
+async function planMigrate(parts: VmServiceParts, name: Name, context: CallContext): Promise<MigrationPlan> {
+  await readAs(parts, { consistent: true }, context);
+  await refuseMigrationFromVolume(parts, name);
+  const { guest } = await guestField(parts, name);
+  const vm = getVm(parts.replica.machine, name);
+  if (vm === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
+  return planMigration(parts.replica.machine, vm, guest);
+}
+
 async function renameVm(
   parts: VmServiceParts,
   request: VmRenameRequest,
@@ -188,6 +198,7 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
     stop: (request, context) => changeVm(parts, request, { kind: "vm-stop", ...stopOf("vm", request) }, context),
     restart: (request, context) => changeVm(parts, request, { kind: "vm-restart", ...stopOf("vm", request) }, context),
     migrate: (request, context) => migrateVm(parts, request, context),
+    planMigrate: ({ name }, context) => planMigrate(parts, nameOf(name), context),
     set: (request, context) => setVm(parts, request, context),
     rename: (request, context) => renameVm(parts, request, context),
     async *carry(request, { signal }) {
