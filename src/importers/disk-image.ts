@@ -77,7 +77,7 @@ export async function examineFile(path: string): Promise<DiskFile> {
 }
 
 /** Calls `use` with a new directory for large files, which is deleted afterwards. */
-async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
+export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const scratch = await mkdtemp(join(tmpdir(), "blixard-import-"));
   const clean = (): void => rmSync(scratch, { recursive: true, force: true });
   // The files may be large, so they must not stay after Ctrl-C. The second signal ends the process.

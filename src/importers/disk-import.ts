@@ -12,6 +12,7 @@ import { Progress } from "../cli/terminal/progress.ts";
 import { importImage, type ImportOptions } from "../cli/work/image-import.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
+import type { AddressGuard } from "./address-guard.ts";
 import { type Checksum, checksumFor, checksumOf, checksumsIn, compareChecksum } from "./checksums.ts";
 import { withRawDisk } from "./disk-image.ts";
 import { claimDownloadDirectory } from "./download-directory.ts";
@@ -27,12 +28,30 @@ export interface ImageSource {
   readonly isUnchecked?: boolean;
 }
 
-export function importDisk(daemon: DaemonSession, file: string, settings: ImageSettings): Promise<ImageResponse> {
+/** The defaults are those of a command. */
+export interface ImportWork {
+  readonly progress?: Progress;
+  readonly signal?: AbortSignal;
+  /** For the download. It is deleted after a success. Default: one in the user's cache. */
+  readonly directory?: string;
+  readonly guard?: AddressGuard;
+}
+
+export function importDisk(
+  daemon: DaemonSession,
+  file: string,
+  settings: ImageSettings,
+  { progress, signal = daemon.timeLimit() }: ImportWork = {},
+): Promise<ImageResponse> {
   return withRawDisk(
     file,
     ({ path, boot, isIso }) =>
-      importImage(daemon, { original: file, ...settings, files: isIso ? { iso: path } : { disk: path }, boot }),
-    daemon.timeLimit(),
+      importImage(
+        daemon,
+        { original: file, ...settings, files: isIso ? { iso: path } : { disk: path }, boot },
+        progress,
+      ),
+    signal,
   );
 }
 
@@ -41,16 +60,18 @@ export async function importUrl(
   daemon: DaemonSession,
   source: ImageSource,
   settings: ImageSettings,
+  work: ImportWork = {},
 ): Promise<ImageResponse> {
-  const [url, signal, progress] = [parseUrl(source.url), daemon.timeLimit(), new Progress()];
-  const checksum = await publishedChecksum(url, source, signal);
-  const directory = claimDownloadDirectory(url);
+  const { signal = daemon.timeLimit(), progress = new Progress(), guard } = work;
+  const url = parseUrl(source.url);
+  const checksum = await publishedChecksum(url, source, (list) => downloadText(list, signal, guard));
+  const directory = work.directory ?? claimDownloadDirectory(url);
   const [path, original] = [join(directory, "image"), fileNameIn(url)];
   const discard = (): Promise<void> => rm(directory, { recursive: true, force: true });
   try {
-    await downloadFile({ url, path, digest: checksum?.digest, progress, signal });
+    await downloadFile({ url, path, digest: checksum?.digest, progress, signal, guard });
     if (checksum !== undefined) await compareChecksum(path, checksum, progress, signal, original);
-    const added = await importDisk(daemon, path, { ...settings, original });
+    const added = await importDisk(daemon, path, { ...settings, original }, work);
     await discard();
     return added;
   } catch (thrown) {
@@ -61,24 +82,26 @@ export async function importUrl(
   }
 }
 
-async function publishedChecksum(url: URL, source: ImageSource, signal: AbortSignal): Promise<Checksum | undefined> {
+type ReadList = (url: URL) => Promise<string>;
+
+async function publishedChecksum(url: URL, source: ImageSource, readList: ReadList): Promise<Checksum | undefined> {
   const { sha256, checksums, isUnchecked = false } = source;
   if (isUnchecked) return undefined;
   if (sha256 !== undefined) return { algorithm: "sha256", digest: sha256 };
-  if (checksums === undefined) return checksumBeside(url, signal);
+  if (checksums === undefined) return checksumBeside(url, readList);
   if (!isUrl(checksums)) return checksumFor(fileNameIn(url), readTextFileSync(checksums), checksums);
   const list = parseUrl(checksums);
-  return checksumFor(fileNameIn(url), await downloadText(list, signal), shownUrl(list));
+  return checksumFor(fileNameIn(url), await readList(list), shownUrl(list));
 }
 
 /** Where distributions publish checksums: in a file for one image, which may lack its name, or in a list. */
 const endings = [".sha512", ".sha256"];
 const listNames = ["SHA512SUMS", "SHA256SUMS", "CHECKSUM"];
 
-async function checksumBeside(url: URL, signal: AbortSignal): Promise<Checksum> {
+async function checksumBeside(url: URL, readList: ReadList): Promise<Checksum> {
   const own = endings.map((ending) => new URL(`${shownUrl(url)}${ending}`));
   for (const place of [...own, ...listNames.map((name) => new URL(name, url))]) {
-    const text = await downloadText(place, signal).catch(emptyIfAbsent);
+    const text = await readList(place).catch(emptyIfAbsent);
     const found = checksumsIn(text).get(fileNameIn(url)) ?? (own.includes(place) ? checksumOf(text.trim()) : undefined);
     if (found !== undefined) return found;
   }

@@ -11,6 +11,7 @@ import { formatBytes } from "../cli/flags/size.ts";
 import { fileNameIn, shownUrl } from "../cli/flags/url.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { type Progress, progressBar } from "../cli/terminal/progress.ts";
+import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
 
 export interface Download {
@@ -21,6 +22,7 @@ export interface Download {
   readonly digest: string | undefined;
   readonly progress: Progress;
   readonly signal: AbortSignal;
+  readonly guard?: AddressGuard | undefined;
 }
 
 /** Describes the content of which a file has the beginning. It is stored beside the file. */
@@ -54,7 +56,7 @@ export async function downloadFile(download: Download): Promise<void> {
 }
 
 /** Downloads a list of checksums. Throws `NOT_FOUND` if the server has none at this URL. */
-export function downloadText(url: URL, signal: AbortSignal): Promise<string> {
+export function downloadText(url: URL, signal: AbortSignal, guard?: AddressGuard): Promise<string> {
   const read = async ({ status, body }: Response): Promise<string> => {
     if (status !== 200) throw refusal(url, status);
     const pieces: Buffer[] = [];
@@ -68,7 +70,7 @@ export function downloadText(url: URL, signal: AbortSignal): Promise<string> {
     }
     return Buffer.concat(pieces).toString();
   };
-  return withRetries(url, signal, () => get(url, { signal }, read));
+  return withRetries(url, signal, () => get(url, { signal, guard }, read));
 }
 
 async function get<T>(url: URL, options: RequestOptions, use: (response: Response) => Promise<T>): Promise<T> {
@@ -79,13 +81,13 @@ async function get<T>(url: URL, options: RequestOptions, use: (response: Respons
 const stepOf = (url: URL): string => `downloading ${fileNameIn(url)}`;
 
 async function receiveRest(download: Download): Promise<void> {
-  const { url, path, digest, signal } = download;
+  const { url, path, digest, signal, guard } = download;
   const { validator, bytes } = originOf(path) ?? {};
   // Without a checksum and a validator, nothing would show that the file has changed on the server.
   const offset = (digest ?? validator) === undefined ? 0 : await sizeOf(path);
   if (digest !== undefined && offset === bytes) return;
   const range = { range: `bytes=${offset}-`, ...(validator === undefined ? {} : { "if-range": validator }) };
-  const options = { headers: offset === 0 ? {} : range, signal, isChecked: digest !== undefined };
+  const options = { headers: offset === 0 ? {} : range, signal, guard, isChecked: digest !== undefined };
   const isDone = await get(url, options, async (response) => {
     const { status, header } = response;
     const [, first, total] = /^bytes (\d+)-\d+\/(\d+)$/.exec(header("content-range") ?? "") ?? [];

@@ -1,16 +1,20 @@
 /** One GET request, with redirects and proxies. Only commands that download load this module and its HTTP client. */
 
+import { isIP, type LookupFunction } from "node:net";
 import type { Readable } from "node:stream";
 import { Agent, type Dispatcher, ProxyAgent, request } from "undici";
 
 import { UserError } from "../base/errors.ts";
 import { parseUrl, shownUrl } from "../cli/flags/url.ts";
+import type { AddressGuard } from "./address-guard.ts";
 
 export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   /** Whether a checksum protects the content, so that HTTPS may redirect to a mirror with plain HTTP. */
   readonly isChecked?: boolean;
+  /** It is asked before each request, also after a redirect. */
+  readonly guard?: AddressGuard | undefined;
 }
 
 export interface Response {
@@ -27,12 +31,12 @@ const timeouts = { headersTimeout: 30_000, bodyTimeout: 30_000 };
 /** Calls `use` with the final response, and closes the connection afterwards. */
 export async function withResponse<T>(
   first: URL,
-  { headers = {}, signal, isChecked = false }: RequestOptions,
+  { headers = {}, signal, isChecked = false, guard }: RequestOptions,
   use: (response: Response) => Promise<T>,
 ): Promise<T> {
   let url = first;
   for (let redirects = 0; redirects <= mostRedirects; redirects += 1) {
-    const dispatcher = dispatcherFor(url);
+    const dispatcher = await dispatcherFor(url, guard);
     try {
       // The client leaves a listener on the signal of a response that is not read, so each request has its own.
       const own = AbortSignal.any([signal]);
@@ -61,9 +65,18 @@ function redirected(from: URL, location: string, isChecked: boolean): URL {
   });
 }
 
-function dispatcherFor(url: URL): Dispatcher {
+async function dispatcherFor(url: URL, guard: AddressGuard | undefined): Promise<Dispatcher> {
   const proxy = proxyFor(url, process.env);
-  return proxy === undefined ? new Agent() : new ProxyAgent({ uri: proxy, proxyTunnel: url.protocol === "https:" });
+  const checked = await guard?.(url, proxy !== undefined);
+  if (proxy !== undefined) return new ProxyAgent({ uri: proxy, proxyTunnel: url.protocol === "https:" });
+  if (checked === undefined) return new Agent();
+  // A second question to the name server could get another answer.
+  const lookup: LookupFunction = (_name, _options, done) =>
+    done(
+      null,
+      checked.map((address) => ({ address, family: isIP(address) })),
+    );
+  return new Agent({ connect: { lookup, autoSelectFamily: true } });
 }
 
 /** Returns the proxy that the usual variables name for a URL. As in curl, those in lower case have precedence. */
