@@ -73,8 +73,8 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   client: { uses: ["cli", "transport"], types: [] },
   backup: { uses: ["cli", "schedule", "transport"], types: ["machine", "node"] },
   importers: { uses: ["cli", "backup"], types: ["machine", "transport"] },
-  checks: { uses: ["cli", "verify", "sim", "trace"], types: ["machine"] },
-  web: { uses: ["cli", "trace", "usage"], types: ["machine", "node", "transport"] },
+  checks: { uses: ["cli", "backup", "verify", "sim", "trace"], types: ["machine"] },
+  web: { uses: ["cli", "backup", "importers", "checks", "trace", "usage"], types: ["machine", "node", "transport"] },
   commands: {
     uses: ["cli", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],

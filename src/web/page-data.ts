@@ -26,6 +26,7 @@ export type PageData =
   | WorkersPage
   | TimelinePage
   | FindPage
+  | { readonly is: "images" }
   | { readonly is: "loading" | "missing"; readonly text: string };
 
 /** What all pages have. */
@@ -136,12 +137,10 @@ export interface WorkloadPage {
   readonly group: Group;
   readonly canStartWithoutDisk: boolean;
   readonly mayHaveScreen: boolean;
-  readonly canMoveLive: boolean;
   readonly canAddDisk: boolean;
   readonly placement: readonly { readonly worker: string; readonly reason: string; readonly free: string }[];
   readonly disks: readonly (readonly [string, string])[];
   readonly secondCopy: State | null;
-  readonly copyWorker: string;
   /** `worker` is empty for a snapshot on the worker of the VM. */
   readonly snapshots: readonly { readonly name: string; readonly createdMs: number; readonly worker: string }[];
   readonly snapshotWarnings: readonly string[];
@@ -215,7 +214,7 @@ export interface CallError {
   readonly mayRepeat: boolean;
 }
 
-/** What a creation, a move or a change would do. */
+/** What a creation or a change would do. */
 export interface PlanData {
   readonly workers: readonly {
     readonly name: string;
@@ -226,3 +225,77 @@ export interface PlanData {
   readonly refusal: string;
   readonly notes: readonly string[];
 }
+
+/** What a move would do. An empty refusal means that the cluster would accept it. */
+export interface MovePlanData {
+  readonly workers: readonly (PlanData["workers"][number] & { readonly liveRefusal: string })[];
+  readonly refusal: string;
+  readonly liveRefusal: string;
+}
+
+export interface Choice {
+  readonly value: string;
+  readonly label: string;
+  /** Shown below the field while this is chosen. */
+  readonly hint?: string;
+}
+
+/** The field of one flag of `vm create` and `vm set`. */
+export interface FormField {
+  readonly flag: string;
+  readonly label: string;
+  /** A `list` has several words. */
+  readonly is: "text" | "list" | "long" | "secret" | "switch" | "MiB" | "GiB";
+  readonly initial: string;
+  readonly placeholder: string;
+  readonly help: string;
+  readonly options?: readonly Choice[];
+  /** Whether it also takes a value that is not among the options. */
+  readonly takesOther?: boolean;
+  /** The flag names a file with the text of the field. The command shows this name. */
+  readonly file?: string;
+  /** A change cannot remove it, so an empty field keeps it. */
+  readonly isKept?: boolean;
+}
+
+export interface FormSection {
+  /** Empty: it is always in sight. */
+  readonly title: string;
+  readonly fields: readonly FormField[];
+}
+
+export interface ImagesData {
+  readonly images: readonly {
+    readonly name: string;
+    /** As the dialog for a new VM names it. */
+    readonly choice: string;
+    readonly kind: string;
+    readonly size: string;
+    readonly holders: string;
+    readonly vms: readonly string[];
+  }[];
+  readonly catalogue: readonly {
+    readonly name: string;
+    readonly source: string;
+    readonly needs: string;
+    readonly isThere: boolean;
+  }[];
+  /** Why there is no catalogue. */
+  readonly catalogueProblem: string;
+}
+
+/** Long work of the server, such as a download. */
+export interface JobData {
+  readonly id: string;
+  readonly title: string;
+  readonly state: "running" | "done" | "failed";
+  /** The step while it runs; then the result or the error. */
+  readonly text: string;
+  readonly notes: readonly string[];
+  readonly percent?: number | undefined;
+  readonly link?: Link | undefined;
+  readonly mayCancel: boolean;
+}
+
+/** The size of the pieces of an upload. Reverse proxies usually allow this much. */
+export const uploadPieceBytes = 1024 * 1024;

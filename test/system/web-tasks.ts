@@ -13,12 +13,12 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   await tab.fill("Memory", "99 GiB");
   await tab.sees(/n3.*has free only.*No worker has room/, "dialog");
   await tab.fill("Memory", "2 GiB");
-  await tab.reach(tab.page.locator("summary"));
+  await tab.reach(tab.page.locator("summary", { hasText: "Other settings" }));
   await keyboard.press("Enter");
   await tab.reach(tab.page.getByLabel("Driver"));
   await keyboard.press("p");
   await tab.sees(/n2 fits best\s*14 GiB left free/, "dialog");
-  await tab.sees(`blixard vm create ${name} --driver process --memory 2GiB`, "dialog");
+  await tab.sees(`blixard vm create ${name} --memory 2GiB --driver process`, "dialog");
   expect(await tab.overflow()).toBe(0);
   await tab.press("Create and start");
   await tab.sees("running on n2", ".lead");
@@ -36,7 +36,7 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   await tab.fill("CPUs", "2");
   await tab.sees("From its next start on: cpus", "dialog");
   await tab.fill("Labels", `a=${markup.replaceAll(" ", "/")}`);
-  await tab.sees(/labels must be KEY=VALUE.*--label .a=<script>alert\(1\)<\/script>/, "dialog");
+  await tab.sees(/Labels must be KEY=VALUE.*--label .a=<script>alert\(1\)<\/script>/, "dialog");
   await tab.fill("Labels", "app=shop");
   await tab.fill("Description", markup);
   await tab.press("Change");

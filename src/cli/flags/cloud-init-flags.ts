@@ -1,7 +1,7 @@
 /** Flags for the first boot of a guest with cloud-init. */
 
 import { Flags } from "@oclif/core";
-import { hashSync, truncates } from "bcryptjs";
+import { encodeBase64, hashSync, truncates } from "bcryptjs";
 import { parse, YAMLParseError } from "yaml";
 
 import { UserError } from "../../base/errors.ts";
@@ -48,32 +48,44 @@ export interface CloudInitFlags {
   readonly "network-config"?: string | undefined;
 }
 
+/** Where the texts come from that the flags name. The web page has them in its fields. */
+export interface TextSource {
+  readonly read: (name: string) => string;
+  /** For the hash of a password, so that a repeated request is the same. Default: a random one. */
+  readonly salt?: Uint8Array;
+  /** What to do about a text that is no public SSH key. Default: advice about files. */
+  readonly keyAdvice?: string;
+}
+
+const ownFiles: TextSource = { read: (file) => readTextFileSync(file) };
+const hashRounds = 10;
+
 /** Reads the files, and returns the settings; null if there are none. Throws `INVALID_ARGUMENT`. */
-export function cloudInitOf(flags: CloudInitFlags): Init<CloudInit> | null {
+export function cloudInitOf(flags: CloudInitFlags, source = ownFiles): Init<CloudInit> | null {
+  const { read, salt } = source;
   const { "ssh-key": keyFiles, hostname = "", "password-file": passwordFile } = flags;
   const { "user-data": userFile, "meta-data": metaFile, "network-config": networkFile } = flags;
   const files = [...keyFiles, passwordFile, userFile, metaFile, networkFile];
   if (hostname === "" && files.every((file) => file === undefined)) return null;
   return {
     hostname,
-    sshKeys: keyFiles.flatMap(publicKeysIn),
-    passwordHash: passwordFile === undefined ? "" : passwordHashOf(passwordFile),
-    userData: userFile === undefined ? "" : userDataIn(userFile),
-    metaData: metaFile === undefined ? "" : metaDataIn(metaFile),
-    networkConfig: networkFile === undefined ? "" : networkConfigIn(networkFile),
+    sshKeys: keyFiles.flatMap((file) => publicKeysIn(file, source)),
+    passwordHash: passwordFile === undefined ? "" : passwordHashOf(passwordFile, read(passwordFile), salt),
+    userData: userFile === undefined ? "" : userDataIn(userFile, read(userFile)),
+    metaData: metaFile === undefined ? "" : metaDataIn(metaFile, read(metaFile)),
+    networkConfig: networkFile === undefined ? "" : networkConfigIn(networkFile, read(networkFile)),
   };
 }
 
-function networkConfigIn(file: string): string {
-  const text = readTextFileSync(file);
+function networkConfigIn(file: string, text: string): string {
   checkCloudConfig(text, file);
   return text;
 }
 
-function metaDataIn(file: string): string {
+function metaDataIn(file: string, text: string): string {
   let found: unknown;
   try {
-    found = parse(readTextFileSync(file));
+    found = parse(text);
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
     throw new UserError("INVALID_ARGUMENT", `${file} is not valid YAML: ${error.message.split("\n")[0]}`);
@@ -85,26 +97,27 @@ function metaDataIn(file: string): string {
 }
 
 /** Returns the public SSH keys in a file. Throws `INVALID_ARGUMENT` if it has anything else. */
-export function publicKeysIn(file: string): readonly string[] {
-  const text = readTextFileSync(file);
+export function publicKeysIn(file: string, { read, keyAdvice } = ownFiles): readonly string[] {
+  const text = read(file);
   if (text.includes("PRIVATE KEY-----"))
     throw new UserError("INVALID_ARGUMENT", `${file} is a private SSH key, which must not leave its machine`, {
-      next: `Give the public SSH key: ${file}.pub`,
+      next: keyAdvice ?? `Give the public SSH key: ${file}.pub`,
     });
   const lines = text.split("\n").map((line) => line.trim());
   const keys = lines.filter((line) => line !== "" && !line.startsWith("#"));
   if (keys.length > 0 && keys.every((key) => /(^| )[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( |$)/.test(key))) return keys;
   throw new UserError("INVALID_ARGUMENT", `${file} contains no public SSH key, or other lines as well`, {
-    next: "Give a file like ~/.ssh/id_ed25519.pub.",
+    next: keyAdvice ?? "Give a file like ~/.ssh/id_ed25519.pub.",
   });
 }
 
 /** Returns the hash as `/etc/shadow` has it. bcrypt uses only the first 72 bytes. */
-function passwordHashOf(file: string): string {
-  const lines = readTextFileSync(file).replace(/\n+$/, "").split("\n");
+function passwordHashOf(file: string, text: string, salt: Uint8Array | undefined): string {
+  const setting = salt === undefined ? hashRounds : `$2b$${hashRounds}$${encodeBase64(salt, 16)}`;
+  const lines = text.replace(/\n+$/, "").split("\n");
   const [password = ""] = lines;
   if (lines.length === 1 && password !== "" && !truncates(password))
-    return hashSync(password, 10).replace("$2b$", "$2y$");
+    return hashSync(password, setting).replace("$2b$", "$2y$");
   throw new UserError("INVALID_ARGUMENT", `${file} must contain one line with a password of 1 to 72 bytes`);
 }
 
@@ -115,8 +128,7 @@ const beginnings = ["#cloud-config", "#!", "#include", "#cloud-boothook", "#part
  * cloud-init ignores blanks before the beginning, and its case. Both are removed, because the kernel runs a script only
  * if it begins with `#!`.
  */
-function userDataIn(file: string): string {
-  const typed = readTextFileSync(file);
+function userDataIn(file: string, typed: string): string {
   const trimmed = typed.trimStart();
   const beginning = beginnings.find((one) => trimmed.slice(0, one.length).toLowerCase() === one);
   const text = beginning === undefined ? trimmed : beginning + trimmed.slice(beginning.length);

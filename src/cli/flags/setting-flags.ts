@@ -8,7 +8,7 @@ import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../../machine/model/vm-settings.ts";
 import { durationFlag } from "./arguments.ts";
-import { cloudInitFlags, cloudInitOf } from "./cloud-init-flags.ts";
+import { cloudInitFlags, cloudInitOf, type TextSource } from "./cloud-init-flags.ts";
 import { completes } from "./completes.ts";
 import { type ImageReference, parseImage } from "./image-reference.ts";
 import { lifeFlags, lifeOf, restartFlag } from "./life-flags.ts";
@@ -120,14 +120,17 @@ export const settingFlags = {
 export type SettingFlags = Omit<Interfaces.InferredFlags<typeof settingFlags>, "json">;
 
 /** Returns the fields of a request to create. Throws `INVALID_ARGUMENT` for flags that contradict each other. */
-export function settingsOf(flags: SettingFlags & { readonly node?: string | undefined }): Init<VmCreateRequest> {
+export function settingsOf(
+  flags: SettingFlags & { readonly node?: string | undefined },
+  texts?: TextSource,
+): Init<VmCreateRequest> {
   const { driver, cpus, memory: memoryMib = 0, disk: diskMib, publish, volume: disks, device: devices } = flags;
   const { image = "default", imageDigest = "" } = flags.image ?? {};
   return {
     ...{ driver, cpus, memoryMib, diskMib, image, imageDigest, publish, disks, devices },
     ...networkFields(flags.network),
     folders: flags.share.map(([name, path]) => ({ name, path })),
-    cloudInit: cloudInitOf(flags),
+    cloudInit: cloudInitOf(flags, texts),
     ...lifeOf(flags),
     ...placementOf(flags),
     ...Object.fromEntries(plainSettings.map(({ name, field }) => [field, flags[name]])),

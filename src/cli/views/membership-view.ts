@@ -31,17 +31,24 @@ export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {
 }
 
 /** Prints only the token on stdout, so that scripts can read it. */
-export function tokenCreated(name: string, { token, expiresAtMs, addresses }: CreateTokenResponse): Answer {
-  const expiresAt = new Date(expiresAtMs).toISOString();
+/** `isComplete`: the token has the name and the addresses, so `blixard join` needs nothing else. */
+export function joinAdvice({ token, addresses }: CreateTokenResponse): { warning: string; isComplete: boolean } {
   const isLocal = addresses.length > 0 && addresses.every((address) => isLoopback(parseAddress(address).host));
-  const local = `warning: the cluster listens only on loopback (${addresses.join(", ")}), so no other machine can join; \`blixard cluster readdress --help\` says how to change that`;
+  const local = `the cluster listens only on loopback (${addresses.join(", ")}), so no other machine can join; \`blixard cluster readdress --help\` says how to change that`;
+  return { warning: isLocal ? local : "", isComplete: invitationIn(token) !== null };
+}
+
+export function tokenCreated(name: string, made: CreateTokenResponse): Answer {
+  const { token, expiresAtMs } = made;
+  const expiresAt = new Date(expiresAtMs).toISOString();
+  const { warning, isComplete } = joinAdvice(made);
   return {
     json: { token, name, expiresAt },
     text: () => token,
     notes: [
       `lets a node named ${name} join once, until ${expiresAt}`,
-      ...(isLocal ? [local] : []),
-      ...(isLocal || invitationIn(token) === null ? [] : [`on the new machine, run: blixard join ${token}`]),
+      ...(warning === "" ? [] : [`warning: ${warning}`]),
+      ...(warning !== "" || !isComplete ? [] : [`on the new machine, run: blixard join ${token}`]),
     ],
   };
 }

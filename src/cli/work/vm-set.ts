@@ -7,6 +7,7 @@ import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transpo
 import type { Init } from "../../transport/wire.ts";
 import { type SettingName, settingValue } from "../../machine/model/vm-settings.ts";
 import { changeableSettings } from "../flags/change-flags.ts";
+import type { TextSource } from "../flags/cloud-init-flags.ts";
 import { settingFlags, type SettingFlags, settingsOf } from "../flags/setting-flags.ts";
 import { flagsOf, settingText, type Words, wordsOf } from "../flags/setting-forms.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -23,6 +24,8 @@ export interface VmChange {
   readonly unset: readonly string[];
   /** Fields of the request that are no settings of `vm create`. */
   readonly fields: Pick<Init<VmSetRequest>, "diskMib" | "disk" | "eject">;
+  /** Default: the flags name files. */
+  readonly texts?: TextSource;
 }
 
 /** The settings that have fields of their own in the request, which daemons of level 4 know. */
@@ -47,7 +50,7 @@ export async function setVm(daemon: Requests, name: string, change: VmChange): P
   const flags = { ...(await flagsFor(Object.assign({}, ...words) as Words, kept)), ...given };
   if (flags.restart === "never" && !isGiven("restart") && flagsOf("restart").some(isGiven))
     throw new UserError("INVALID_ARGUMENT", `VM ${name} has no restart policy`, { next: "Add --restart." });
-  const values = settingsOf(flags);
+  const values = settingsOf(flags, change.texts);
   const set = await sendSettings(daemon, {
     ...{ name, ...fields },
     ...(others.length === 0 ? ownFieldsOf(settings, values) : { settings, values }),
@@ -56,7 +59,7 @@ export async function setVm(daemon: Requests, name: string, change: VmChange): P
 }
 
 /** Returns the flags whose present values do not stay, because they are unset or others replace them. */
-function droppedFlags({ given, unset }: VmChange): readonly string[] {
+export function droppedFlags({ given, unset }: VmChange): readonly string[] {
   const twice = unset.find((flag) => given[flag as keyof SettingFlags] !== undefined);
   if (twice !== undefined)
     throw new UserError("INVALID_ARGUMENT", `--${twice} and --unset ${twice} contradict each other`, {

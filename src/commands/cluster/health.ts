@@ -1,17 +1,7 @@
-import { backupProblems } from "../../backup/backup-search.ts";
-import { backupWarnings } from "../../backup/schedule-view.ts";
-import { expiryWarnings, signingWarnings } from "../../cli/work/certificate-expiry.ts";
+import { healthWarnings } from "../../checks/health-warnings.ts";
 import { clusterHealth } from "../../cli/work/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyCluster } from "../../cli/work/cluster-wait.ts";
-import { failureWarnings } from "../../cli/views/notify-view.ts";
-import { keyWarnings } from "../../cli/views/tree-size-view.ts";
-import { redundancyWarnings } from "../../cli/work/redundancy-warnings.ts";
-import { regionWarnings } from "../../cli/work/region-warnings.ts";
-import { imageWarnings } from "../../cli/views/image-view.ts";
-import { importedImages } from "../../cli/work/imported-images.ts";
-import { maintenanceWarnings } from "../../cli/views/maintenance-view.ts";
-import { lastRound } from "../../cli/work/maintenance-round.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
@@ -24,15 +14,11 @@ export default class ClusterHealth extends DaemonCommand {
     const survey = await this.daemon(flags).read((asked, options) =>
       surveyCluster(asked, options, { withCopies: true }),
     );
-    const { nodes } = survey;
-    const warnings = [...signingWarnings(nodes), ...expiryWarnings(nodes, this.ownCertificate, Date.now())];
-    const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
-    warnings.push(...redundancyWarnings(survey), ...keyWarnings(survey), ...regionWarnings(leader?.groups[0]));
-    warnings.push(...failureWarnings(survey.failingTargets ?? []));
-    warnings.push(...backupWarnings(await this.daemon(flags).read(backupProblems)));
-    warnings.push(...imageWarnings(await this.daemon(flags).read(importedImages), nodes.length));
-    warnings.push(...maintenanceWarnings(await this.daemon(flags).read(lastRound)));
-    const { answer, exit } = clusterHealth(survey, warnings);
+    const warnings = await healthWarnings(this.daemon(flags), survey, this.ownCertificate);
+    const { answer, exit } = clusterHealth(
+      survey,
+      warnings.map(({ text }) => text),
+    );
     await this.print(flags, answer);
     return exit;
   }

@@ -2,7 +2,7 @@
 
 import { createContext, type ComponentChildren } from "preact";
 import { useContext, useRef, useState } from "preact/hooks";
-import type { CallError, Frame } from "../page-data.ts";
+import type { CallError, Frame, Outcome } from "../page-data.ts";
 import { call, pause } from "./server.ts";
 
 export interface Action {
@@ -18,6 +18,24 @@ export interface Action {
 const undecided = ["UNREACHABLE", "NO_LEADER", "NOT_LEADER", "OVERLOADED"];
 const askForMs = 120_000;
 
+/** Repeats a call while its outcome is unknown. `onUnknown` gets the reason. */
+export async function callOnce<T>(
+  name: string,
+  fields: object,
+  onUnknown: (error: CallError) => void,
+): Promise<Outcome<T>> {
+  const request = { ...fields, id: crypto.randomUUID() };
+  const endMs = Date.now() + askForMs;
+  let outcome = await call<T>(name, request);
+  while ("error" in outcome && outcome.error.mayRepeat && Date.now() < endMs) {
+    onUnknown(outcome.error);
+    await pause(1_000);
+    const next = await call<T>(name, request);
+    if (!("error" in next && undecided.includes(next.error.code))) outcome = next;
+  }
+  return outcome;
+}
+
 export function useAction(): Action {
   const [state, setState] = useState<Pick<Action, "isBusy" | "error">>({ isBusy: false, error: null });
   const isRunning = useRef(false);
@@ -25,15 +43,7 @@ export function useAction(): Action {
     if (isRunning.current) return null;
     isRunning.current = true;
     setState({ isBusy: true, error: null });
-    const request = { ...fields, id: crypto.randomUUID() };
-    const endMs = Date.now() + askForMs;
-    let outcome = await call<T>(name, request);
-    while ("error" in outcome && outcome.error.mayRepeat && Date.now() < endMs) {
-      setState({ isBusy: true, error: outcome.error });
-      await pause(1_000);
-      const next = await call<T>(name, request);
-      if (!("error" in next && undecided.includes(next.error.code))) outcome = next;
-    }
+    const outcome = await callOnce<T>(name, fields, (error) => setState({ isBusy: true, error }));
     isRunning.current = false;
     setState({ isBusy: false, error: "error" in outcome ? outcome.error : null });
     return "error" in outcome ? null : outcome.value;

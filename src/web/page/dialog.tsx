@@ -1,10 +1,10 @@
 /** The frame of all dialogs, and their fields. */
 
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Frame } from "../page-data.ts";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Choice, Frame } from "../page-data.ts";
 import { useAction, useShell } from "./action.ts";
-import { ActionOutcome, Command } from "./parts.tsx";
+import { ActionOutcome, Command, Prose } from "./parts.tsx";
 
 export function Dialog({
   title,
@@ -54,6 +54,10 @@ interface CallProps<T> {
   readonly needs?: keyof Frame["refusals"];
   /** The name that the user must type first. */
   readonly confirm?: string;
+  /** It asks for no name, but data may be lost. */
+  readonly isDangerous?: boolean;
+  /** They stay in sight with the button, however long the dialog is. */
+  readonly notes?: ComponentChildren;
   readonly onDone?: (answer: T) => void;
   readonly children?: ComponentChildren;
 }
@@ -82,15 +86,22 @@ export function CallDialog<T>(props: CallProps<T>) {
           onInput={setTyped}
         />
       )}
-      <Command words={command} />
-      <ActionOutcome action={action} />
-      {refusal && <p class="quiet">{refusal}</p>}
-      <div class="bar">
-        <CloseButton />
-        <button class={confirm === undefined ? "main" : "danger"} disabled={!isReady} aria-busy={action.isBusy}>
-          {action.isBusy ? `${button}…` : button}
-        </button>
-      </div>
+      <footer>
+        {props.notes}
+        <Command words={command} />
+        <ActionOutcome action={action} />
+        {refusal && <p class="quiet">{refusal}</p>}
+        <div class="bar">
+          <CloseButton />
+          <button
+            class={confirm === undefined && !props.isDangerous ? "main" : "danger"}
+            disabled={!isReady}
+            aria-busy={action.isBusy}
+          >
+            {action.isBusy ? `${button}…` : button}
+          </button>
+        </div>
+      </footer>
     </Dialog>
   );
 }
@@ -99,33 +110,93 @@ export interface FieldProps {
   readonly label: string;
   readonly value: string;
   readonly onInput: (value: string) => void;
-  readonly placeholder?: string;
-  readonly options?: readonly string[];
+  readonly placeholder?: string | undefined;
+  readonly options?: readonly (string | Choice)[] | undefined;
   readonly isLong?: boolean;
+  readonly isSecret?: boolean;
+  /** Shown below the field. */
+  readonly hint?: string | undefined;
+  /** Shown under the mouse. */
+  readonly help?: string | undefined;
 }
 
-export function Field({ label, value, onInput, placeholder, options, isLong }: FieldProps) {
+export function Field({ label, value, onInput, placeholder, options, isLong, isSecret, hint, help }: FieldProps) {
+  const id = useId();
   const props = {
-    value,
+    ...{ value, "aria-label": label, "aria-describedby": hint ? id : undefined },
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) => onInput(currentTarget.value),
   };
-  const input = isLong ? (
-    <textarea {...props} rows={2} />
-  ) : (
-    <input {...props} placeholder={placeholder} spellcheck={false} autocomplete="off" />
-  );
+  const typed = { ...props, placeholder, spellcheck: false };
+  const choices = options?.map((option) => (typeof option === "string" ? { value: option, label: option } : option));
   return (
-    <label>
+    <label class={isLong ? "long" : ""} title={help?.replaceAll("`", "") || undefined}>
       {label}
-      {options === undefined ? (
-        input
-      ) : (
-        <select {...props} aria-label={label}>
-          {options.map((option) => (
-            <option key={option}>{option}</option>
+      {choices !== undefined ? (
+        <select {...props}>
+          {choices.map((choice) => (
+            <option key={choice.value} value={choice.value}>
+              {choice.label}
+            </option>
           ))}
         </select>
+      ) : isLong ? (
+        <textarea {...typed} rows={2} />
+      ) : isSecret ? (
+        <input {...typed} type="password" autocomplete="new-password" />
+      ) : (
+        <input {...typed} autocomplete="off" />
       )}
+      {hint && <span id={id}>{hint}</span>}
+    </label>
+  );
+}
+
+const units = ["MiB", "GiB", "TiB"];
+const unitIn = (text: string): string | undefined =>
+  units.find((unit) => unit[0] === /\d\s*([mgt])i?b?\s*$/i.exec(text)?.[1]?.toUpperCase());
+
+/** A size with its unit in sight. The value always has the unit, which the user may also type. */
+export function SizeField(props: Omit<FieldProps, "options"> & { readonly unit: "MiB" | "GiB" }) {
+  const { label, value, onInput, placeholder, help } = props;
+  const [{ text, unit }, setSize] = useState({
+    text: value.replace(/\s*[MGT]iB$/, ""),
+    unit: unitIn(value) ?? props.unit,
+  });
+  const change = (typed: string, chosen: string): void => {
+    setSize({ text: typed, unit: chosen });
+    onInput(/^[\d.]+$/.test(typed.trim()) ? typed.trim() + chosen : typed.replace(/(\d)\s+(?=\D)/, "$1").trim());
+  };
+  return (
+    <div class="size">
+      <Field {...{ label, placeholder, help }} value={text} onInput={(typed) => change(typed, unitIn(typed) ?? unit)} />
+      <select
+        aria-label={`Unit of ${label}`}
+        value={unit}
+        onInput={({ currentTarget }) => change(text.replace(/\s*[mgt]i?b?\s*$/i, ""), currentTarget.value)}
+      >
+        {units.map((one) => (
+          <option key={one}>{one}</option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+interface CheckProps {
+  readonly label: string;
+  readonly isChecked: boolean;
+  readonly onChange: (isChecked: boolean) => void;
+  readonly hint?: string;
+}
+
+export function Check({ label, isChecked, onChange, hint }: CheckProps) {
+  return (
+    <label class="check">
+      <input type="checkbox" aria-label={label} checked={isChecked} onChange={() => onChange(!isChecked)} />
+      <span>
+        {label}
+        {hint && <span class="why">{hint}</span>}
+      </span>
     </label>
   );
 }
@@ -154,7 +225,9 @@ export function Option({ group, isChosen, isDisabled = false, onChoose, aside, c
     <label class="option">
       <input type="radio" name={group} checked={isChosen} disabled={isDisabled} onChange={onChoose} />
       <span class={isDisabled ? "quiet" : ""}>{children}</span>
-      <span class="quiet">{aside}</span>
+      <span class="quiet">
+        <Prose text={aside ?? ""} />
+      </span>
     </label>
   );
 }

@@ -9,6 +9,7 @@ const keys = [
   ["c", "Create a VM"],
   ["j, k, arrows", "Next and previous row"],
   ["Enter", "Open the row"],
+  ["x", "Select the VM of the row"],
   ["Esc", "Close the dialog, or leave the field"],
   ["Ctrl+Shift+Esc, Ctrl+]", "Leave the console or the screen"],
   ["?", "Show these keys"],
@@ -22,7 +23,8 @@ export function onKey(event: KeyboardEvent, { open, frame }: Shell): void {
   const isSearch = target.matches("[type=search]");
   if (key === "Escape" && target.matches("input")) document.querySelector("main")?.focus({ preventScroll: true });
   else if (isSearch && key === "ArrowDown") moveBy(1, target);
-  else if (target.matches("input, textarea, select")) return;
+  else if (target.matches("input:not(.select), textarea, select")) return;
+  else if (key === "x") target.closest("tr")?.querySelector<HTMLElement>(".select")?.click();
   else if (key === "/") document.querySelector<HTMLElement>(".find")?.focus();
   else if (key === "?") open(<KeysDialog />);
   else if (key === "c" && frame.refusals.change === "") open(<CreateDialog />);

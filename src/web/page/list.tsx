@@ -8,6 +8,7 @@ import { go, queried, withQuery } from "./address.ts";
 import { Lanes } from "./lanes.tsx";
 import { CreateButton } from "./overview.tsx";
 import { ChangeButton, Command, Pager, StateWord } from "./parts.tsx";
+import { SeveralBar } from "./several.tsx";
 import { serviceOf } from "./vm-dialogs.tsx";
 
 const titles = { vm: "VMs", service: "Services", task: "Tasks" };
@@ -19,6 +20,10 @@ const firstCommands = {
 
 export function List({ page: { kind, counts, rows, paging } }: { page: ListPage }) {
   const [filter, setFilter] = useState(queried("q"));
+  const [names, onSelect] = useState<readonly string[]>([]);
+  // An action never reaches a VM that a filter hides.
+  const selected = rows.filter(({ name }) => names.includes(name));
+  const selection = kind === "vm" ? { names: selected.map(({ name }) => name), onSelect } : undefined;
   return (
     <>
       <div class="head">
@@ -46,7 +51,7 @@ export function List({ page: { kind, counts, rows, paging } }: { page: ListPage 
               )}
             />
           </div>
-          {rows.length > 0 && <Table rows={rows} isSorted />}
+          {rows.length > 0 && <Table {...{ rows, selection }} isSorted />}
           {rows.length === 0 && (
             <p class="note">
               No {nouns[kind]} matches{filter && ` “${filter}”`}.{" "}
@@ -56,6 +61,7 @@ export function List({ page: { kind, counts, rows, paging } }: { page: ListPage 
             </p>
           )}
           <Pager paging={paging} />
+          {selected.length > 0 && <SeveralBar rows={selected} onSelect={onSelect} />}
         </section>
       )}
     </>
@@ -99,7 +105,33 @@ const columns = [
   ["Disk", "number spare", "disk"],
 ] as const;
 
-function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?: boolean }) {
+interface Selection {
+  readonly names: readonly string[];
+  readonly onSelect: (names: readonly string[]) => void;
+}
+
+function SelectBox({ label, own, selection }: { label: string; own: readonly string[]; selection: Selection }) {
+  const others = selection.names.filter((name) => !own.includes(name));
+  const count = selection.names.length - others.length;
+  return (
+    <input
+      type="checkbox"
+      class="select"
+      aria-label={label}
+      checked={count === own.length}
+      indeterminate={count > 0 && count < own.length}
+      onChange={() => selection.onSelect(count === own.length ? others : [...others, ...own])}
+    />
+  );
+}
+
+interface TableProps {
+  readonly rows: readonly ListRow[];
+  readonly isSorted?: boolean;
+  readonly selection?: Selection | undefined;
+}
+
+function Table({ rows, isSorted = false, selection }: TableProps) {
   return (
     <div class="wide">
       <table class="workloads">
@@ -112,6 +144,9 @@ function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?
                   isSorted && sort === queried("sort") ? (classes === "" ? "ascending" : "descending") : undefined
                 }
               >
+                {selection && title === "Name" && (
+                  <SelectBox label="Select all" own={rows.map(({ name }) => name)} selection={selection} />
+                )}
                 {isSorted && sort !== null ? <a href={withQuery({ sort, from: "" })}>{title}</a> : title}
               </th>
             ))}
@@ -122,7 +157,7 @@ function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Row key={`${row.kind} ${row.name}`} row={row} showsKind={!isSorted} />
+            <Row key={`${row.kind} ${row.name}`} {...{ row, selection }} showsKind={!isSorted} />
           ))}
         </tbody>
       </table>
@@ -130,13 +165,14 @@ function Table({ rows, isSorted = false }: { rows: readonly ListRow[]; isSorted?
   );
 }
 
-function Row({ row, showsKind }: { row: ListRow; showsKind: boolean }) {
+function Row({ row, showsKind, selection }: { row: ListRow; showsKind: boolean } & Pick<TableProps, "selection">) {
   const { action } = useShell();
   const { kind, name } = row;
   const href = hrefOf(kind, name);
   return (
     <tr>
-      <td>
+      <td class="title">
+        {selection && <SelectBox label={`Select ${name}`} own={[name]} selection={selection} />}
         <a href={href} data-row>
           {name}
         </a>{" "}

@@ -6,6 +6,8 @@ import type { Frame, PageData } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
 import { type Shell, ShellContext, useAction } from "./action.ts";
 import { followLinks, here, withQuery } from "./address.ts";
+import { Images } from "./images.tsx";
+import { JobList } from "./jobs.tsx";
 import { onKey } from "./keys.tsx";
 import { Found, List } from "./list.tsx";
 import { type Live, useLive } from "./live.ts";
@@ -56,6 +58,7 @@ function App() {
       <Top frame={frame} page={live.address === address ? page : null} />
       <Notices frame={frame} lostMs={live.lostMs} />
       <main tabIndex={-1}>
+        {frame && <JobList />}
         <ActionOutcome action={action} />
         {live.refusal === null ? (
           <Content key={location.pathname} page={page} />
@@ -83,7 +86,7 @@ function frameOf({ update, lostMs }: Live): Frame | null {
 function titleOf(page: PageData | null): string {
   if (page?.is === "workload") return page.row.name;
   if (page?.is === "list") return { vm: "VMs", service: "Services", task: "Tasks" }[page.kind];
-  const titles: Record<string, string> = { workers: "Workers", timeline: "Timeline", find: "Find" };
+  const titles: Record<string, string> = { images: "Images", workers: "Workers", timeline: "Timeline", find: "Find" };
   return titles[page?.is ?? ""] ?? "";
 }
 
@@ -95,6 +98,8 @@ function Content({ page }: { page: PageData | null }) {
       return <List page={page} />;
     case "workload":
       return <Workload page={page} />;
+    case "images":
+      return <Images />;
     case "workers":
       return <Workers page={page} />;
     case "timeline":

@@ -18,7 +18,7 @@ export function Said({ text }: { text: Sentence }) {
   return (
     <>
       {text.map((part) =>
-        typeof part === "string" ? part : "bold" in part ? <b>{part.bold}</b> : timeText(part.timeMs),
+        typeof part === "string" ? <Prose text={part} /> : "bold" in part ? <b>{part.bold}</b> : timeText(part.timeMs),
       )}
     </>
   );
@@ -28,16 +28,19 @@ export function Said({ text }: { text: Sentence }) {
 export function Prose({ text }: { text: string }) {
   // A line must not end at a hyphen of a flag.
   const unbroken = (word: string) => (word === " " ? word : <span>{word}</span>);
-  return (
-    <>{text.split("`").map((part, at) => (at % 2 === 1 ? <code>{part.split(/( )/).map(unbroken)}</code> : part))}</>
-  );
+  const parts = text.split(/`([^`]+)`/);
+  return <>{parts.map((part, at) => (at % 2 === 1 ? <code>{part.split(/( )/).map(unbroken)}</code> : part))}</>;
 }
 
 export function StateWord({ state: { word, tone, reason } }: { state: State }) {
   return (
     <>
       <span class={`state ${tone}`}>{word}</span>
-      {reason && <span class="why">{reason}</span>}
+      {reason && (
+        <span class="why">
+          <Prose text={reason} />
+        </span>
+      )}
     </>
   );
 }
@@ -102,8 +105,13 @@ export function Loading({ text }: { text: string }) {
 
 /** The command that does the same, for a POSIX shell. */
 export function Command({ words, isWhole = false }: { words: readonly string[]; isWhole?: boolean }) {
+  return <Commands lines={[words]} isWhole={isWhole} />;
+}
+
+export function Commands({ lines, isWhole = false }: { lines: readonly (readonly string[])[]; isWhole?: boolean }) {
   const { commandFlags } = useShell().frame;
-  return <pre class="command">{commandText(["blixard", ...words, ...(isWhole ? [] : commandFlags)])}</pre>;
+  const texts = lines.map((words) => commandText(["blixard", ...words, ...(isWhole ? [] : commandFlags)]));
+  return <pre class="command">{texts.join("\n")}</pre>;
 }
 
 export function Heading({ title, children }: { title: string; children?: ComponentChildren }) {

@@ -27,10 +27,12 @@ export function TimelineView({ page }: { page: TimelinePage }) {
           <h1>{page.headline}</h1>
           <p class="lead">
             <span class={`verdict ${verdict.tone}`}>{words[verdict.tone]}</span> <Prose text={verdict.text} />{" "}
-            {page.lead}
+            <Prose text={page.lead} />
           </p>
           {[...page.notes, page.refusal].filter(Boolean).map((note) => (
-            <p class="quiet note">{note}</p>
+            <p class="quiet note">
+              <Prose text={note} />
+            </p>
           ))}
         </div>
         <Levels page={page} step={found < 0 ? undefined : step} />
@@ -126,7 +128,9 @@ function Details({
       {why.map(([title, reason]) => (
         <>
           <h3>{title}</h3>
-          <p>{reason}</p>
+          <p>
+            <Prose text={reason} />
+          </p>
         </>
       ))}
       {line && <h3>The line in the trace</h3>}

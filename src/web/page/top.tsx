@@ -11,6 +11,7 @@ import { Prose, Said, timeText } from "./parts.tsx";
 const pages = {
   "/": "Overview",
   "/vms": "VMs",
+  "/images": "Images",
   "/services": "Services",
   "/tasks": "Tasks",
   "/workers": "Workers",
@@ -37,7 +38,7 @@ export function Top({ frame, page }: { frame: Frame | null; page: PageData | nul
       </nav>
       <Find page={page} />
       {frame && (
-        <a class={`verdict ${frame.verdict.tone}`} href="/timeline" title={frame.verdict.text}>
+        <a class={`verdict ${frame.verdict.tone}`} href="/timeline" title={frame.verdict.text.replaceAll("`", "")}>
           {frame.verdict.word}
         </a>
       )}

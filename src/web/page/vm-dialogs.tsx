@@ -5,8 +5,10 @@ import type { ListRow, WorkloadPage } from "../page-data.ts";
 import { hrefOf, nouns } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { go } from "./address.ts";
-import { CallDialog, CloseButton, Dialog, Field, useForm } from "./dialog.tsx";
+import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { watchJobs } from "./jobs.tsx";
 import { ChangeButton, Command } from "./parts.tsx";
+import { useRead } from "./read.ts";
 
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
   ({ vm: "Vm", service: "Service", task: "Task" })[kind];
@@ -14,26 +16,84 @@ export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
 export function MoreDialog({ page: { row, desired, group } }: { page: WorkloadPage }) {
   const { open, action } = useShell();
   const { name } = row;
-  const act =
-    (call: string, more = {}) =>
-    (): void => (open(null), void action.run(call, { name, ...more }));
+  const act = (call: string) => (): void => (open(null), void action.run(call, { name }));
   return (
     <Dialog title={`More for ${name}`}>
       <div class="menu">
         {desired === "paused" && <ChangeButton onClick={act("Vm.Resume")}>Resume</ChangeButton>}
         {desired === "running" && group === "running" && <ChangeButton onClick={act("Vm.Pause")}>Pause</ChangeButton>}
-        {group !== "stopped" && <ChangeButton onClick={act("Vm.Stop", { force: true })}>Power off</ChangeButton>}
+        {group !== "stopped" && (
+          <ChangeButton onClick={() => open(<PowerOffDialog name={name} />)}>Power off…</ChangeButton>
+        )}
         {row.disk && <ChangeButton onClick={() => open(<SnapshotDialog name={name} />)}>Snapshot…</ChangeButton>}
+        <ChangeButton onClick={() => open(<CloneDialog name={name} />)}>Clone…</ChangeButton>
         <ChangeButton onClick={() => open(<RenameDialog name={name} />)}>Rename…</ChangeButton>
         <ChangeButton onClick={() => open(<DeleteDialog row={row} />)}>Delete…</ChangeButton>
       </div>
-      <p class="quiet">Clones and backups are made in a terminal:</p>
-      <Command words={["vm", "clone", name, "NEW-NAME"]} />
+      <p class="quiet">Backups are made in a terminal:</p>
       <Command words={["vm", "backup", name, "FILE"]} />
       <div class="bar">
         <CloseButton label="Close" />
       </div>
     </Dialog>
+  );
+}
+
+function PowerOffDialog({ name }: { name: string }) {
+  return (
+    <CallDialog
+      {...{ title: `Power off ${name}`, button: "Power off", call: "Vm.Stop", isDangerous: true }}
+      fields={{ name, force: true }}
+      command={["vm", "kill", name]}
+    >
+      <p>This is like pulling the plug. Data that the guest has not written to its disk is lost.</p>
+    </CallDialog>
+  );
+}
+
+export function CancelTaskDialog({ name }: { name: string }) {
+  return (
+    <CallDialog
+      {...{ title: `Cancel the task ${name}`, button: "End the task", call: "Task.Cancel", isDangerous: true }}
+      fields={{ name }}
+      command={["task", "cancel", name]}
+    >
+      <p>Its program ends before it is done, and does not start again.</p>
+    </CallDialog>
+  );
+}
+
+export function WorkerField(props: { label: string; value: string; onInput: (name: string) => void }) {
+  const names = useRead<readonly string[]>("Vm.Workers", {}, 5_000).value ?? [];
+  return <Field {...props} options={[{ value: "", label: "the one that fits best" }, ...names]} />;
+}
+
+function CloneDialog({ name }: { name: string }) {
+  const [{ newName = "", node = "" }, field] = useForm({});
+  const [start, setStart] = useState(false);
+  const [runUserData, setRunUserData] = useState(false);
+  const flags = [
+    ...(node ? ["--node", node] : []),
+    ...(start ? ["--start"] : []),
+    ...(runUserData ? ["--run-user-data"] : []),
+  ];
+  return (
+    <CallDialog
+      {...{ title: `Clone ${name}`, button: "Clone", call: "Vm.Clone", isReady: newName !== "", onDone: watchJobs }}
+      fields={{ name, newName, node, start, runUserData }}
+      command={["vm", "clone", name, newName || "NEW-NAME", ...flags]}
+    >
+      <p>
+        The new VM gets the settings of {name} and a copy of its disks. {name} is not stopped. Fixed addresses, devices
+        and ports that are taken are left out.
+      </p>
+      <div class="fields">
+        <Field label="Name of the new VM" {...field("newName")} />
+        <WorkerField label="Worker" {...field("node")} />
+      </div>
+      <Check label="Start it" isChecked={start} onChange={setStart} />
+      <Check label="Run the user data of cloud-init again" isChecked={runUserData} onChange={setRunUserData} />
+    </CallDialog>
   );
 }
 
@@ -103,11 +163,11 @@ export function DiskDialog({ name }: { name: string }) {
       call="Vm.CreateVolume"
       fields={{ name, disk, size }}
       isReady={disk !== "" && size !== ""}
-      command={["volume", "create", name, disk || "DISK", "--size", size.replaceAll(" ", "") || "SIZE"]}
+      command={["volume", "create", name, disk || "DISK", "--size", size || "SIZE"]}
     >
       <div class="fields">
         <Field label="Name" placeholder="data" {...field("disk")} />
-        <Field label="Size" placeholder="20 GiB" {...field("size")} />
+        <SizeField label="Size" unit="GiB" {...field("size")} />
       </div>
     </CallDialog>
   );

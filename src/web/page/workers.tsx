@@ -2,10 +2,11 @@
 
 import { useState } from "preact/hooks";
 import type { WorkerRow, WorkersPage } from "../page-data.ts";
+import { asSentence, listed } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { CallDialog, CloseButton, Dialog, Field } from "./dialog.tsx";
 import { WorkerGraphs } from "./graphs.tsx";
-import { ChangeButton, Command, Pager, StateWord } from "./parts.tsx";
+import { ChangeButton, Command, Commands, Pager, Prose, StateWord } from "./parts.tsx";
 
 const percent = (share: number) => ({ width: `${(100 * share).toFixed(2)}%` });
 
@@ -151,20 +152,47 @@ function OffDialog({ worker: { name: node, bound } }: { worker: WorkerRow }) {
   );
 }
 
+interface JoinToken {
+  readonly token: string;
+  readonly addresses: readonly string[];
+  readonly isComplete: boolean;
+  readonly warning: string;
+}
+
+function JoinDialog({ name, seed, made }: { name: string; seed: string; made: JoinToken }) {
+  const { token, addresses, isComplete, warning } = made;
+  const local = ["--addr", "NEW-ADDRESS"];
+  const steps = [
+    ["node", "start", "--id", name, "--listen", "NEW-ADDRESS", "--data-dir", "DIRECTORY", "--daemon"],
+    ["cluster", "join", addresses[0] ?? seed, "--token", token, ...local],
+    ["worker", "register", ...local],
+  ];
+  return (
+    <Dialog title={`Token for ${name}`}>
+      <p>Install blixard on the new machine, and run there:</p>
+      <Commands isWhole lines={isComplete ? [["join", token]] : steps} />
+      <p class="quiet">
+        {isComplete
+          ? `The token contains the name ${name} and the address of the cluster: ${listed(addresses, "or")}.`
+          : "NEW-ADDRESS is the address of the new machine, with a port."}{" "}
+        It is valid once and for one hour, and cannot be shown again.
+      </p>
+      {warning && (
+        <p>
+          <Prose text={asSentence(warning)} />
+        </p>
+      )}
+      <div class="bar">
+        <CloseButton label="Close" />
+      </div>
+    </Dialog>
+  );
+}
+
 function TokenDialog({ seed }: { seed: string }) {
   const { open } = useShell();
   const [name, setName] = useState("");
-  const show = ({ token }: { token: string }): void =>
-    open(
-      <Dialog title={`Token for ${name}`}>
-        <p>Start the daemon on the new machine with the id {name}, and run there:</p>
-        <Command isWhole words={["cluster", "join", seed, "--token", token]} />
-        <Command isWhole words={["worker", "register"]} />
-        <div class="bar">
-          <CloseButton label="Close" />
-        </div>
-      </Dialog>,
-    );
+  const show = (made: JoinToken): void => open(<JoinDialog {...{ name, seed, made }} />);
   return (
     <CallDialog
       title="Add a worker"
@@ -196,10 +224,7 @@ export function Workers({ page: { workers, paging, seed } }: { page: WorkersPage
       <WorkerGraphs names={workers.map(({ name }) => name)} />
       <section>
         <h2>Add a worker</h2>
-        <p class="quiet">
-          Install blixard on the machine and start its daemon. Then join with a token, which is valid once and for one
-          hour.
-        </p>
+        <p class="quiet">A new machine joins with one command, which contains a token.</p>
         <div class="bar note">
           <ChangeButton needs="admin" onClick={() => open(<TokenDialog seed={seed} />)}>
             Make token

@@ -10,6 +10,7 @@ import { Lanes } from "./lanes.tsx";
 import { ChangeButton, Heading, Prose, StateWord, timeText } from "./parts.tsx";
 import { ChangeDialog, MoveDialog } from "./plan-dialogs.tsx";
 import {
+  CancelTaskDialog,
   DeleteDialog,
   DiskDialog,
   MoreDialog,
@@ -36,7 +37,12 @@ export function Workload({ page }: { page: WorkloadPage }) {
             )}
             {sinceMs !== null && ` since ${timeText(sinceMs)}`}
           </p>
-          {state.reason && <p class="note">{asSentence(state.reason)}</p>}
+          {row.reachedAt && <p class="quiet">Reached at {row.reachedAt}</p>}
+          {state.reason && (
+            <p class="note">
+              <Prose text={asSentence(state.reason)} />
+            </p>
+          )}
           {advice && (
             <p class="quiet">
               <Prose text={advice} />
@@ -85,7 +91,9 @@ function Buttons({ page }: { page: WorkloadPage }) {
       {page.canStartWithoutDisk && (
         <ChangeButton onClick={() => open(<WithoutDiskDialog name={name} />)}>Start without disk…</ChangeButton>
       )}
-      {kind === "task" ? !isOver && button("Cancel") : button(isOver ? "Start" : "Stop")}
+      {kind === "task"
+        ? !isOver && <ChangeButton onClick={() => open(<CancelTaskDialog name={name} />)}>Cancel…</ChangeButton>
+        : button(isOver ? "Start" : "Stop")}
       {kind !== "task" && group === "running" && button("Restart")}
       {kind === "vm" && <ChangeButton onClick={() => open(<MoveDialog page={page} />)}>Move</ChangeButton>}
       {kind === "vm" && (
@@ -113,7 +121,10 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
           {placement.map(({ worker, reason, free }) => (
             <tr>
               <td>
-                {worker} <span class="quiet">{reason}</span>
+                {worker}{" "}
+                <span class="quiet">
+                  <Prose text={reason} />
+                </span>
               </td>
               <td class="number">{free || "–"}</td>
             </tr>
@@ -173,7 +184,9 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
         </tbody>
       </table>
       {snapshotWarnings.map((warning) => (
-        <p class="note">{warning}</p>
+        <p class="note">
+          <Prose text={warning} />
+        </p>
       ))}
       {secondCopy && (
         <p class="note">

@@ -5,14 +5,17 @@ import { failureOf } from "../../cli/session/failure.ts";
 import { printError } from "../../cli/terminal/output.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
-import type { Call, CallParts } from "./calls.ts";
+import { refusalText } from "../views/refusal-text.ts";
+import type { Call, CallParts } from "./call.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import type { Fields } from "./fields.ts";
+import { Jobs } from "./jobs.ts";
 
 const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
 const keptOutcomes = 1_000;
 
 export class Actions {
+  readonly jobs = new Jobs((thrown) => errorOf(thrown, false));
   readonly #link: DaemonLink;
   readonly #workloads: ClusterState["workloads"];
   /** By call and id. */
@@ -23,6 +26,11 @@ export class Actions {
     this.#workloads = workloads;
   }
 
+  /** Whether work goes on that needs the link, although no request may be open. */
+  get isBusy(): boolean {
+    return this.jobs.running > 0;
+  }
+
   /** Returns one outcome, or those of a stream. */
   async *run(name: string, call: Call, fields: Fields, gone: AbortSignal): AsyncIterable<Outcome<unknown>> {
     const { session, signal } = this.#link;
@@ -30,7 +38,7 @@ export class Actions {
       const client =
         call.is === "write" || call.is === "once" ? parseUuid(fields.text("id"), "an id of an action") : "";
       const parts: CallParts = {
-        ...{ fields, session, workloads: this.#workloads, signal: AbortSignal.any([gone, signal]) },
+        ...{ fields, session, jobs: this.jobs, workloads: this.#workloads, signal: AbortSignal.any([gone, signal]) },
         write: (ask) => session.write(ask, { client }),
       };
       if ("stream" in call) for await (const value of call.stream(parts)) yield { value };
@@ -64,5 +72,10 @@ export function errorOf(thrown: unknown, hasRequestId: boolean): CallError {
   const { json, text } = failureOf(thrown, "blixard vm create");
   const { code = "FAILED", message = text, next = null } = json?.error ?? {};
   if (message.startsWith("this is a bug")) printError(text);
-  return { code, message, next: next ?? "", mayRepeat: hasRequestId && unknownOutcomes.includes(code) };
+  return {
+    code,
+    message: refusalText(message),
+    next: next ?? "",
+    mayRepeat: hasRequestId && unknownOutcomes.includes(code),
+  };
 }

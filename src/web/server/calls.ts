@@ -2,38 +2,21 @@
 
 import { parseName } from "../../cli/flags/name.ts";
 import { parseNewDisk } from "../../cli/flags/new-disk.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
 import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
-import { setVm } from "../../cli/work/vm-set.ts";
+import { joinAdvice } from "../../cli/views/membership-view.ts";
 import { assertedBy, parseAssertion } from "../../cli/work/worker-drain.ts";
-import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { VmNameRequest, VmResponse, VmView } from "../../transport/messages.generated.ts";
+import type { VmNameRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";
-import type { ClusterState } from "../views/cluster-state.ts";
+import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { usageCalls } from "./usage-calls.ts";
-import { changeOf, createRequest, planData, requestLike } from "./vm-forms.ts";
+import { imageCalls } from "./image-calls.ts";
+import { jobCalls } from "./job-calls.ts";
+import { vmCalls } from "./vm-calls.ts";
 import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 
-export interface CallParts {
-  readonly fields: Fields;
-  readonly session: DaemonSession;
-  /** Sends a change with the id that the page has given to the action. */
-  readonly write: DaemonSession["write"];
-  readonly workloads: ClusterState["workloads"];
-  /** Aborted when the browser has gone, or the daemon is replaced. */
-  readonly signal: AbortSignal;
-}
-
-/**
- * `read` changes nothing. `input` goes to a guest. `write` has a request id, so it can be repeated. `once` has none:
- * the server remembers its outcome. `may` is the lowest role; by default viewer for `read`, and otherwise operator.
- */
-export type Call = { readonly may?: "operator" | "admin" } & (
-  | { readonly is: "read" | "input" | "write" | "once"; readonly run: (parts: CallParts) => Promise<unknown> }
-  | { readonly is: "read" | "input"; readonly stream: (parts: CallParts) => AsyncIterable<unknown> }
-);
+export type { Call, CallParts };
 
 type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOptions) => Promise<VmResponse>;
 
@@ -69,32 +52,6 @@ async function* screen({ fields, session, signal }: CallParts): AsyncIterable<st
     yield Buffer.from(stdout).toString("base64");
 }
 
-async function plan({ fields, session, workloads }: CallParts): Promise<unknown> {
-  const purpose = fields.flag("isMove") ? "move" : fields.flag("isChange") ? "change" : "create";
-  const like = purpose === "create" ? null : await requestLike(viewOf(workloads, fields.text("name")), fields);
-  // A move is planned under the name of the VM, so that its own ports and addresses do not count as taken.
-  const request = like ?? (await createRequest(fields));
-  return planData((await session.read((daemon, options) => daemon.vm.plan(request, options))).plan, purpose);
-}
-
-function viewOf({ vm }: CallParts["workloads"], name: string): VmView {
-  const view = vm.get(name)?.view;
-  if (view === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`);
-  return view;
-}
-
-async function create({ fields, write, workloads }: CallParts): Promise<object> {
-  const spec = await createRequest(fields);
-  const { vm } = await write((daemon, request, options) => daemon.vm.create({ ...spec, request }, options));
-  if (vm !== null) workloads.vm.set(vm);
-  return {};
-}
-
-async function set({ fields, session, write }: CallParts): Promise<object> {
-  await setVm({ read: session.read.bind(session), write }, fields.text("name"), await changeOf(fields));
-  return {};
-}
-
 async function snapshot({ fields, session }: CallParts): Promise<object> {
   const action = (["restore", "delete"] as const).find((one) => one === fields.text("action")) ?? "create";
   if (action !== "create") fields.requireConfirmed("snapshot");
@@ -117,9 +74,9 @@ function setAdmin({ fields, write }: CallParts): Promise<unknown> {
 }
 
 const table: Readonly<Record<string, Call>> = {
-  "Vm.Plan": { is: "read", run: plan },
-  "Vm.Create": { is: "write", run: create },
-  "Vm.Set": { is: "write", run: set },
+  ...vmCalls,
+  ...imageCalls,
+  ...jobCalls,
   "Vm.Start": change(
     "vm",
     ({ vm }) => vm.start,
@@ -171,16 +128,12 @@ const table: Readonly<Record<string, Call>> = {
   "Task.Remove": change("task", ({ task }) => task.remove, confirmed),
   "Task.Logs": logs("task"),
   "Worker.SetAdmin": { is: "write", run: setAdmin },
-  "Image.List": {
-    is: "read",
-    run: async ({ session }) =>
-      (await session.read((daemon, options) => daemon.image.list({}, options))).images.map(({ name }) => name),
-  },
   "Cluster.CreateToken": {
     is: "write",
-    run: ({ fields, write }) => {
+    run: async ({ fields, write }) => {
       const name = parseName(fields.text("name"), "node");
-      return write((daemon, request, options) => daemon.cluster.createToken({ name, request }, options));
+      const made = await write((daemon, request, options) => daemon.cluster.createToken({ name, request }, options));
+      return { ...made, ...joinAdvice(made) };
     },
   },
 };

@@ -5,6 +5,7 @@ import { holdersOf } from "../../cli/views/shard-health.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";
+import { HealthMirror } from "./health-mirror.ts";
 import { Repeater } from "./repeater.ts";
 import { WorkloadMirror } from "./workload-mirror.ts";
 
@@ -24,9 +25,11 @@ export class ClusterMirror implements ClusterState {
   readonly statuses = new Map<string, NodeStatusResponse | null>();
   readonly silentSinceMs = new Map<string, number>();
   readonly workloadMirror: WorkloadMirror;
+  readonly healthMirror: HealthMirror;
   workers: readonly WorkerView[] = [];
   events: ClusterEvent[] = [];
   isCheckOn = false;
+  wantedVoters = 0;
   shards: readonly ShardStatus[] = [];
   lacksLeader = false;
   lost: ClusterState["lost"] = null;
@@ -44,6 +47,7 @@ export class ClusterMirror implements ClusterState {
   constructor(link: DaemonLink, signal: AbortSignal) {
     this.#link = link;
     this.workloadMirror = new WorkloadMirror(link, this.changed, signal);
+    this.healthMirror = new HealthMirror(link, this, this.changed, signal);
     const pause = (ms: number) => (): number => (this.#listeners.size === 0 ? idleMs : ms);
     this.#status.start(() => this.#pollStatus(), pause(statusMs), signal);
     this.#survey.start(() => this.#askMembers(), pause(surveyMs), signal);
@@ -60,6 +64,10 @@ export class ClusterMirror implements ClusterState {
 
   get workloads(): ClusterState["workloads"] {
     return this.workloadMirror.lists;
+  }
+
+  get warnings(): HealthMirror["warnings"] {
+    return this.healthMirror.warnings;
   }
 
   get isRead(): boolean {
@@ -145,8 +153,10 @@ export class ClusterMirror implements ClusterState {
     const turns = Math.ceil(members.length / othersInRound);
     const turn = this.#rounds++ % turns;
     const { session, signal } = this.#link;
-    const { checkOn, sharding } = await session.once((daemon, options) => daemon.cluster.clusterStatus({}, options));
-    [this.isCheckOn, this.shards] = [checkOn, sharding?.shards ?? []];
+    const { checkOn, sharding, wantedVoters } = await session.once((daemon, options) =>
+      daemon.cluster.clusterStatus({}, options),
+    );
+    [this.isCheckOn, this.shards, this.wantedVoters] = [checkOn, sharding?.shards ?? [], wantedVoters];
     const holders = new Set(this.shards.flatMap(holdersOf));
     const due = members.filter(
       (member, at) =>

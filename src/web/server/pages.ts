@@ -43,11 +43,13 @@ export class Pages {
     if (kind !== undefined && more === undefined)
       return name ? this.#workload(kind, name, check) : this.#list(kind, query);
     if (pathname === "/timeline") return this.#timeline(query, check);
+    if (pathname === "/images") return { is: "images" };
     if (pathname === "/find") return findPage(mirror, query);
     if (pathname !== "/" && pathname !== "/workers") return { is: "missing", text: "There is no such page" };
     mirror.workloadMirror.seeList("vm");
     if (pathname === "/workers") return (mirror.seeUse(), workersPage(mirror, query));
     for (const { row } of troubled(mirror).slice(0, mostDetailed)) mirror.workloadMirror.see(row.kind, row.name);
+    mirror.healthMirror.see();
     return overviewPage(mirror);
   }
 

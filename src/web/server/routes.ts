@@ -2,14 +2,17 @@
 
 import { once } from "node:events";
 import { UserError } from "../../base/errors.ts";
+import { uploadPieceBytes } from "../page-data.ts";
 import { type Call, calls } from "./calls.ts";
 import { sendLive } from "./live.ts";
 import type { PageFiles } from "./page-files.ts";
-import { type Exchange, type Route, addressOf, fieldsOf, linesHeaders } from "./route.ts";
+import { type Exchange, type Route, addressOf, fieldsOf, linesHeaders, sendJson } from "./route.ts";
+import { addPiece } from "./uploads.ts";
 import type { Visitor } from "./visitor.ts";
 
 export const pageRoutes: readonly Route[] = [
   { method: "GET", path: "/live", may: "viewer", handle: live },
+  { method: "POST", path: "/upload", may: "operator", mostBodyBytes: uploadPieceBytes, handle: upload },
   ...[...calls].map(([name, call]) => callRoute(name, call)),
   { method: "POST", path: "/call/*", may: "viewer", handle: (exchange) => Promise.reject(missing(exchange)) },
 ];
@@ -30,6 +33,13 @@ export function missing({ request, address }: Pick<Exchange, "request" | "addres
 function live({ response, address }: Exchange, { pages, mirror }: Visitor): void {
   const page = addressOf(address.searchParams.get("page") ?? "/") ?? address;
   sendLive(response.writeHead(200, linesHeaders), page, pages, mirror);
+}
+
+async function upload({ response, address, body }: Exchange, { actions }: Visitor): Promise<void> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of body) chunks.push(chunk);
+  const [job, offset] = [address.searchParams.get("job") ?? "", Number(address.searchParams.get("offset"))];
+  sendJson(response, 200, { value: await addPiece(actions.jobs, job, offset, Buffer.concat(chunks)) });
 }
 
 function callRoute(name: string, call: Call): Route {

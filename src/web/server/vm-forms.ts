@@ -1,95 +1,86 @@
 /**
- * The dialogs that create, change and move a VM. Their fields go through the parsers of the command line, so they do
+ * Reads the dialogs that create and change a VM. Their fields go through the parsers of the command line, so they do
  * what the command that they show does. No field names a file: the page must not read the files of this machine.
  */
 
+import { createHash } from "node:crypto";
 import { Parser } from "@oclif/core";
+import { UserError } from "../../base/errors.ts";
+import type { TextSource } from "../../cli/flags/cloud-init-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { parseDiskSize } from "../../cli/flags/new-disk.ts";
 import { type SettingFlags, settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
 import { wordsOf } from "../../cli/flags/setting-forms.ts";
-import { formatMebibytes } from "../../cli/flags/size.ts";
 import { settingsIn } from "../../cli/views/vm-spec-view.ts";
-import type { VmChange } from "../../cli/work/vm-set.ts";
-import type { PlannedCreate } from "../../node/services/vm-plan.ts";
+import { droppedFlags, type VmChange } from "../../cli/work/vm-set.ts";
+import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
-import type { PlanData } from "../page-data.ts";
-import { listed } from "../sentence.ts";
-import { formSettings } from "../views/workload-page.ts";
+import type { FormField } from "../page-data.ts";
+import { formFields } from "../views/vm-form.ts";
 import type { Fields } from "./fields.ts";
 
-const ofCreation = [...formSettings, "driver", "image", "network", "replicas", "project", "hostname"] as const;
-/** Their fields have several words. */
-const repeated: readonly string[] = ["publish", "label", "network"];
-const mostWorkers = 50;
+const isFilled = (fields: Fields, { flag }: FormField): boolean => fields.text(flag).trim() !== "";
+/** It stands for the name of a file, also in errors. */
+const sourceName = ({ label }: FormField): string => `the text in “${label}”`;
 
-async function parsedFlags(fields: Fields, names: readonly string[], before: readonly string[] = []) {
-  const argv = names
-    .filter((name) => name !== "description")
-    .flatMap((name) => {
-      const text = fields.text(name).trim();
-      return (repeated.includes(name) ? text.split(/\s+/) : [text]).filter(Boolean).map((word) => `--${name}=${word}`);
-    });
-  const { flags } = await Parser.parse([...before, ...argv], { flags: settingFlags });
+async function parsedFlags(fields: Fields, form: readonly FormField[]): Promise<SettingFlags> {
+  const filled = form.filter((field) => isFilled(fields, field));
+  const isFreeText = ({ is, file }: FormField): boolean => is === "long" && file === undefined;
+  const argv = filled.flatMap((field) => {
+    const { flag, is, file } = field;
+    const text = file === undefined ? fields.text(flag).trim() : sourceName(field);
+    if (is === "switch") return [`--${flag}`];
+    return isFreeText(field) ? [] : (is === "list" ? text.split(/\s+/) : [text]).map((word) => `--${flag}=${word}`);
+  });
+  const { flags } = await Parser.parse(argv, { flags: settingFlags });
   // A description may look like a flag.
-  return (
-    fields.text("description") === "" ? flags : { ...flags, description: fields.text("description") }
-  ) as SettingFlags;
+  const texts = filled.filter(isFreeText).map(({ flag }) => [flag, fields.text(flag)]);
+  return { ...flags, ...Object.fromEntries(texts) } as SettingFlags;
 }
 
-export async function createRequest(fields: Fields): Promise<Init<VmCreateRequest>> {
+/** The salt comes from the random id of the action, so that all its attempts send the same hash of a password. */
+function textsIn(fields: Fields): TextSource {
+  const read = (name: string): string => {
+    const field = formFields("create").find((one) => one.file !== undefined && sourceName(one) === name);
+    if (field === undefined) throw new UserError("INVALID_ARGUMENT", "the page reads no files");
+    return fields.text(field.flag).replaceAll("\r\n", "\n");
+  };
+  const next = "Paste the line of a file like ~/.ssh/id_ed25519.pub.";
+  return { read, salt: createHash("sha256").update(fields.text("id")).digest(), keyAdvice: next };
+}
+
+export async function createRequest(fields: Fields): Promise<{ flags: SettingFlags; request: Init<VmCreateRequest> }> {
   const node = fields.text("node");
   const name = parseName(fields.text("name"), "VM");
-  const settings = settingsOf({ ...(await parsedFlags(fields, ofCreation)), node: node || undefined });
-  const key = fields.text("ssh-key").trim();
-  const cloudInit = key === "" ? settings.cloudInit : { ...settings.cloudInit, sshKeys: [key] };
-  return { ...settings, name, node, cloudInit, start: true, bindsDisk: true };
+  const flags = await parsedFlags(fields, formFields("create"));
+  const settings = settingsOf({ ...flags, node: node || undefined }, textsIn(fields));
+  return { flags, request: { ...settings, name, node, start: true, bindsDisk: true } };
 }
 
-/** Returns the request that would create this VM, with the settings that `fields` has instead of its own. */
-export async function requestLike(view: VmView, fields: Fields): Promise<Init<VmCreateRequest>> {
-  const { wanted } = settingsIn(view);
-  const changed = formSettings.filter((name) => fields.has(name));
-  const kept = settingNames
-    .filter((name) => name !== "description" && !changed.some((one) => one === name))
-    .flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))))
-    .flatMap(([flag, words]) => [words].flat().map((word) => (word === true ? `--${flag}` : `--${flag}=${word}`)));
-  return { ...settingsOf(await parsedFlags(fields, changed, kept)), name: view.name };
-}
-
-/** An empty field removes its setting. */
+/** Only the fields that were sent count. An empty one removes its setting. */
 export async function changeOf(fields: Fields): Promise<VmChange> {
-  const named = formSettings.filter((name) => fields.has(name) && name !== "disk");
+  const named = formFields("change").filter(({ flag }) => fields.has(flag) && flag !== "disk");
   const flags = await parsedFlags(fields, named);
-  const isEmpty = (name: string): boolean => fields.text(name).trim() === "";
+  const disk = fields.text("disk").trim();
+  const filled = named.filter((field) => isFilled(fields, field));
   return {
-    given: Object.fromEntries(named.filter((name) => !isEmpty(name)).map((name) => [name, flags[name]])),
-    unset: named.filter((name) => isEmpty(name) && name !== "cpus" && name !== "memory"),
-    fields: isEmpty("disk") ? {} : { diskMib: parseDiskSize(fields.text("disk").trim()) },
+    given: Object.fromEntries(filled.map(({ flag }) => [flag, flags[flag as keyof SettingFlags]])),
+    unset: named.filter((field) => !filled.includes(field) && field.isKept !== true).map(({ flag }) => flag),
+    fields: disk === "" ? {} : { diskMib: parseDiskSize(disk) },
+    texts: textsIn(fields),
   };
 }
 
-export function planData(json: string, purpose: "create" | "move" | "change"): PlanData {
-  const { workers, refusal, change, preempts } = JSON.parse(json) as PlannedCreate;
-  if (purpose === "change") {
-    const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart)}.`] : [];
-    return { workers: [], refusal: change?.refusal?.message ?? "", notes: [...later, ...(change?.notes ?? [])] };
-  }
-  // The reasons are beside the workers.
-  const isSaid = purpose === "move" || (refusal?.code === "NO_CAPACITY" && refusal.message.startsWith("no worker has"));
-  return {
-    workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, score }) => ({
-      ...{ name, fits: verdict !== "rejected", reason: verdict === "rejected" ? reason : "" },
-      free: score === null ? "" : formatMebibytes(score),
-    })),
-    refusal:
-      refusal === null || purpose === "move"
-        ? ""
-        : isSaid
-          ? "No worker has room. Choose less, or add a worker."
-          : refusal.message,
-    notes: preempts.length === 0 ? [] : [`It preempts ${listed(preempts.map(({ vm }) => vm))}.`],
-  };
+/** Returns the request that would create this VM as it is after the change. */
+export async function requestLike(view: VmView, change: VmChange): Promise<Init<VmCreateRequest>> {
+  const { wanted } = settingsIn(view);
+  const dropped = ["description", ...droppedFlags(change)];
+  const kept = settingNames
+    .flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))))
+    .filter(([flag]) => !dropped.includes(flag))
+    .flatMap(([flag, words]) => [words].flat().map((word) => (word === true ? `--${flag}` : `--${flag}=${word}`)));
+  const { flags } = await Parser.parse(kept, { flags: settingFlags });
+  const disk = change.fields.diskMib ?? flags.disk;
+  return { ...settingsOf({ ...flags, ...change.given, disk }, change.texts), name: view.name };
 }

@@ -6,7 +6,7 @@ import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import type { Kind } from "../page-data.ts";
 import { workloadKindOf } from "../timeline/event-rows.ts";
-import { kinds } from "../views/cluster-state.ts";
+import { hostOfMember, kinds } from "../views/cluster-state.ts";
 import { Workloads } from "../views/workloads.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { inParallel, Repeater } from "./repeater.ts";
@@ -24,7 +24,11 @@ const requestsAtOnce = 8;
 const longListMs = 60_000;
 
 export class WorkloadMirror {
-  readonly lists = { vm: new Workloads("vm"), service: new Workloads("service"), task: new Workloads("task") };
+  readonly lists = {
+    vm: new Workloads("vm", (node) => hostOfMember(this.#link.status, node)),
+    service: new Workloads("service"),
+    task: new Workloads("task"),
+  };
   isRead = false;
   readonly #link: DaemonLink;
   readonly #changed: () => void;

@@ -4,6 +4,7 @@ import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName } from "../../base/workload-name.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
+import { accessSentence } from "./access-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
 import { endingText } from "./step-sentences.ts";
 
@@ -37,7 +38,7 @@ export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
 export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   const { kind, what, subject, nodeId, text } = event;
   if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
-  if (kind === "access") return say`${what} of ${bold(subject)}`;
+  if (kind === "access") return accessSentence(event, nameOf);
   if (kind === "cluster" && what === "initialized") return say`The cluster is created`;
   if (kind === "cluster" && what === "wanted") return say`The keys are to be in ${bold(subject)}`;
   const words = workloadKindOf(event) === null ? ofOthers : ofWorkloads;

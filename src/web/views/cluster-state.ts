@@ -1,6 +1,8 @@
 /** What the server knows about the cluster. All pages are computed from it. */
 
+import type { HealthWarning } from "../../checks/health-warnings.ts";
 import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../cli/views/shard-health.ts";
+import type { ReachedNode } from "../../cli/work/node-survey.ts";
 import type {
   ClusterEvent,
   MemberStatus,
@@ -23,6 +25,9 @@ export interface ClusterState {
   readonly events: readonly ClusterEvent[];
   readonly isCheckOn: boolean;
   readonly shards?: readonly ShardStatus[];
+  readonly warnings?: readonly HealthWarning[];
+  /** How many members should vote. 0: all. */
+  readonly wantedVoters?: number;
   /** The lists have been read once. */
   readonly isRead: boolean;
   /** No leader is known, and that is more than an election. */
@@ -61,14 +66,26 @@ export function silentMembers(state: ClusterState): readonly MemberStatus[] {
   return membersOf(state).filter(({ id }) => state.statuses.get(id) === null || state.silentSinceMs.has(id));
 }
 
+/** Returns the members as `cluster health` surveys them. */
+export function reachedNodes(state: ClusterState): readonly ReachedNode[] {
+  return membersOf(state).map(({ id, name, address, role }) => {
+    const status = state.statuses.get(id) ?? null;
+    return { id, name, address, memberRole: role, status, failure: null, isLate: status === null };
+  });
+}
+
+/** Returns the address of a member without its port. */
+export function hostOfMember(own: NodeStatusResponse, node: string): string | undefined {
+  return membersOf({ own })
+    .find(({ id }) => id === node)
+    ?.address.replace(/:\d+$/, "");
+}
+
 /** Returns the shards that are not well, in the words of `cluster health`. */
 export function troubledShards(state: ClusterState) {
   const { statuses, shards = [] } = state;
   if (shards.length === 0) return [];
-  const nodes = membersOf(state).map(({ id, name, address, role }) => {
-    const status = statuses.get(id) ?? null;
-    return { id, name, address, memberRole: role, status, failure: null, isLate: status === null };
-  });
+  const nodes = reachedNodes(state);
   return shards
     .filter((shard) => holdersOf(shard).every((id) => statuses.has(id)))
     .map((shard) => shardHealth(shard, nodes))

@@ -5,6 +5,7 @@ import type { Need, OverviewPage } from "../page-data.ts";
 import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, membersOf, namesIn, silentMembers, troubledShards, votes } from "./cluster-state.ts";
+import { healthNeeds } from "./health-needs.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, isStuck, type Workload } from "./workloads.ts";
 
@@ -21,11 +22,14 @@ export function overviewPage(state: ClusterState): OverviewPage {
   const events = state.events.filter(
     ({ kind, what }) => notableKinds.includes(kind) && !["pending", "starting"].includes(what),
   );
+  const shown = troubled(state)
+    .slice(0, mostNeeds)
+    .map(({ name }) => name);
   return {
     is: "overview",
     ...headOf(state),
     hasVms: state.workloads.vm.all.length > 0,
-    needs: [...shardNeeds(state), ...nodeNeeds(state), ...workloadNeeds(state)],
+    needs: [...shardNeeds(state), ...nodeNeeds(state), ...workloadNeeds(state), ...healthNeeds(state, shown)],
     workers: workerRows(state, workers.length > mostWorkers ? silentFirst.slice(0, mostWorkers) : workers),
     moreWorkers: Math.max(0, workers.length - mostWorkers),
     lately: eventRows(events.slice(-latestEvents), namesIn(state)),
@@ -52,7 +56,9 @@ function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
   // Only the leader tracks the health of workers.
   if (state.lacksLeader)
     return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
-  return { headline, lead };
+  const backups = (state.warnings ?? []).filter(({ topic }) => topic === "backups").length;
+  const also = `, ${/ runs?$/.test(headline) ? "but" : "and"} ${backups === 1 ? "a backup needs" : "backups need"} you`;
+  return { headline: backups === 0 ? headline : headline + also, lead };
 }
 
 function headlineOf({ workloads: { vm }, workers, silentSinceMs }: ClusterState): string {
@@ -69,11 +75,9 @@ function headlineOf({ workloads: { vm }, workers, silentSinceMs }: ClusterState)
   if (count("unhealthy") > 0) return part(count("unhealthy"), "is unhealthy", "are unhealthy");
   if (wanted === 0) return "No VM runs";
   if (running < wanted) return part(running, "runs", "run");
-  return running === 1
-    ? `${vm.all.find(({ group }) => group === "running")?.name} runs`
-    : running === 2
-      ? "Both VMs run"
-      : `All ${digits(running)} VMs run`;
+  if (running === 1) return `${vm.all.find(({ group }) => group === "running")?.name} runs`;
+  if (vm.counts.stopped > 0) return `${digits(running)} VMs run`;
+  return running === 2 ? "Both VMs run" : `All ${digits(running)} VMs run`;
 }
 
 function roomText({ workers }: ClusterState): string {

@@ -11,13 +11,11 @@ import type { Kind, State, Timeline, WorkloadPage } from "../page-data.ts";
 import { asSentence, commandText } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
+import { formValues } from "./vm-form.ts";
 import { canStartWithoutDisk, type Workload } from "./workloads.ts";
 
 const latestSteps = 12;
 const mostWorkers = 5;
-
-/** The settings that the dialogs have fields for. */
-export const formSettings = ["cpus", "memory", "disk", "publish", "label", "restart", "description"] as const;
 
 const titles: Readonly<Record<string, string>> = {
   ...{ cpus: "CPUs", label: "Labels", publish: "Ports", "ssh-key": "SSH keys" },
@@ -55,22 +53,18 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     canStartWithoutDisk: canStartWithoutDisk(workload),
     mayHaveScreen: isQemu && view.image !== "default",
     canAddDisk: isQemu,
-    canMoveLive: isQemu && view.observed === "running",
     placement: placementOf(view, nameOf),
     disks: disks.map(({ name, diskMib, isDetached }) => [
       `${name}${isDetached ? " (detached)" : ""}`,
       formatMebibytes(diskMib),
     ]),
     secondCopy: secondCopyOf(workload),
-    copyWorker: details.secondCopy?.worker ?? "",
     snapshots: parts.snapshots.snapshots.map(({ snapshot, createdMs, nodeName }) => {
       return { name: snapshot, createdMs, worker: nodeName === row.worker ? "" : nodeName };
     }),
     snapshotWarnings: parts.snapshots.warnings.map((warning) => asSentence(warning)),
     settings: settingsOf(workload),
-    form: Object.fromEntries(
-      formSettings.map((name) => [name, [wordsOf(name, settingValue(name, wanted))[name] ?? ""].flat().join(" ")]),
-    ),
+    form: formValues(wanted),
     steps: parts.story === null ? eventRows(events.slice(-latestSteps), nameOf) : endOf(parts.story),
   };
 }

@@ -1,8 +1,8 @@
 /** The VMs, services or tasks of the cluster. What lists need of each is computed once, when it changes. */
 
-import { formatPublishedPort } from "../../cli/flags/published-port.ts";
 import { formatMebibytes } from "../../cli/flags/size.ts";
 import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
+import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
@@ -46,6 +46,9 @@ export interface Load {
   readonly bound: readonly string[];
 }
 
+/** Returns the address of the machine of a node. */
+type HostOf = (node: string) => string | undefined;
+
 export class Workloads {
   readonly kind: Kind;
   readonly counts: Record<Group, number> = { running: 0, waiting: 0, failed: 0, stopped: 0 };
@@ -55,10 +58,12 @@ export class Workloads {
   /** Without the stopped ones. `load` is computed when it is needed. */
   readonly #byOwner = new Map<string, { readonly all: Set<Workload>; load: Load | null }>();
   readonly #byName = new Map<string, Workload>();
+  readonly #hostOf: HostOf;
   #sorted: Workload[] | null = null;
 
-  constructor(kind: Kind) {
+  constructor(kind: Kind, hostOf: HostOf = () => undefined) {
     this.kind = kind;
+    this.#hostOf = hostOf;
   }
 
   /** Sorted by name. */
@@ -74,7 +79,7 @@ export class Workloads {
   set(view: VmView): void {
     const known = this.#byName.get(view.name);
     if (known !== undefined && (known.view.changedIndex > view.changedIndex || isSame(known.view, view))) return;
-    const workload = workloadOf(this.kind, view);
+    const workload = workloadOf(this.kind, view, this.#hostOf);
     this.#byName.set(view.name, workload);
     if (known !== undefined) this.#count(known, -1);
     this.#count(workload, 1);
@@ -136,7 +141,7 @@ function needsUser(workload: Workload): boolean {
 const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice"] as const;
 const isSame = (one: VmView, other: VmView): boolean => fields.every((field) => one[field] === other[field]);
 
-function workloadOf(kind: Kind, view: VmView): Workload {
+function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   const details = detailsIn<Details>(view) ?? {};
   const { name, ownerName: worker, cpus, memoryMib, diskMib } = view;
   const { publish = [], addresses = [], labels = [], project = "", description = "" } = details;
@@ -146,7 +151,7 @@ function workloadOf(kind: Kind, view: VmView): Workload {
   const group = groupOf(word);
   const state = stateOf(word, group, view, details);
   const reachedAt = [
-    ...publish.map((port) => formatPublishedPort(port).replace(/:\d+$/, "")),
+    ...publish.map((port) => portText(port, worker, hostOf(view.ownerId))),
     ...addresses.filter((address) => address !== userAddress),
   ].join(", ");
   const isOver = group === "stopped" || group === "failed";
@@ -164,6 +169,13 @@ function workloadOf(kind: Kind, view: VmView): Workload {
     row: { kind, name, state, worker, reachedAt, cpus, ...sizes, action },
     words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
   };
+}
+
+/** Nobody can connect to 0.0.0.0, and 127.0.0.1 would seem to be the machine of the browser. */
+function portText({ protocol, address, port }: PublishedPort, worker: string, host = worker): string {
+  const number = protocol === "udp" ? `${port}/udp` : port;
+  if (address.startsWith("127.")) return `port ${number} only on ${worker}`;
+  return `${address === "0.0.0.0" ? host : address}:${number}`;
 }
 
 function groupOf(word: string): Group {

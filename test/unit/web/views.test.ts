@@ -317,3 +317,51 @@ test("the timeline takes neither the leader nor the indexes of a shard for those
   await expect.poll(() => seqsAround("n1:1")()?.[0], soon).toBe(1);
   await expect.poll(() => readings.story("a", 1, [])?.items[0]?.commits.map(({ upTo }) => upTo), soon).toEqual([4, 5]);
 });
+
+test.each([
+  [3, "3 VMs run"],
+  [2, "2 VMs run"],
+])("beside a stopped VM, the overview does not say that all of %i run", (count, headline) => {
+  const running = Array.from({ length: count }, (_, at) => vmOf(`vm-${at}`));
+  const page = overviewPage(stateOf([...running, vmOf("off", { desired: "stopped", observed: "stopped" })]));
+  expect([page.headline, page.lead]).toEqual([headline, expect.stringMatching(/^1 VM is stopped\./)]);
+});
+
+test("the overview has each warning of `cluster health`, and its first line names failed backups", () => {
+  const warnings = [
+    { topic: "certificates", text: "the certificate of n2 expires in 3 days; see its log" },
+    { topic: "backups", text: "the backup of VM a by schedule nightly has failed: the target is full" },
+    { topic: "redundancy", text: "VM db cannot fail over to a second copy: it is behind" },
+  ] as const;
+  const db = vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } });
+  const { headline, needs } = overviewPage(stateOf([vmOf("a"), db], { warnings }));
+  expect(headline).toBe("Both VMs run, but a backup needs you");
+  expect(needs.map(({ tone, text, advice }) => [tone, plainText(text), advice])).toEqual([
+    ["wait", "db runs without a second copy in sync", ""],
+    ["bad", "The backup of VM a by schedule nightly has failed: the target is full", ""],
+    ["wait", "The certificate of n2 expires in 3 days", "See its log."],
+  ]);
+});
+
+test.each([
+  ["vm-read-disk", "git", "", "The disk of git is read for a backup or a clone"],
+  ["vm-console", "git", "", "The console of git gets input"],
+  ["snapshot-restore", "git", "", "A snapshot of git is restored"],
+  ["vm-stop", "git", "refused: there is no VM git (NOT_FOUND)", "A request about git is refused: there is no VM git"],
+  ["worker-admin", "id-2", "", "A request about n2 is carried out (worker admin)"],
+])("the access %s is a sentence", (what, subject, text, words) => {
+  const nameOf = (node: string): string => (node === "id-2" ? "n2" : node);
+  expect(plainText(eventSentence(eventOf({ kind: "access", what, subject, text }), nameOf))).toBe(words);
+});
+
+test("a published port is shown with an address at which it can be reached", () => {
+  const port = (address: string, protocol = "tcp") => ({ protocol, address, port: 27880, guestPort: 80 });
+  const publish = [port("0.0.0.0"), port("0.0.0.0", "udp"), port("127.0.0.1"), port("10.0.0.9")];
+  const list = new Workloads("vm", (node) => (node === "n1" ? "10.0.0.1" : undefined));
+  list.set(vmOf("a", {}, { publish }));
+  list.set(vmOf("b", { ownerId: "gone", ownerName: "n7" }, { publish: [port("0.0.0.0")] }));
+  expect(list.all.map(({ row }) => row.reachedAt)).toEqual([
+    "10.0.0.1:27880, 10.0.0.1:27880/udp, port 27880 only on n1, 10.0.0.9:27880",
+    "n7:27880",
+  ]);
+});

@@ -1,0 +1,44 @@
+/** The warnings of `cluster health`. The overview of the web page shows the same ones. */
+
+import { backupProblems } from "../backup/backup-search.ts";
+import { backupWarnings } from "../backup/schedule-view.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { imageWarnings } from "../cli/views/image-view.ts";
+import { maintenanceWarnings } from "../cli/views/maintenance-view.ts";
+import { failureWarnings } from "../cli/views/notify-view.ts";
+import { keyWarnings } from "../cli/views/tree-size-view.ts";
+import { expiryWarnings, type OwnCertificate, signingWarnings } from "../cli/work/certificate-expiry.ts";
+import type { ClusterSurvey } from "../cli/work/cluster-wait.ts";
+import { importedImages } from "../cli/work/imported-images.ts";
+import { lastRound } from "../cli/work/maintenance-round.ts";
+import { redundancyWarnings } from "../cli/work/redundancy-warnings.ts";
+import { regionWarnings } from "../cli/work/region-warnings.ts";
+
+export type WarningTopic =
+  "certificates" | "redundancy" | "keys" | "regions" | "notifications" | "backups" | "images" | "maintenance";
+
+export interface HealthWarning {
+  readonly topic: WarningTopic;
+  readonly text: string;
+}
+
+/** `survey` must be one `withCopies`. */
+export async function healthWarnings(
+  daemon: DaemonSession,
+  survey: ClusterSurvey,
+  own: OwnCertificate | null,
+): Promise<readonly HealthWarning[]> {
+  const { nodes } = survey;
+  const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
+  const texts: Readonly<Record<WarningTopic, readonly string[]>> = {
+    certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
+    redundancy: redundancyWarnings(survey),
+    keys: keyWarnings(survey),
+    regions: regionWarnings(leader?.groups[0]),
+    notifications: failureWarnings(survey.failingTargets ?? []),
+    backups: backupWarnings(await daemon.read(backupProblems)),
+    images: imageWarnings(await daemon.read(importedImages), nodes.length),
+    maintenance: maintenanceWarnings(await daemon.read(lastRound)),
+  };
+  return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
+}

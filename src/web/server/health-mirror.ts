@@ -1,0 +1,37 @@
+/** Keeps the warnings of `cluster health` while an overview is open. */
+
+import { type HealthWarning, healthWarnings } from "../../checks/health-warnings.ts";
+import { type ClusterState, reachedNodes } from "../views/cluster-state.ts";
+import type { DaemonLink } from "./daemon-link.ts";
+import { Repeater } from "./repeater.ts";
+
+const pollMs = 5_000;
+
+export class HealthMirror {
+  warnings: readonly HealthWarning[] = [];
+  readonly #poller = new Repeater();
+  #seenMs = 0;
+
+  /** The statuses of the members come from `state`, so that no member is asked twice. */
+  constructor(link: DaemonLink, state: ClusterState, changed: () => void, signal: AbortSignal) {
+    const poll = async (): Promise<void> => {
+      if (!this.#isInSight) return;
+      const status = await link.session.once((daemon, options) =>
+        daemon.cluster.clusterStatus({ withCopies: true }, options),
+      );
+      this.warnings = await healthWarnings(link.session, { ...status, nodes: reachedNodes(state) }, null);
+      changed();
+    };
+    this.#poller.start(poll, () => pollMs, signal);
+  }
+
+  /** An overview is in sight. */
+  see(): void {
+    if (!this.#isInSight) this.#poller.wake();
+    this.#seenMs = Date.now();
+  }
+
+  get #isInSight(): boolean {
+    return Date.now() - this.#seenMs < pollMs;
+  }
+}

@@ -1,0 +1,127 @@
+/** The calls of the page about images. This process downloads and converts them, as `image import` does. */
+
+import { UserError } from "../../base/errors.ts";
+import { parseDigest } from "../../cli/flags/digest.ts";
+import { parseName } from "../../cli/flags/name.ts";
+import { parseUrl } from "../../cli/flags/url.ts";
+import { userErrorOf } from "../../cli/session/failure.ts";
+import { type CatalogueRow, catalogueRow, readCatalogue } from "../../cli/work/image-catalogue.ts";
+import { importedImages } from "../../cli/work/imported-images.ts";
+import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";
+import { compareChecksum } from "../../importers/checksums.ts";
+import { withScratch } from "../../importers/disk-image.ts";
+import { type ImageSettings, type ImageSource, importDisk, importUrl } from "../../importers/disk-import.ts";
+import type { ImagesData } from "../page-data.ts";
+import { imagesData } from "../views/images.ts";
+import type { Call, CallParts } from "./call.ts";
+import type { JobResult } from "./jobs.ts";
+import { requireRole } from "./required-role.ts";
+import { receiveUpload, requireRoom } from "./uploads.ts";
+
+export function catalogueOrProblem(): { readonly rows: readonly CatalogueRow[]; readonly problem: string } {
+  try {
+    return { rows: readCatalogue(), problem: "" };
+  } catch (thrown) {
+    const error = userErrorOf(thrown);
+    if (error === null) throw thrown;
+    return { rows: [], problem: error.message };
+  }
+}
+
+async function list({ session }: CallParts): Promise<ImagesData> {
+  const { rows, problem } = catalogueOrProblem();
+  return { ...imagesData(await session.read(importedImages), rows), catalogueProblem: problem };
+}
+
+/** Refuses a name that is taken before the long work begins. */
+async function settingsFor({ session, fields }: CallParts, name: string): Promise<ImageSettings> {
+  const newVersion = fields.flag("newVersion");
+  if (newVersion || !(await session.read(importedImages)).some((image) => image.name === name))
+    return { name, newVersion };
+  const next = "Choose another name, or replace the image.";
+  throw new UserError("ALREADY_EXISTS", `there is an image ${name} already`, { next });
+}
+
+const ready = (name: string): JobResult => ({
+  text: `The image ${name} is ready.`,
+  link: { label: "Images", href: "/images" },
+});
+
+function digestIn({ fields }: CallParts): string | undefined {
+  const text = fields.text("sha256").trim();
+  return text === "" ? undefined : parseDigest(text);
+}
+
+function download({ session, jobs }: CallParts, source: ImageSource, settings: ImageSettings, guard: AddressGuard) {
+  return jobs.start({
+    ...{ title: `Download of ${settings.name}`, mayCancel: true },
+    work: async ({ progress, signal }) => {
+      await withScratch((directory) => importUrl(session, source, settings, { progress, signal, directory, guard }));
+      return ready(settings.name);
+    },
+  });
+}
+
+async function fetchCatalogued(parts: CallParts): Promise<object> {
+  await requireRole(parts.session, "operator", "fetch an image");
+  const row = catalogueRow(parts.fields.text("name"));
+  const settings = { ...(await settingsFor(parts, row.image)), memoryMib: row.memoryMib };
+  return download(parts, row, settings, addressGuard([row.url, row.checksums ?? row.url]));
+}
+
+async function fetchUrl(parts: CallParts): Promise<object> {
+  const { session, fields } = parts;
+  await requireRole(session, "admin", "fetch an image that is not in the catalogue");
+  const url = parseUrl(fields.text("url").trim());
+  const refusal = addressRefusal(url, []);
+  if (refusal !== null) throw refusal;
+  const sha256 = digestIn(parts);
+  const source = { url: url.href, sha256, isUnchecked: sha256 === undefined && fields.flag("isUnchecked") };
+  return download(parts, source, await settingsFor(parts, parseName(fields.text("name"), "image")), addressGuard());
+}
+
+/** The page then sends the content to `uploadRoute`. */
+async function upload(parts: CallParts): Promise<object> {
+  const { session, fields, jobs } = parts;
+  await requireRole(session, "operator", "upload an image");
+  const [original, bytes, digest] = [fields.text("file").slice(0, 200), fields.count("bytes"), digestIn(parts)];
+  const settings = { ...(await settingsFor(parts, parseName(fields.text("name"), "image"))), original };
+  await requireRoom(original, bytes);
+  return jobs.start({
+    ...{ title: `Upload of ${settings.name}`, mayCancel: true },
+    work: (job) =>
+      receiveUpload(jobs, job, bytes, async (path) => {
+        const { progress, signal } = job;
+        try {
+          if (digest !== undefined)
+            await compareChecksum(path, { algorithm: "sha256", digest }, progress, signal, original);
+          progress.show(`reading ${original}`, "this may take minutes");
+          await importDisk(session, path, settings, { progress, signal });
+          return ready(settings.name);
+        } catch (thrown) {
+          const error = userErrorOf(thrown);
+          if (error === null) throw thrown;
+          const next = error.place.next?.replace(/, or: KERNEL.*/, ".");
+          throw new UserError(
+            error.code,
+            error.message.replaceAll(path, () => original),
+            next ? { next } : {},
+          );
+        }
+      }),
+  });
+}
+
+function remove({ fields, write }: CallParts): Promise<unknown> {
+  fields.requireConfirmed("name");
+  const name = fields.text("name");
+  return write((daemon, request, options) => daemon.image.remove({ request, name }, options));
+}
+
+export const imageCalls: Readonly<Record<string, Call>> = {
+  "Image.List": { is: "read", run: list },
+  "Image.Upload": { is: "once", run: upload },
+  "Image.Fetch": { is: "once", run: fetchCatalogued },
+  "Image.FetchUrl": { is: "once", may: "admin", run: fetchUrl },
+  "Image.Remove": { is: "write", run: remove },
+};

@@ -1,0 +1,14 @@
+/** For work that this process does before the daemon gets a call that it could refuse, such as a download. */
+
+import { UserError } from "../../base/errors.ts";
+import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+
+/** Asks the daemon for the role of the user. A cluster without users takes everybody as an admin. */
+export async function requireRole(session: DaemonSession, needed: "operator" | "admin", what: string): Promise<void> {
+  const { caller } = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
+  const role = caller?.role ?? "admin";
+  if (role === "admin" || role === needed) return;
+  throw new UserError("FORBIDDEN", `you are ${role} in this cluster; to ${what}, you need the role ${needed}`, {
+    next: "Ask an admin.",
+  });
+}

@@ -1,0 +1,147 @@
+/** The calls of the dialogs that create, change, move and clone a VM. */
+
+import { copyAnswer } from "../../backup/copy-view.ts";
+import { cloneVm } from "../../backup/vm-clone.ts";
+import { UserError } from "../../base/errors.ts";
+import { parseName } from "../../cli/flags/name.ts";
+import { formatMebibytes } from "../../cli/flags/size.ts";
+import { importedImages } from "../../cli/work/imported-images.ts";
+import { installerWarnings } from "../../cli/work/installer-disks.ts";
+import { setVm } from "../../cli/work/vm-set.ts";
+import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
+import type { PlannedCreate } from "../../node/services/vm-plan.ts";
+import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import type { FormSection, MovePlanData, PlanData } from "../page-data.ts";
+import { asSentence, hrefOf, listed } from "../sentence.ts";
+import { imageChoices } from "../views/images.ts";
+import { refusalText } from "../views/refusal-text.ts";
+import { formSections } from "../views/vm-form.ts";
+import type { Call, CallParts } from "./call.ts";
+import { catalogueOrProblem } from "./image-calls.ts";
+import { requireRole } from "./required-role.ts";
+import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
+
+const mostWorkers = 50;
+
+async function form({ fields, session }: CallParts): Promise<readonly FormSection[]> {
+  const [images, { networks }, { projects }] = await Promise.all([
+    session.read(importedImages),
+    session.read((daemon, options) => daemon.cluster.listNetworks({}, options)),
+    session.read((daemon, options) => daemon.cluster.listProjects({}, options)),
+  ]);
+  const choiceOf = ({ name }: { readonly name: string }) => ({ value: name, label: name });
+  return formSections(fields.flag("isChange") ? "change" : "create", {
+    image: imageChoices(images, fields.flag("isChange") ? [] : catalogueOrProblem().rows),
+    network: [{ value: "user", label: "none (NAT only)" }, ...networks.map(choiceOf)],
+    project: [{ value: "", label: "none" }, ...projects.map(choiceOf)],
+  });
+}
+
+/** An image of the catalogue gives the VM its size. */
+async function newVm({ fields, session }: CallParts): Promise<Init<VmCreateRequest>> {
+  const { flags, request } = await createRequest(fields);
+  const row = catalogueRowOf(flags);
+  if (row === undefined) return request;
+  const sized = await plannedVm(session, row, request);
+  if (sized.image === request.image) return sized;
+  throw new UserError("NOT_FOUND", `the cluster has no image ${row.name} yet`, { next: "Fetch it under Images." });
+}
+
+async function create(parts: CallParts): Promise<object> {
+  const spec = await newVm(parts);
+  const { vm } = await parts.write((daemon, request, options) => daemon.vm.create({ ...spec, request }, options));
+  if (vm !== null) parts.workloads.vm.set(vm);
+  return {};
+}
+
+async function set({ fields, session, write }: CallParts): Promise<object> {
+  await setVm({ read: session.read.bind(session), write }, fields.text("name"), await changeOf(fields));
+  return {};
+}
+
+function viewOf({ workloads, fields }: CallParts): VmView {
+  const view = workloads.vm.get(fields.text("name"))?.view;
+  if (view === undefined) throw new UserError("NOT_FOUND", `there is no VM ${fields.text("name")}`);
+  return view;
+}
+
+async function planOf({ session }: CallParts, request: Init<VmCreateRequest>): Promise<PlannedCreate> {
+  return JSON.parse((await session.read((daemon, options) => daemon.vm.plan(request, options))).plan) as PlannedCreate;
+}
+
+async function planCreate(parts: CallParts): Promise<PlanData> {
+  const request = await newVm(parts);
+  const { workers, refusal, preempts } = await planOf(parts, request);
+  // The reasons are beside the workers.
+  const isSaid = refusal?.code === "NO_CAPACITY" && refusal.message.startsWith("no worker has");
+  return {
+    workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, score }) => ({
+      ...{ name, fits: verdict !== "rejected", reason: verdict === "rejected" ? reason : "" },
+      free: score === null ? "" : formatMebibytes(score),
+    })),
+    refusal: isSaid ? "No worker has room. Choose less, or add a worker." : refusalText(refusal?.message ?? ""),
+    notes: [
+      ...(preempts.length === 0 ? [] : [`It preempts ${listed(preempts.map(({ vm }) => vm))}.`]),
+      ...(await installerWarnings(parts.session, [request])),
+    ],
+  };
+}
+
+async function planChange(parts: CallParts): Promise<PlanData> {
+  const { change } = await planOf(parts, await requestLike(viewOf(parts), await changeOf(parts.fields)));
+  const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart)}.`] : [];
+  const refusal = refusalText(change?.refusal?.message ?? "");
+  return { workers: [], refusal, notes: [...later, ...(change?.notes ?? [])] };
+}
+
+async function planMove({ fields, session }: CallParts): Promise<MovePlanData> {
+  const asked = { name: fields.text("name") };
+  const { targets, ...refusals } = await session.read((daemon, options) => daemon.vm.planMigrate(asked, options));
+  const workers = targets.map(({ name, refusal, liveRefusal, freeMemoryMib, hasCopy }) => ({
+    ...{ name, fits: refusal === "", liveRefusal, free: formatMebibytes(freeMemoryMib) },
+    reason: refusal === refusals.refusal ? (hasCopy ? "has its second copy" : "") : refusal,
+  }));
+  return { ...refusals, workers };
+}
+
+function plan(parts: CallParts): Promise<unknown> {
+  const { fields } = parts;
+  return fields.flag("isMove") ? planMove(parts) : fields.flag("isChange") ? planChange(parts) : planCreate(parts);
+}
+
+async function clone({ fields, session, workloads, jobs }: CallParts): Promise<object> {
+  await requireRole(session, "operator", "clone a VM");
+  const [vm, name] = [parseName(fields.text("name"), "VM"), parseName(fields.text("newName"), "VM")];
+  if (workloads.vm.get(name) !== undefined)
+    throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, { next: "Choose another name." });
+  const options = {
+    ...{ vm, name, from: "", node: fields.text("node"), start: fields.flag("start") },
+    ...{ publish: undefined, runsUserData: fields.flag("runUserData") },
+  };
+  return jobs.start({
+    title: `Clone of ${vm}`,
+    work: async ({ progress }) => {
+      const copy = await cloneVm(session, options, progress);
+      if (copy.created.vm !== null) workloads.vm.set(copy.created.vm);
+      const notes = [copy.warning, ...(copyAnswer(copy, "created").notes ?? [])].filter(Boolean);
+      const link = { label: `Open ${name}`, href: hrefOf("vm", name) };
+      return { text: `${name} is created.`, notes: notes.map((note) => asSentence(note)), link };
+    },
+  });
+}
+
+async function workerNames({ session }: CallParts): Promise<readonly string[]> {
+  const { workers } = await session.read((daemon, options) => daemon.worker.list({}, options));
+  const names = workers.filter(({ admin }) => admin === "active").map(({ name }) => name);
+  return names.sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+}
+
+export const vmCalls: Readonly<Record<string, Call>> = {
+  "Vm.Form": { is: "read", run: form },
+  "Vm.Plan": { is: "read", run: plan },
+  "Vm.Workers": { is: "read", run: workerNames },
+  "Vm.Create": { is: "write", run: create },
+  "Vm.Set": { is: "write", run: set },
+  "Vm.Clone": { is: "once", run: clone },
+};

@@ -1,0 +1,41 @@
+/** The sentences of the audit log: requests that cause no other event, and refused ones. */
+
+import type { ClusterEvent } from "../../transport/messages.generated.ts";
+import type { Sentence } from "../page-data.ts";
+import { bold, say } from "../sentence.ts";
+
+/** By the word of the event. `@` stands for its subject. */
+const sentences: Readonly<Record<string, string>> = {
+  "vm-read-disk": "The disk of @ is read for a backup or a clone",
+  "vm-restore-in-place": "The disk of @ is replaced from a backup",
+  "vm-console": "The console of @ gets input",
+  "vm-vnc": "The screen of @ is opened",
+  "vm-exec": "A command runs in @",
+  "vm-ssh": "An SSH connection to @ is opened",
+  "snapshot-create": "A snapshot of @ is taken",
+  "snapshot-restore": "A snapshot of @ is restored",
+  "snapshot-delete": "A snapshot of @ is deleted",
+  "backup-read-key": "The key of the backup schedule @ is read",
+  "backup-run": "The backup schedule @ is started",
+  "notify-test": "A test notification goes to @",
+  "cluster-backup": "The state of the cluster is backed up at @",
+  "cluster-remove": "@ is to leave the cluster",
+  "cluster-promote": "@ is to vote",
+  "cluster-readdress": "The address of @ changes",
+  "cluster-recover": "The recovery of @ is started",
+  "cluster-secure": "The connections between the nodes are to be encrypted",
+  "cluster-rotate-ca": "The certificate authority is being replaced",
+  "cluster-upgrade": "The level of the cluster may rise",
+  "cluster-hold-level": "The level of the cluster is held",
+  "node-reload": "@ reads its settings again",
+  "node-stop": "The daemon of @ is asked to stop",
+};
+
+export function accessSentence({ what, subject, text }: ClusterEvent, nameOf: (node: string) => string): Sentence {
+  const name = bold(nameOf(subject));
+  if (text !== "") return say`A request about ${name} is ${text.replace(/ \([A-Z_]+\)$/, "")}`;
+  const known = Object.hasOwn(sentences, what) ? sentences[what] : undefined;
+  if (known === undefined) return say`A request about ${name} is carried out (${what.replaceAll("-", " ")})`;
+  const [before = "", after] = known.split("@");
+  return after === undefined ? say`${before}` : say`${before}${name}${after}`;
+}

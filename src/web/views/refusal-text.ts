@@ -1,0 +1,24 @@
+/** Refusals name flags and fields of commands. The page names the fields of its dialogs instead. */
+
+import { settingFlags } from "../../cli/flags/setting-flags.ts";
+import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
+import { labelOf } from "./vm-form.ts";
+
+export function refusalText(message: string): string {
+  return message
+    .replace(/^the command is refused: /, "")
+    .replace(/^field ([\w.]+)/, (_, path: string) => nameOfField(path))
+    .replace(/^--([a-z-]+): /, (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all));
+}
+
+/** `spec.cloudInit.hostname` is the host name. */
+function nameOfField(path: string): string {
+  const parts = path.split(".").filter((part) => !/^\d+$/.test(part));
+  const setting = settingNames.find((name) => {
+    const { fields, part } = vmSettings[name];
+    return part === undefined ? fields.some((field) => parts.includes(field)) : parts.includes(part);
+  });
+  if (setting !== undefined) return labelOf(setting);
+  const words = (parts.at(-1) ?? "").replace(/(Mib|Ms)$/, "").replaceAll(/[A-Z]/g, (first) => ` ${first}`);
+  return `the ${words.toLowerCase()}`;
+}

@@ -1,0 +1,139 @@
+/**
+ * The fields of the dialogs that create and change a VM. Each flag of the table of settings gets one. A setting
+ * without a row in `looks` appears under "Other settings", with the name, the type and the help of its flag.
+ */
+
+import type { Interfaces } from "@oclif/core";
+import { changeableSettings } from "../../cli/flags/change-flags.ts";
+import { settingFlags } from "../../cli/flags/setting-flags.ts";
+import { comesFromFile, flagsOf, wordsOf } from "../../cli/flags/setting-forms.ts";
+import type { VmSpec } from "../../machine/model/records.ts";
+import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vm-settings.ts";
+import type { Choice, FormField, FormSection } from "../page-data.ts";
+
+export type Purpose = "create" | "change";
+/** What the cluster has, by flag. */
+export type Choices = Readonly<Partial<Record<"image" | "network" | "project", readonly Choice[]>>>;
+
+type Look = Partial<Omit<FormField, "flag">>;
+
+const choicesOf = (values: readonly string[]): readonly Choice[] =>
+  values.map((value) => ({ value, label: value || "automatic" }));
+
+/** By section and flag, in the order of the dialog. */
+const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
+  "": {
+    image: { initial: "default", takesOther: true, isKept: true },
+    network: { initial: "user", takesOther: true, placeholder: "lan,address=10.100.0.5 bridge=br0" },
+    project: {},
+    cpus: { label: "CPUs", isKept: true },
+    memory: { is: "MiB", placeholder: "automatic", isKept: true },
+    disk: { is: "GiB", initial: "", placeholder: "automatic", isKept: true },
+  },
+  Login: {
+    "ssh-key": { label: "Public SSH keys", placeholder: "ssh-ed25519 AAAA…", file: "KEY.pub" },
+    "password-file": { label: "Password", is: "secret", placeholder: "none", file: "PASSWORD-FILE" },
+    hostname: { label: "Host name", placeholder: "name of the VM" },
+  },
+  "Ports, labels and description": {
+    publish: { label: "Ports", placeholder: "0.0.0.0:8080:80" },
+    label: { label: "Labels", placeholder: "app=shop" },
+    description: { is: "long" },
+  },
+  "Second copy, restart and health check": {
+    replicas: { label: "Copies of the disk", initial: "1", options: choicesOf(["1", "2"]) },
+    failover: {},
+    restart: {},
+    "restart-limit": { initial: "", placeholder: "none" },
+    "restart-backoff": { label: "Restart delay" },
+    health: { label: "Health check", placeholder: "http:80/ready" },
+    "health-interval": { label: "Check every" },
+    "health-timeout": { label: "Check timeout" },
+    "health-threshold": { label: "Failed checks" },
+  },
+  Placement: {
+    strategy: {},
+    spread: { label: "Spread over", placeholder: "zone" },
+    prefer: { label: "Prefer workers with", placeholder: "zone=a" },
+    near: { label: "Only near", placeholder: "app=db" },
+    apart: { label: "Only apart from", placeholder: "app=db" },
+    "prefer-near": { placeholder: "app=db" },
+    "prefer-apart": { label: "Prefer apart from", placeholder: "app=db" },
+    priority: {},
+    preempt: { label: "Stop VMs of lower priority if there is no room" },
+  },
+  "cloud-init": {
+    "user-data": { placeholder: "#cloud-config", file: "user-data.yaml" },
+    "meta-data": { label: "Metadata", file: "meta-data.yaml" },
+    "network-config": { label: "Network configuration", file: "network-config.yaml" },
+  },
+  "Other settings": {
+    driver: {},
+    cpu: { label: "Processor" },
+    volume: { label: "Further disks", placeholder: "data=20GiB" },
+    share: { label: "Shared folders", placeholder: "data=/srv/data" },
+    device: { label: "PCI devices", placeholder: "0000:01:00.0" },
+    "boot-deadline": {},
+    "start-within": {},
+    offline: { label: "No network interface" },
+  },
+};
+const lookOf = new Map(
+  Object.entries(looks).flatMap(([title, flags]) =>
+    Object.entries(flags).map(([flag, look]) => [flag, { title, look }] as const),
+  ),
+);
+
+export function labelOf(flag: string): string {
+  return lookOf.get(flag)?.look.label ?? flag.charAt(0).toUpperCase() + flag.slice(1).replaceAll("-", " ");
+}
+
+/** Further disks of a VM that exists have a dialog of their own. */
+function settingsFor(purpose: Purpose): readonly SettingName[] {
+  if (purpose === "change") return changeableSettings.filter((name) => name !== "volume");
+  return settingNames.filter((name) => vmSettings[name].isOfServices !== true);
+}
+
+export function formFields(purpose: Purpose, choices: Choices = {}): readonly FormField[] {
+  return settingsFor(purpose).flatMap((name) =>
+    flagsOf(name).map((flag) => {
+      const options = choices[flag as keyof Choices];
+      const field = { ...fieldOf(name, flag), ...lookOf.get(flag)?.look, ...(options && { options }) };
+      // The cluster does not tell secret values, nor whether the user has left the field empty on purpose.
+      const isHidden = purpose === "change" && vmSettings[name].isSecret === true;
+      return isHidden ? { ...field, isKept: true, placeholder: "unchanged" } : field;
+    }),
+  );
+}
+
+function fieldOf(name: SettingName, flag: string): FormField {
+  const known = settingFlags[flag as keyof typeof settingFlags] as Interfaces.OptionFlag<unknown>;
+  const { description = "", options, multiple, type } = known;
+  const [, help = "", usual = ""] = /^(.*?)(?: \[default: (.*)\])?$/s.exec(description) ?? [];
+  const initial = typeof known.default === "string" || typeof known.default === "number" ? String(known.default) : "";
+  const isFile = comesFromFile(name);
+  return {
+    ...{ flag, label: labelOf(flag), initial, placeholder: usual.includes(" ") ? "" : usual },
+    is: (type as string) === "boolean" ? "switch" : isFile ? "long" : multiple ? "list" : "text",
+    help: isFile ? "" : help.replace("Can be repeated.", "Separate several with spaces.").replace(/ in MiB\b/, ""),
+    ...(options && { options: choicesOf(initial === "" ? ["", ...options] : options) }),
+    ...(isFile && { file: "FILE" }),
+  };
+}
+
+export function formSections(purpose: Purpose, choices: Choices): readonly FormSection[] {
+  const order = [...lookOf.keys()];
+  const place = ({ flag }: FormField): number => (lookOf.has(flag) ? order.indexOf(flag) : order.length);
+  const fields = formFields(purpose, choices).toSorted((a, b) => place(a) - place(b));
+  return Object.keys(looks).map((title) => ({
+    title,
+    fields: fields.filter(({ flag }) => (lookOf.get(flag)?.title ?? "Other settings") === title),
+  }));
+}
+
+/** Returns the texts of the fields for a VM, without the empty ones. */
+export function formValues(spec: VmSpec): Readonly<Record<string, string>> {
+  const words = settingsFor("change").flatMap((name) => Object.entries(wordsOf(name, settingValue(name, spec))));
+  const texts = words.map(([flag, word]) => [flag, word === true ? "yes" : [word].flat().join(" ")]);
+  return Object.fromEntries([...texts, ["ssh-key", spec.cloudInit?.sshKeys?.join("\n") ?? ""]]);
+}
