@@ -166,6 +166,15 @@ async function migrateVm(
   return changeVm(parts, request, command, context);
 }
 
+async function planCreate(parts: VmServiceParts, request: VmCreateRequest, context: CallContext) {
+  const fresh = await readAs(parts, { consistent: true }, context);
+  const command = createCommand(parts, request);
+  const plan = planOf(parts, command);
+  // A VM that exists keeps what it has.
+  if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+  return { freshness: fresh, plan: JSON.stringify(plan) };
+}
+
 async function planMigrate(parts: VmServiceParts, name: Name, context: CallContext): Promise<MigrationPlan> {
   await readAs(parts, { consistent: true }, context);
   await refuseMigrationFromVolume(parts, name);
@@ -220,14 +229,7 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
     delete: (request, context) => changeVm(parts, request, { kind: "vm-delete", name: nameOf(request.name) }, context),
     list: (request, context) => listKind(parts, "vm", request, context),
     get: ({ name, read }, context) => getNamed(parts, name, read, context),
-    async plan(request, context) {
-      const fresh = await readAs(parts, { consistent: true }, context);
-      const command = createCommand(parts, request);
-      const plan = planOf(parts, command);
-      // A VM that exists keeps what it has.
-      if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
-      return { freshness: fresh, plan: JSON.stringify(plan) };
-    },
+    plan: (request, context) => planCreate(parts, request, context),
     async type(request, context) {
       requireCluster(parts);
       await typeAt(parts, consoleRecords, request, context);

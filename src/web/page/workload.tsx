@@ -138,6 +138,11 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
 function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, canAddDisk } }: { page: WorkloadPage }) {
   const { open } = useShell();
   const { name } = row;
+  const button = (snapshot: string, action: "restore" | "delete", text: string) => (
+    <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog {...{ name, snapshot, action }} />)}>
+      {text}
+    </ChangeButton>
+  );
   return (
     <section>
       <Heading title="Disks">
@@ -166,18 +171,7 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
                 </span>
               </td>
               <td class="number">
-                <ChangeButton
-                  class="small"
-                  onClick={() => open(<OldSnapshotDialog {...{ name, snapshot }} action="restore" />)}
-                >
-                  Restore…
-                </ChangeButton>{" "}
-                <ChangeButton
-                  class="small"
-                  onClick={() => open(<OldSnapshotDialog {...{ name, snapshot }} action="delete" />)}
-                >
-                  Delete…
-                </ChangeButton>
+                {button(snapshot, "restore", "Restore…")} {button(snapshot, "delete", "Delete…")}
               </td>
             </tr>
           ))}

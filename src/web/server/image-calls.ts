@@ -11,6 +11,8 @@ import { type AddressGuard, addressGuard, addressRefusal } from "../../importers
 import { compareChecksum } from "../../importers/checksums.ts";
 import { withScratch } from "../../importers/disk-image.ts";
 import { type ImageSettings, type ImageSource, importDisk, importUrl } from "../../importers/disk-import.ts";
+// The HTTPS process may be unable to read its code after it has become another user.
+import "../../importers/http-request.ts";
 import type { ImagesData } from "../page-data.ts";
 import { imagesData } from "../views/images.ts";
 import type { Call, CallParts } from "./call.ts";

@@ -41,8 +41,14 @@ export class Visitor {
     return (this.#actions ??= new Actions(this.link, this.mirror.workloads));
   }
 
+  /** Whether a job needs the link, although no request may be open. */
+  get isBusy(): boolean {
+    return this.#actions?.isBusy === true;
+  }
+
   close(): void {
     this.#closed.abort();
+    for (const { id } of this.#actions?.jobs.all ?? []) this.#actions?.jobs.dismiss(id);
     this.link.close();
   }
 }

@@ -81,6 +81,8 @@ export class Visitors {
 
   /** The mirror has what the former role could read, so it ends with a change of the role, too. */
   async #check(secret: string, visit: Visit): Promise<void> {
+    // A download goes on when its tab is closed.
+    if ((await visit.visitor.catch(() => null))?.isBusy === true) visit.usedMs = performance.now();
     const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
     if (isIdle || (await this.userOf(secret))?.role !== visit.role) this.#end(secret, visit);
   }
