@@ -73,10 +73,11 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   client: { uses: ["cli", "transport"], types: [] },
   backup: { uses: ["cli", "schedule", "transport"], types: ["machine", "node"] },
   importers: { uses: ["cli", "backup"], types: ["machine", "transport"] },
+  apply: { uses: ["cli", "backup", "importers", "schedule"], types: ["machine", "transport"] },
   checks: { uses: ["cli", "backup", "verify", "sim", "trace"], types: ["machine"] },
   web: { uses: ["cli", "backup", "importers", "checks", "trace", "usage"], types: ["machine", "node", "transport"] },
   commands: {
-    uses: ["cli", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
+    uses: ["cli", "apply", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],
   },
   program: { uses: ["cli", "commands"], types: [] },

@@ -1,3 +1,5 @@
+import { Flags } from "@oclif/core";
+import { exportWhole } from "../apply/whole-export.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
@@ -5,27 +7,41 @@ import { clusterYaml, exportCluster, omissionsOf } from "../cli/work/cluster-exp
 import { listWorkloads } from "../cli/work/workload-list.ts";
 
 export default class Export extends DaemonCommand {
-  static override summary = "Print all VMs and services as YAML for `apply`.";
+  static override summary = "Print the VMs and services, or the whole cluster, as YAML for `apply`.";
   static override description =
-    "Contains the settings, not the disks (see `vm backup`), and not the files for the first boot of a guest: SSH keys, password, user data. A comment says which of them each VM has.";
-  static override examples = ["<%= config.bin %> export > cluster.yaml"];
-  static override flags = { consistent: consistentFlag };
+    "Contains the settings, not the disks (see `vm backup`). Without --all, it lacks the files for the first boot of a guest: SSH keys, password, user data. A comment says which of them each VM has.";
+  static override examples = ["<%= config.bin %> export > vms.yaml", "<%= config.bin %> export --all > cluster.yaml"];
+  static override flags = {
+    all: Flags.boolean({
+      description:
+        "Also print projects, networks, images, backup schedules and public SSH keys. Secrets are references to files.",
+    }),
+    consistent: consistentFlag,
+  };
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(Export);
     const daemon = this.daemon(flags);
     const { vms } = await listWorkloads(daemon, "vm", flags.consistent);
     const { vms: services } = await listWorkloads(daemon, "service", flags.consistent);
-    const cluster = exportCluster(vms, services);
+    const { cluster, omittedImages } = flags.all
+      ? await exportWhole(daemon, { vms, services }, flags.consistent)
+      : { cluster: exportCluster(vms, services), omittedImages: [] };
     if (secretsIn(cluster).includes(hidden))
       this.notify(`viewers cannot read secrets: replace each ${hidden} by its value before you apply this file`);
-    const omissions = omissionsOf(vms);
+    const omissions = omissionsOf(vms, flags.all);
     const omitted = [...new Set([...omissions.values()].flat())].join(", ");
     const count = omissions.size === 1 ? `VM ${[...omissions.keys()].join()}` : `${omissions.size} VMs`;
+    const images = omittedImages.join(", ");
+    const comment =
+      images && `Not in this file: images without a URL. Import them into a new cluster first: ${images}.`;
     await this.print(flags, {
       json: { ...cluster },
-      notes: omissions.size === 0 ? [] : [`not exported, of ${count}: ${omitted}`],
-      text: () => clusterYaml(cluster, omissions),
+      notes: [
+        ...(omissions.size === 0 ? [] : [`not exported, of ${count}: ${omitted}`]),
+        ...(images === "" ? [] : [`not exported, because the cluster knows no URL for these images: ${images}`]),
+      ],
+      text: () => clusterYaml(cluster, omissions, comment),
     });
   }
 }

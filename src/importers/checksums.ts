@@ -87,6 +87,20 @@ export async function compareChecksum(
   signal?: AbortSignal,
   title = file,
 ): Promise<void> {
+  const actual = await digestOf(file, algorithm, progress, signal, title);
+  if (actual === digest) return;
+  throw new UserError("IMAGE_DAMAGED", `${title} is not the published file: its ${algorithm} is ${actual}`, {
+    next: `Download it again, and compare where the checksum comes from. Expected: ${digest}.`,
+  });
+}
+
+export async function digestOf(
+  file: string,
+  algorithm: Algorithm,
+  progress: Progress,
+  signal: AbortSignal | undefined,
+  title: string,
+): Promise<string> {
   const { size } = await stat(file);
   const hash = createHash(algorithm);
   let done = 0;
@@ -96,9 +110,5 @@ export async function compareChecksum(
     progress.show(`checking ${title}`, shareDone((done += (data as Buffer).length), size));
   }
   progress.end();
-  const actual = hash.digest("hex");
-  if (actual === digest) return;
-  throw new UserError("IMAGE_DAMAGED", `${title} is not the published file: its ${algorithm} is ${actual}`, {
-    next: `Download it again, and compare where the checksum comes from. Expected: ${digest}.`,
-  });
+  return hash.digest("hex");
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { isUrl } from "../cli/flags/image-reference.ts";
-import { fileNameIn, parseUrl, shownUrl } from "../cli/flags/url.ts";
+import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../cli/flags/url.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
@@ -13,7 +13,7 @@ import { importImage, type ImportOptions } from "../cli/work/image-import.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
 import type { AddressGuard } from "./address-guard.ts";
-import { type Checksum, checksumFor, checksumOf, checksumsIn, compareChecksum } from "./checksums.ts";
+import { type Checksum, checksumFor, checksumOf, checksumsIn, compareChecksum, digestOf } from "./checksums.ts";
 import { withRawDisk } from "./disk-image.ts";
 import { claimDownloadDirectory } from "./download-directory.ts";
 import { downloadFile, downloadText } from "./download.ts";
@@ -71,7 +71,10 @@ export async function importUrl(
   try {
     await downloadFile({ url, path, digest: checksum?.digest, progress, signal, guard });
     if (checksum !== undefined) await compareChecksum(path, checksum, progress, signal, original);
-    const added = await importDisk(daemon, path, { ...settings, original }, work);
+    const sha256 =
+      checksum?.algorithm === "sha256" ? checksum.digest : await digestOf(path, "sha256", progress, signal, original);
+    const origin = { ...(isPublicUrl(url) && { url: shownUrl(url) }), sha256 };
+    const added = await importDisk(daemon, path, { ...settings, original, origin }, work);
     await discard();
     return added;
   } catch (thrown) {

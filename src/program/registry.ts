@@ -51,6 +51,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "image:pull": () => import("../commands/image/pull.ts"),
   "image:remove": () => import("../commands/image/remove.ts"),
   init: () => import("../commands/init.ts"),
+  inventory: () => import("../commands/inventory.ts"),
   join: () => import("../commands/join.ts"),
   "kv:batch": () => import("../commands/kv/batch.ts"),
   "kv:cas": () => import("../commands/kv/cas.ts"),

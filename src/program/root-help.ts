@@ -10,7 +10,7 @@ const firstSteps = [
 
 /** Each topic, and each command without a topic, is in exactly one group. */
 export const helpGroups: Readonly<Record<string, readonly string[]>> = {
-  "FOR USERS OF VMS": ["vm", "image", "volume", "snapshot", "network", "apply", "export", "web", "top"],
+  "FOR USERS OF VMS": ["vm", "image", "volume", "snapshot", "network", "apply", "export", "inventory", "web", "top"],
   "FOR ADMINISTRATORS": [
     ...["init", "join", "cluster", "node", "worker"],
     ...["backup", "notify", "user", "project", "reservation", "events"],

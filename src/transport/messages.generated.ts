@@ -13664,6 +13664,7 @@ export interface ImageView {
   readonly vms: readonly string[];
   readonly builtIn: boolean;
   readonly createdIndex: number;
+  readonly origin: ImageOrigin | null;
 }
 
 export function writeImageView(writer: Writer, message: Init<ImageView>): void {
@@ -13676,6 +13677,7 @@ export function writeImageView(writer: Writer, message: Init<ImageView>): void {
   for (const item of message.vms ?? []) writer.string(58, item);
   if (message.builtIn) writer.bool(64, message.builtIn);
   if (message.createdIndex) writer.uint(72, message.createdIndex);
+  if (message.origin !== undefined && message.origin !== null) writer.nested(82, writeImageOrigin, message.origin);
 }
 
 export function readImageView(reader: Reader, end: number): ImageView {
@@ -13688,6 +13690,7 @@ export function readImageView(reader: Reader, end: number): ImageView {
   let vms: string[] | undefined;
   let builtIn: boolean = false;
   let createdIndex: number = 0;
+  let origin: ImageOrigin | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -13718,12 +13721,45 @@ export function readImageView(reader: Reader, end: number): ImageView {
       case 72:
         createdIndex = reader.uint();
         break;
+      case 82:
+        origin = reader.nested(readImageOrigin);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, digest, bytes, manifest, holderIds: holderIds ?? none, holderNames: holderNames ?? none, vms: vms ?? none, builtIn, createdIndex };
+  return { name, digest, bytes, manifest, holderIds: holderIds ?? none, holderNames: holderNames ?? none, vms: vms ?? none, builtIn, createdIndex, origin };
+}
+
+export interface ImageOrigin {
+  readonly url: string;
+  readonly sha256: string;
+}
+
+export function writeImageOrigin(writer: Writer, message: Init<ImageOrigin>): void {
+  if (message.url) writer.string(10, message.url);
+  if (message.sha256) writer.string(18, message.sha256);
+}
+
+export function readImageOrigin(reader: Reader, end: number): ImageOrigin {
+  let url: string = "";
+  let sha256: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        url = reader.string("url");
+        break;
+      case 18:
+        sha256 = reader.string("sha256");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { url, sha256 };
 }
 
 export interface ImageUploadRequest {
@@ -13803,6 +13839,7 @@ export interface ImageAddRequest {
   readonly name: string;
   readonly manifest: string;
   readonly newVersion: boolean;
+  readonly origin: ImageOrigin | null;
 }
 
 export function writeImageAddRequest(writer: Writer, message: Init<ImageAddRequest>): void {
@@ -13810,6 +13847,7 @@ export function writeImageAddRequest(writer: Writer, message: Init<ImageAddReque
   if (message.name) writer.string(18, message.name);
   if (message.manifest) writer.string(26, message.manifest);
   if (message.newVersion) writer.bool(32, message.newVersion);
+  if (message.origin !== undefined && message.origin !== null) writer.nested(42, writeImageOrigin, message.origin);
 }
 
 export function readImageAddRequest(reader: Reader, end: number): ImageAddRequest {
@@ -13817,6 +13855,7 @@ export function readImageAddRequest(reader: Reader, end: number): ImageAddReques
   let name: string = "";
   let manifest: string = "";
   let newVersion: boolean = false;
+  let origin: ImageOrigin | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -13832,12 +13871,15 @@ export function readImageAddRequest(reader: Reader, end: number): ImageAddReques
       case 32:
         newVersion = reader.bool();
         break;
+      case 42:
+        origin = reader.nested(readImageOrigin);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, manifest, newVersion };
+  return { request, name, manifest, newVersion, origin };
 }
 
 export interface ImageRemoveRequest {

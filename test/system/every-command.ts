@@ -96,6 +96,8 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ...(isNew ? ([["vm top web", { name: "web", range: "hour", missing: [] }]] as const) : []),
     ...(isNew ? ([["worker top n1 --range week", { name: "n1", range: "week", missing: [] }]] as const) : []),
     ["export", { vms: { web: { driver: "process", memory: "128MiB" } }, services: {} }],
+    ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
+    ["inventory", { all: { hosts: [] } }],
     ["vm exec web -- echo said", { code: 0, stdout: "said\n", stderr: "" }],
     ...(isNew ? diskCommands(directory) : []),
     ["vm pause web --wait", { vm: { observed: "paused" } }],

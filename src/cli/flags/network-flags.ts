@@ -6,6 +6,7 @@ import type { NetworkSettings } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { completes } from "./completes.ts";
 import { parseName, parseWholeNumber } from "./name.ts";
+import { withoutEmpty, type Words } from "./setting-forms.ts";
 
 const nameArgument = Args.custom<string>({ parse: async (text) => parseName(text, "network") });
 
@@ -64,4 +65,12 @@ export function networkSettingsOf(flags: NetworkFlags): Init<NetworkSettings> {
   const { range = "", internal = false, encrypted = false, project = "", bridge = "", vlan = 0, gateway = "" } = flags;
   const [poolFirst, poolLast] = flags.pool ?? ["", ""];
   return { range, internal, encrypted, project, bridge, vlan, poolFirst, poolLast, gateway, dns: flags.dns };
+}
+
+/** Returns the flags that create a network with these settings. */
+export function networkWords(settings: Init<NetworkSettings>): Words {
+  const { range, internal, encrypted, project, bridge, vlan, poolFirst, poolLast, gateway, dns } = settings;
+  const pool = poolFirst && `${poolFirst}-${poolLast}`;
+  const words = { range, internal, encrypted, project, bridge, vlan, pool, gateway, dns };
+  return withoutEmpty(Object.fromEntries(Object.entries(words).filter(([, value]) => Boolean(value))));
 }

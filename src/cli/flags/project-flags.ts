@@ -4,6 +4,7 @@ import { Args, Flags } from "@oclif/core";
 import type { ProjectResource } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { parseName, parseWholeNumber } from "./name.ts";
+import { sizeText, withoutEmpty, type Words } from "./setting-forms.ts";
 import { parseMebibytes } from "./size.ts";
 
 const none = "none";
@@ -42,4 +43,16 @@ export function limitsOf(flags: Record<keyof typeof limitFlags, Limit | undefine
   return Object.entries({ cpus, memoryMib, diskMib, vms }).flatMap(([resource, limit]) =>
     limit === undefined ? [] : [limit === none ? { resource } : { resource, isLimited: true, limit }],
   );
+}
+
+/** Returns the flags that give a project these limits. */
+export function limitWords(limits: readonly Init<ProjectResource>[]): Words {
+  const limitOf = (name: string) => limits.find(({ resource, isLimited }) => resource === name && isLimited)?.limit;
+  const sizeOf = (name: string) => (limitOf(name) === undefined ? undefined : sizeText(limitOf(name) as number));
+  return withoutEmpty({
+    cpus: limitOf("cpus"),
+    memory: sizeOf("memoryMib"),
+    disk: sizeOf("diskMib"),
+    vms: limitOf("vms"),
+  });
 }

@@ -86,7 +86,10 @@ export function comesFromFile(name: SettingName): boolean {
 
 /** Returns the flags that give a setting this value, without those that are empty. */
 export function wordsOf(name: SettingName, value: unknown): Words {
-  const words = value === null ? {} : (forms[name].words?.(value as never) ?? {});
+  return withoutEmpty(value === null ? {} : (forms[name].words?.(value as never) ?? {}));
+}
+
+export function withoutEmpty(words: Words): Words {
   return Object.fromEntries(
     Object.entries(words).filter(([, word]) => word !== undefined && !(Array.isArray(word) && word.length === 0)),
   );
@@ -131,7 +134,7 @@ function nicText({ network, bridge, vlan, mac, addresses = [], gateways = [], dn
 }
 
 /** Sizes and durations are written exactly, with the largest unit that allows it. */
-function sizeText(mib: number): string {
+export function sizeText(mib: number): string {
   return mib % 1_024 === 0 && mib > 0 ? `${mib / 1_024}GiB` : `${mib}MiB`;
 }
 

@@ -20,6 +20,11 @@ export function shownUrl({ protocol, host, pathname }: URL): string {
   return `${protocol}//${host}${pathname}`;
 }
 
+/** Returns whether the cluster may record the URL of an image, which all users can read. */
+export function isPublicUrl(url: URL): boolean {
+  return url.search === "" && shownUrl(url).length <= 2_048;
+}
+
 /** Returns the last part of the path, as a list of checksums names it. */
 export function fileNameIn({ pathname }: URL): string {
   const name = pathname.slice(pathname.lastIndexOf("/") + 1);

@@ -5,13 +5,33 @@ import { titleIn } from "../../base/workload-name.ts";
 import { settingText } from "../flags/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../terminal/printable.ts";
-import type { Change, ShownDifference } from "../work/cluster-apply.ts";
+import type { ItemKind } from "../work/cluster-file.ts";
 import { nextStartNotes } from "./vm-settings-view.ts";
+
+export interface ShownDifference {
+  readonly setting: string;
+  readonly is: unknown;
+  readonly wanted: unknown;
+  /** See `Difference`. */
+  readonly changeable?: boolean;
+}
+
+export interface ShownChange {
+  readonly kind: ItemKind;
+  readonly name: string;
+  /** `none`: it is as the file says. */
+  readonly action: "create" | "change" | "none";
+  readonly differences: readonly ShownDifference[];
+  /** The settings that wait for the next start after the change. */
+  readonly nextStart: readonly string[];
+  readonly diskWaitsFor?: string;
+  readonly notes: readonly string[];
+}
 
 const signs = { create: "+", change: "~", none: "=" } as const;
 
 /** `done`: whether the changes were made. */
-export function changesMade(changes: readonly Change[], done: boolean): Answer {
+export function changesMade(changes: readonly ShownChange[], done: boolean): Answer {
   return {
     json: {
       applied: done,
@@ -21,7 +41,7 @@ export function changesMade(changes: readonly Change[], done: boolean): Answer {
       })),
     },
     notes: changes.flatMap((change) => [
-      ...nextStartNotes(titleIn(change), change.nextStart, change.diskWaitsFor),
+      ...nextStartNotes(titleOfItem(change), change.nextStart, change.diskWaitsFor),
       ...change.notes,
     ]),
     text: (paint) => {
@@ -29,8 +49,8 @@ export function changesMade(changes: readonly Change[], done: boolean): Answer {
       if (open.length === 0) return "the cluster is as the file says";
       return open
         .map((change) => {
-          const details = change.differences.map(differenceText).join("; ");
-          const line = `${signs[change.action]} ${titleIn(change)}${details === "" ? "" : `: ${details}`}`;
+          const details = change.differences.map((one) => differenceText(change, one)).join("; ");
+          const line = `${signs[change.action]} ${titleOfItem(change)}${details === "" ? "" : `: ${details}`}`;
           return paint(change.action === "create" ? "good" : "warning", printable(line));
         })
         .join("\n");
@@ -38,7 +58,21 @@ export function changesMade(changes: readonly Change[], done: boolean): Answer {
   };
 }
 
-function differenceText({ setting, is, wanted }: ShownDifference): string {
+export function titleOfItem({ kind, name }: Pick<ShownChange, "kind" | "name">): string {
+  return kind === "vm" ? titleIn({ kind, name }) : `${kind} ${name}`;
+}
+
+export function titled(title: string, message: string): string {
+  return message.startsWith(title) ? message : `${title}: ${message}`;
+}
+
+/** Returns the value of a setting in a file for people. */
+export function wordText(word: unknown): string {
+  return word === null ? "none" : word === true ? "yes" : Array.isArray(word) ? word.join(" ") : String(word);
+}
+
+function differenceText({ kind }: ShownChange, { setting, is, wanted }: ShownDifference): string {
+  if (kind !== "vm" && kind !== "service") return `${setting} ${wordText(is)} → ${wordText(wanted)}`;
   if (setting === "start") return wanted === true ? "start" : "stop";
   const text = (value: unknown): string => (isSettingName(setting) ? settingText(setting, value) : String(value));
   return `${setting} ${text(is)} → ${text(wanted)}`;

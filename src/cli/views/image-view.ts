@@ -77,6 +77,7 @@ export function imageInspected(name: string, { images, freshness }: ImageListRes
           ["name", image.name],
           ["digest", image.digest === "" ? "this daemon cannot make it" : `sha256:${image.digest}`],
           ["origin", image.builtIn ? "built in" : `imported, index ${image.createdIndex}`],
+          ["download", image.origin && `${image.origin.url || "a private URL"}, sha256:${image.origin.sha256}`],
           ["kernel", file("kernel")],
           ["initrd", file("initrd")],
           ["disk", file("disk")],

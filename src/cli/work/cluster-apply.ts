@@ -1,6 +1,6 @@
 /** Compares a cluster with a file of `apply`, and makes the differences disappear. */
 
-import { UserError } from "../../base/errors.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
 import type { PlannedChange, PlannedCreate } from "../../node/services/vm-plan.ts";
 import type { VmCreateRequest, VmSetRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -8,12 +8,14 @@ import { isSettingName, type SettingName } from "../../machine/model/vm-settings
 import { rootDisk } from "../../machine/model/volume-layout.ts";
 import { titleIn } from "../../base/workload-name.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
+import { type ShownChange, type ShownDifference, titled } from "../views/apply-view.ts";
 import { waitingIn } from "../views/vm-settings-view.ts";
-import type { WantedItem } from "./cluster-file.ts";
 import { ownFieldsOf, sendSettings, tooOld } from "./vm-set.ts";
 import { hidden, secretsIn } from "../../base/hidden-secret.ts";
 
-export interface Wanted extends Pick<WantedItem, "kind" | "name"> {
+export interface Wanted {
+  readonly kind: "vm" | "service";
+  readonly name: string;
   readonly request: Init<VmCreateRequest>;
   /** Whether an existing VM should run. Undefined: the file does not say. */
   readonly start: boolean | undefined;
@@ -21,31 +23,22 @@ export interface Wanted extends Pick<WantedItem, "kind" | "name"> {
   readonly formerName: string | undefined;
   /** Whether the cluster lacks its image, which is downloaded before the VM is created. */
   readonly awaitsImage?: boolean;
+  /** Whether its project, image or network changes first, or a workload that it must be near. */
+  readonly awaitsOthers?: boolean;
+  /** Notes that do not depend on the plan. */
+  readonly remarks?: readonly string[];
 }
 
-export interface ShownDifference {
-  readonly setting: SettingName | "name" | "start";
-  readonly is: unknown;
-  readonly wanted: unknown;
-  /** See `Difference`. */
-  readonly changeable?: boolean;
-}
-
-export interface Change extends Wanted {
-  /** `none`: it is as the file says. */
-  readonly action: "create" | "change" | "none";
-  readonly differences: readonly ShownDifference[];
-  /** The settings that wait for the next start after the change. */
-  readonly nextStart: readonly string[];
-  readonly diskWaitsFor?: string;
-  readonly notes: readonly string[];
-}
+export interface Change extends Wanted, Omit<ShownChange, "kind"> {}
 
 /** Asks the cluster what each VM and service of the file would change. Throws if it would refuse one of the changes. */
 export async function changesFor(daemon: DaemonSession, wanted: readonly Wanted[]): Promise<readonly Change[]> {
   refuseAmbiguous(wanted);
   const changes: Change[] = [];
-  for (const item of wanted) {
+  const comingLabels = new Set<string>();
+  for (const asked of wanted) {
+    const isNearComing = asked.request.place?.near?.some((label) => comingLabels.has(label)) === true;
+    const item = isNearComing ? { ...asked, awaitsOthers: true } : asked;
     if (secretsIn(item.request).includes(hidden)) {
       const next = `Replace each ${hidden} by its value, or export the file as an operator.`;
       throw refused(item, { code: "INVALID_ARGUMENT", message: `the file has ${hidden} in place of a secret`, next });
@@ -53,18 +46,27 @@ export async function changesFor(daemon: DaemonSession, wanted: readonly Wanted[
     const own = await planFor(daemon, item, item.name);
     const former =
       own.differences === null && item.formerName !== undefined && (await planFor(daemon, item, item.formerName));
-    if (former && former.differences !== null) changes.push(renaming(item, former));
-    else if (own.differences !== null) changes.push(changeOf(item, own));
-    else changes.push(creationOf(item, own));
+    const change =
+      former && former.differences !== null
+        ? renaming(item, former)
+        : (own.differences === null ? creationOf : changeOf)(item, own);
+    changes.push({ ...change, notes: [...change.notes, ...(item.remarks ?? [])] });
+    if (change.action !== "none") for (const label of item.request.labels ?? []) comingLabels.add(label);
   }
   return changes;
 }
 
 function creationOf(item: Wanted, { refusal }: PlannedCreate): Change {
   const { awaitsImage = false, request } = item;
-  if (refusal !== null && !(awaitsImage && refusal.code === "NOT_FOUND")) throw refused(item, refusal);
+  if (refusal !== null && lasts(item, refusal.code) && !(awaitsImage && refusal.code === "NOT_FOUND"))
+    throw refused(item, refusal);
   const notes = awaitsImage ? [`${titleIn(item)} needs the image ${request.image}, which is downloaded first`] : [];
   return { ...item, action: "create", differences: [], nextStart: [], notes };
+}
+
+/** Returns whether a refusal stays when the changes before this one are made. */
+function lasts({ awaitsOthers = false }: Wanted, code: ErrorCode): boolean {
+  return !awaitsOthers || !["NOT_FOUND", "NO_CAPACITY"].includes(code);
 }
 
 function refuseAmbiguous(wanted: readonly Wanted[]): void {
@@ -97,7 +99,7 @@ function changeOf(item: Wanted, plan: PlannedCreate): Change {
   const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])];
   const fixed = differences.find(({ changeable }) => !changeable);
   if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
-  if (change?.refusal) throw refused(item, change.refusal);
+  if (change?.refusal && lasts(item, change.refusal.code)) throw refused(item, change.refusal);
   if (change !== undefined && differsInStart(item, change))
     differences.push({ setting: "start", is: !item.start, wanted: item.start });
   const action = differences.length === 0 ? "none" : "change";
@@ -130,28 +132,8 @@ function refused(item: Wanted, { code, message, next }: NonNullable<PlannedChang
   return new UserError(code, titled(titleIn(item), message), { next: `Nothing was changed. ${next ?? ""}`.trim() });
 }
 
-function titled(title: string, message: string): string {
-  return message.startsWith(title) ? message : `${title}: ${message}`;
-}
-
-/** Returns the changes with what the daemon has answered. */
-export async function makeChanges(daemon: DaemonSession, changes: readonly Change[]): Promise<readonly Change[]> {
-  const open = changes.filter(({ action }) => action !== "none");
-  const made = new Map<Change, Change>();
-  for (const change of open) {
-    try {
-      made.set(change, await makeChange(daemon, change));
-    } catch (error) {
-      if (!(error instanceof UserError)) throw error;
-      throw new UserError(error.code, titled(titleIn(change), error.message), {
-        next: `${error.place.next ?? ""} ${made.size} of ${open.length} changes were made; repeat the command for the others.`.trim(),
-      });
-    }
-  }
-  return changes.map((change) => made.get(change) ?? change);
-}
-
-async function makeChange(daemon: DaemonSession, change: Change): Promise<Change> {
+/** Returns the change with what the daemon has answered. */
+export async function makeChange(daemon: DaemonSession, change: Change): Promise<Change> {
   const { kind, name, action, request, differences, formerName, start } = change;
   if (action === "create") {
     await daemon.write((asked, id, options) =>

@@ -18,20 +18,28 @@ export function exportCluster(vms: readonly VmView[], services: readonly VmView[
   return { vms: all(vms, vmWords), services: all(services, serviceWords) };
 }
 
-/** Returns what a file lacks to create each VM again, by the names of the VMs that lack something. */
-export function omissionsOf(vms: readonly VmView[]): ReadonlyMap<string, readonly string[]> {
+/**
+ * Returns what a file lacks to create each VM again, by the names of the VMs that lack something. `isWhole`: the file
+ * is that of `export --all`, which names the settings for the first boot.
+ */
+export function omissionsOf(vms: readonly VmView[], isWhole = false): ReadonlyMap<string, readonly string[]> {
   const omissions = vms.map((view): [string, readonly string[]] => {
     const { wanted, hidden } = settingsIn(view);
     const has = (name: SettingName): boolean => hidden.includes(name) || settingValue(name, wanted) !== null;
     const system = wanted.boot === undefined ? [] : ["the system on its disk"];
-    return [view.name, [...settingNames.filter((name) => comesFromFile(name) && has(name)), ...system]];
+    return [view.name, [...settingNames.filter((name) => !isWhole && comesFromFile(name) && has(name)), ...system]];
   });
   return new Map(omissions.filter(([, omitted]) => omitted.length > 0));
 }
 
-/** A comment above a VM names what the file omits. */
-export function clusterYaml(cluster: ExportedCluster, omissions: ReadonlyMap<string, readonly string[]>): string {
+/** A comment above a VM names what the file omits. `comment` begins the file. */
+export function clusterYaml(
+  cluster: { readonly vms: object },
+  omissions: ReadonlyMap<string, readonly string[]>,
+  comment = "",
+): string {
   const document = new Document(cluster, { aliasDuplicateObjects: false });
+  if (comment !== "") document.commentBefore = ` ${comment}`;
   for (const { key } of (document.get("vms") as YAMLMap).items) {
     const omitted = isScalar(key) ? omissions.get(String(key.value)) : undefined;
     if (isScalar(key) && omitted !== undefined)

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
-import type { DiskBoot, ImageBlob, ImageManifest } from "../../machine/model/image-record.ts";
+import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/image-record.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
@@ -24,6 +24,7 @@ export interface ImportOptions {
   readonly ready?: string | undefined;
   /** Whether the name may have other content. */
   readonly newVersion?: boolean;
+  readonly origin?: ImageOrigin | undefined;
 }
 
 const imageParts = ["kernel", "initrd", "disk", "iso"] as const satisfies readonly (keyof ImageManifest)[];
@@ -42,7 +43,7 @@ export async function importImage(
   options: ImportOptions,
   progress = new Progress(),
 ): Promise<ImageResponse> {
-  const { name, files, cmdline, memoryMib, ready, boot, original, newVersion = false } = options;
+  const { name, files, cmdline, memoryMib, ready, boot, original, origin, newVersion = false } = options;
   const blobs: Partial<Record<ImagePart, ImageBlob>> = {};
   for (const part of imageParts) {
     const path = files[part];
@@ -53,7 +54,7 @@ export async function importImage(
   const bytes = Object.values(blobs).reduce((sum, blob) => sum + blob.bytes, 0);
   return daemon.write(
     (asked, request, options) =>
-      asked.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion }, options),
+      asked.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion, origin }, options),
     { defaultMs: checkMs(bytes) },
   );
 }

@@ -106,7 +106,11 @@ export class SettingsFile {
   }
 
   #place(setting: string, path: string): string {
-    if (!this.#options.fileFlags.has(setting)) return path;
+    return this.#options.fileFlags.has(setting) ? this.resolve(path) : path;
+  }
+
+  /** Returns the absolute form of a path in the file. */
+  resolve(path: string): string {
     if (!path.startsWith("~/")) return resolve(dirname(this.#path), path);
     return resolve(homeDirectory(`${path} in ${this.#path}`, "write the whole path") + path.slice(1));
   }

@@ -1,11 +1,16 @@
 /** The options with which OpenSSH reaches a VM (ssh_config(5)). */
 
+import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
+import { thisProgram } from "../../system/program-command.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { contextsDirectory } from "../session/context.ts";
 
 export type SshOption = readonly [name: string, value: string];
+
+/** Time for the SSH server of a guest that is booting. */
+export const serverWaitMs = 120_000;
 
 /** Returns the file with the host keys of guests, whose directory exists then. */
 export function knownHostsFile(): string {
@@ -29,8 +34,29 @@ export function identityOptions({ uuid }: Pick<VmView, "uuid">, knownHosts: stri
 
 /** `ssh` replaces what begins with `%`, and gives the rest to a shell. */
 export function proxyCommand(words: readonly string[]): string {
-  const quoted = words.map((word) => (/^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
-  return quoted.join(" ").replaceAll("%", "%%");
+  return shellWords(words).replaceAll("%", "%%");
+}
+
+export function shellWords(words: readonly string[]): string {
+  return words.map((word) => (/^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+}
+
+/** Returns for each VM the options with which other programs reach it. `connection`: the flags for its cluster. */
+export function tunnelOptions(
+  connection: readonly string[],
+): (vm: Pick<VmView, "name" | "uuid">) => readonly SshOption[] {
+  const [program, knownHosts] = [lastingProgram(), knownHostsFile()];
+  return (vm) => [
+    ["ProxyCommand", proxyCommand([...program, "vm", "ssh", vm.name, "--stdio", "--uuid", vm.uuid, ...connection])],
+    ...identityOptions(vm, knownHosts),
+  ];
+}
+
+/** The path of the running program changes with each version of the package. */
+function lastingProgram(): readonly string[] {
+  const directories = (process.env["PATH"] ?? "").split(":").filter((directory) => directory.startsWith("/"));
+  const installed = directories.map((directory) => join(directory, "blixard")).find((path) => existsSync(path));
+  return installed === undefined ? thisProgram() : [installed];
 }
 
 export function hostBlock(host: string, options: readonly SshOption[]): string {

@@ -1,5 +1,3 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { Args, Flags, type Interfaces } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { wordsBehind } from "../../cli/flags/arguments.ts";
@@ -8,17 +6,20 @@ import { parseName } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { loginUserOf } from "../../cli/work/image-catalogue.ts";
 import { identityFiles } from "../../cli/work/own-ssh-keys.ts";
-import { hostBlock, identityOptions, knownHostsFile, proxyCommand } from "../../cli/work/ssh-settings.ts";
+import {
+  hostBlock,
+  identityOptions,
+  knownHostsFile,
+  serverWaitMs,
+  tunnelOptions,
+} from "../../cli/work/ssh-settings.ts";
 import { type Tunnel, openTunnel, runSsh } from "../../cli/work/vm-ssh.ts";
 import { listWorkloads } from "../../cli/work/workload-list.ts";
-import { thisProgram } from "../../system/program-command.ts";
 import { findHomeDirectory } from "../../system/user-account.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 
 type Given = Interfaces.InferredFlags<typeof VmSsh.flags & typeof VmSsh.baseFlags>;
 
-/** Time for the SSH server of a guest that is booting. */
-const serverWaitMs = 120_000;
 const quietMs = 5_000;
 
 export default class VmSsh extends DaemonCommand {
@@ -103,15 +104,10 @@ export default class VmSsh extends DaemonCommand {
 
   async #printConfig(flags: Given, name: string | undefined, user: string | undefined): Promise<number> {
     const vms = name === undefined ? await this.#allVms(flags) : [await this.#vm(flags, name)];
-    const [program, knownHosts] = [lastingProgram(), knownHostsFile()];
+    const optionsOf = tunnelOptions(this.connectionFlags(flags));
     const hosts = vms.map((vm) => {
       const login = user ?? loginUserOf(vm.image);
-      const tunnel = [...program, "vm", "ssh", vm.name, "--stdio", "--uuid", vm.uuid, ...this.connectionFlags(flags)];
-      const options = [
-        ...(login === undefined ? [] : [["User", login] as const]),
-        ["ProxyCommand", proxyCommand(tunnel)] as const,
-        ...identityOptions(vm, knownHosts),
-      ];
+      const options = [...(login === undefined ? [] : [["User", login] as const]), ...optionsOf(vm)];
       return { host: vm.name, options };
     });
     await this.print(flags, {
@@ -130,11 +126,4 @@ export default class VmSsh extends DaemonCommand {
 /** `vm create` takes the keys below HOME, but `ssh` looks in the home directory of the account. */
 function ownKeys(): readonly string[] {
   return findHomeDirectory() === undefined ? [] : identityFiles();
-}
-
-/** The path of the running program changes with each version of the package. */
-function lastingProgram(): readonly string[] {
-  const directories = (process.env["PATH"] ?? "").split(":").filter((directory) => directory.startsWith("/"));
-  const installed = directories.map((directory) => join(directory, "blixard")).find((path) => existsSync(path));
-  return installed === undefined ? thisProgram() : [installed];
 }

@@ -39,15 +39,20 @@ export function decideImage(state: MachineState, command: ImageCommand, index: n
  */
 function decideAdd(
   state: MachineState,
-  { name, digest, manifest, node, isNewVersion }: Command<"image-add">,
+  { name, digest, manifest, node, isNewVersion, origin }: Command<"image-add">,
   index: number,
 ): Decision {
   if (name === builtInImage) return refuse("ALREADY_EXISTS", "image-name-reserved", name);
   const before = state.images.get(name);
-  if (before?.digest === digest) return holding(before, node, true);
+  const from = origin && { origin: { ...(origin.url !== undefined && { url: origin.url }), sha256: origin.sha256 } };
+  if (before?.digest === digest) {
+    if (from === undefined || JSON.stringify(from.origin) === JSON.stringify(before.origin))
+      return holding(before, node, true);
+    return changed({ ...before, holders: [...new Set([...before.holders, node])].sort(), ...from });
+  }
   const again = findFormer(state, name, digest);
   const holders = [...(again?.holders.filter((holder) => holder !== node) ?? []), node].sort();
-  const record = { name, digest, manifest: copyOfManifest(manifest), holders, createdIndex: index };
+  const record = { name, digest, manifest: copyOfManifest(manifest), holders, createdIndex: index, ...from };
   if (before === undefined) return changed(record);
   const former = versionName(name, before.digest);
   const other = state.images.get(former);

@@ -62,6 +62,14 @@ export interface DiskBoot {
 /** The files of an image, in the order in which they are listed for users. */
 export const imageParts = ["kernel", "initrd", "disk", "iso"] as const;
 
+/** The file from which an image was downloaded. */
+export interface ImageOrigin {
+  /** Absent if the URL had a query, which may be a secret. */
+  readonly url?: string;
+  /** Of the file as it was published, before it was unpacked and converted. */
+  readonly sha256: string;
+}
+
 /** A row of the catalogue. */
 export interface ImageRecord {
   readonly name: Name;
@@ -71,6 +79,7 @@ export interface ImageRecord {
   /** Nodes that have reported that they store all files. Sorted. */
   readonly holders: readonly NodeId[];
   readonly createdIndex: number;
+  readonly origin?: ImageOrigin;
 }
 
 /** Returns the name that content keeps when its name gets a newer version, such as `debian-0123456789ab`. */
@@ -88,6 +97,7 @@ export type ImageCommand =
       readonly node: NodeId;
       /** The name may have other content, which is then kept as `versionName`. */
       readonly isNewVersion?: true;
+      readonly origin?: ImageOrigin;
     }
   /** `held` is true when the node has received all files, and false when it has lost some. */
   | {
@@ -105,6 +115,8 @@ export interface ImageAnswered {
   readonly digest: string;
   readonly changed: boolean;
 }
+
+const originUrlLimit = 2_048;
 
 /** Printable ASCII with single spaces between words, so that the words reach the kernel unchanged. */
 const cmdlineLimit = 1_024;
@@ -159,12 +171,21 @@ export function manifestProblem({ kernel, initrd, disk, iso, cmdline, boot }: Im
   return isKernel ? "a disk that boots by itself takes no kernel, initrd or cmdline" : null;
 }
 
+/** Viewers read it, so it has neither a user nor a query. */
+const isPublicUrl: Check = (value) =>
+  typeof value === "string" &&
+  value.length <= originUrlLimit &&
+  /^https?:\/\/[^/?#@]+\/[^?#]*$/.test(value) &&
+  /^[!-~]+$/.test(value)
+    ? null
+    : `must be an http:// or https:// URL without user and query, of at most ${originUrlLimit} characters`;
+
 export const imageShapes: readonly (readonly [string, Shape])[] = [
   [
     "image-add",
     shape(
       { kind: isMessage, name: isName, digest: isSha256, manifest: isManifest, node: isIdentifier },
-      { isNewVersion: isTrue },
+      { isNewVersion: isTrue, origin: isShape(shape({ sha256: isSha256 }, { url: isPublicUrl })) },
     ),
   ],
   ["image-hold", shape({ kind: isMessage, name: isName, digest: isSha256, node: isIdentifier, held: isBoolean })],

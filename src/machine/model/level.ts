@@ -145,6 +145,7 @@ export const levels: Readonly<Record<number, Level>> = {
       ...(["maintenance-begin", "maintenance-step", "maintenance-fail", "maintenance-stop"] as const),
     ],
     fields: [
+      "image-add.origin",
       ...(["vm-migrate.rescue", "worker-report.snapshots", "worker-admin.live", "worker-admin.returns"] as const),
       "backup-run.vm",
       ...(["backup-schedule.encryption", "backup-schedule.settings.parallel"] as const),
@@ -200,6 +201,9 @@ export const checkLevel = 5;
 
 /** From this level on, violations in the traces can be acknowledged (`violation-record.ts`). */
 export const acknowledgeLevel = 6;
+
+/** From this level on, an image records the URL and the checksum of its download. */
+export const originLevel = 6;
 
 /** From this level on, backups can have schedules (`schedule-record.ts`). */
 export const backupLevel = 5;

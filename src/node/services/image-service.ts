@@ -13,6 +13,7 @@ import {
   manifestProblem,
 } from "../../machine/model/image-record.ts";
 import { usersOfImages } from "../../machine/decisions/image.ts";
+import { levelOf, originLevel } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";
 import { getImage, listImages, listVms, listWorkers } from "../../machine/state/query.ts";
 import type { NodeId } from "../../machine/model/records.ts";
@@ -84,6 +85,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
           manifest,
           node: parts.self,
           ...(request.newVersion ? { isNewVersion: true } : {}),
+          ...originOf(parts, request),
         },
         context,
       );
@@ -139,6 +141,12 @@ async function* fetchFromHolder(
   throw failure;
 }
 
+/** An import works at every level, so a cluster that cannot store the origin does not refuse it. */
+function originOf({ replica }: ImageServiceParts, { origin }: ImageAddRequest): Pick<ImageRecord, "origin"> {
+  if (origin === null || levelOf(replica.machine) < originLevel) return {};
+  return { origin: { ...(origin.url !== "" && { url: origin.url }), sha256: origin.sha256 } };
+}
+
 function manifestOf({ manifest }: ImageAddRequest): ImageManifest {
   let document: unknown;
   try {
@@ -178,12 +186,13 @@ function importedViews(parts: ImageServiceParts): readonly Init<ImageView>[] {
 }
 
 function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
-  const { name, digest, manifest, holders, createdIndex } = image;
+  const { name, digest, manifest, holders, createdIndex, origin } = image;
   return {
     ...{
       name,
       digest,
       createdIndex,
+      origin,
       manifest: JSON.stringify(manifest),
       bytes: sizeOf(manifest),
       vms,

@@ -49,6 +49,13 @@ async function changeRunningVms(site: Site): Promise<void> {
   expect(vms.db).toMatchObject({ memory: "104MiB", disk: "6MiB", label: ["app=db", "tier=back"] });
   writeFileSync(site.path("site.yaml"), JSON.stringify({ vms, services }));
   expect(await site.give("apply site.yaml")).toMatchObject({ applied: false });
+  writeFileSync(site.path("site.yaml"), JSON.stringify(await site.give("export --all")));
+  expect(await site.give("apply site.yaml")).toMatchObject({ applied: false });
+  const groups = await site.give("inventory");
+  expect(groups).toMatchObject({
+    label_tier_back: { hosts: ["db"] },
+    project_shop: { hosts: expect.arrayContaining(["db", "pc"]) },
+  });
   writeFileSync(site.path("site.yaml"), JSON.stringify({ vms: { db: { ...vms.db, priority: 6 } } }));
   expect(await site.give("apply site.yaml")).toMatchObject({ applied: true });
 }

@@ -76,6 +76,7 @@ test("no method that a viewer may call shows a secret", async () => {
   const answers = new Map<string, string>();
   const requests = [
     { name: "db" },
+    { name: "db", typed: true },
     { name: "service/db", kinds: ["key"] },
     { name: "db", run: { argv }, by: "@local" },
   ];
@@ -93,6 +94,8 @@ test("no method that a viewer may call shows a secret", async () => {
   for (const method of ["service.get", "service.list", "service.plan"])
     expect(answers.get(method)).toContain("PASSWORD=(hidden)");
   for (const method of ["task.get", "task.list"]) expect(answers.get(method)).toContain("TOKEN=(hidden)");
+  const [service] = (await viewer.service.list({ typed: true })).vms;
+  expect(service?.settings?.run?.env).toEqual(["PASSWORD=(hidden)"]);
   const { spec } = JSON.parse((await viewer.vm.inspect({ name: "db" })).record);
   expect(spec.cloudInit).toEqual({ passwordHash: "(hidden)", userData: "(hidden)" });
   expect(answers.get("cluster.listUsers")).toContain('"name":"operator"');

@@ -63,6 +63,24 @@ describe("the catalogue of images", () => {
     ]);
   });
 
+  test("from level 6 on, an image keeps the origin of its download, which has no query", () => {
+    const from = (url: string, command = add()): Command =>
+      ({ ...command, origin: { sha256: hex("c"), url } }) as Command;
+    expect(started(5).refuse(from("https://a.example/web"))).toMatch(/origin/);
+    const log = started(6);
+    log.accept(add());
+    expect(log.accept(from("https://a.example/web"))).toMatchObject({ changed: true });
+    for (const again of [from("https://a.example/web"), add()])
+      expect(log.accept(again)).toMatchObject({ changed: false });
+    for (const url of ["https://a.example/web?key=1", "https://anna:x@a.example/web", "file:///web", "https://a/ b"])
+      expect(log.refuse(from(url))).toMatch(/^INVALID_ARGUMENT/);
+    log.accept(from("https://a.example/newer", version(add("web", hex("b")))));
+    expect(listImages(MachineLog.restarted(log).state).map(({ origin }) => origin?.url)).toEqual([
+      "https://a.example/newer",
+      "https://a.example/web",
+    ]);
+  });
+
   test("a new version takes over the name, and VMs keep the former one", () => {
     const log = started(4);
     log.accept(add());

@@ -9,6 +9,8 @@ import { join } from "node:path";
 import { Parser } from "@oclif/core";
 import { afterAll, expect, test } from "vitest";
 
+import { wholeWorkloads } from "../../../../src/apply/whole-export.ts";
+import { wantedWorkloads } from "../../../../src/apply/workloads.ts";
 import { changeableSettings } from "../../../../src/cli/flags/change-flags.ts";
 import { settingFlags } from "../../../../src/cli/flags/setting-flags.ts";
 import { comesFromFile, flagsOf } from "../../../../src/cli/flags/setting-forms.ts";
@@ -16,7 +18,7 @@ import { plain } from "../../../../src/cli/terminal/paint.ts";
 import { vmStatus } from "../../../../src/cli/views/vm-view.ts";
 import { clusterYaml, exportCluster, omissionsOf } from "../../../../src/cli/work/cluster-export.ts";
 import { readClusterFile } from "../../../../src/cli/work/cluster-file.ts";
-import { vmFlags } from "../../../../src/commands/apply.ts";
+import { readItems, requestOf, vmFlags } from "../../../../src/commands/apply.ts";
 import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/create.ts";
 import VmSet from "../../../../src/commands/vm/set.ts";
 import { specShape } from "../../../../src/machine/decisions/vm-spec.ts";
@@ -223,6 +225,18 @@ test.each(changeableSettings)("%s is in the typed fields of answers", async (set
   const waits = needs !== "nothing" && setting !== "failover";
   expect(pendingSettings).toEqual(waits ? [setting] : []);
   if (waits) expect(settings).toEqual(before);
+});
+
+test.each(changeableSettings)("%s is in the file of `export --all`", async (setting) => {
+  const created = new Stage().create(await parsed(sampleOf(setting)));
+  const yaml = clusterYaml(wholeWorkloads([created.view], []), omissionsOf([created.view], true));
+  expect(yaml).not.toContain("# Not in this file");
+  const path = file("whole.yaml", yaml.replace(`secrets/vms/web/${setting}`, samples[setting] ?? ""));
+  // With all secrets at hand, the cluster is not asked.
+  const [wanted] = await wantedWorkloads(null as never, await readItems(path), requestOf);
+  const copy = new Stage().create(wanted!.request);
+  if (setting === "password-file") expect(copy.view.hiddenSettings).toEqual([setting]);
+  else expect(copy.vm.spec).toEqual(created.vm.spec);
 });
 
 test("every field of a specification and every flag of `vm create` belongs to a setting", () => {

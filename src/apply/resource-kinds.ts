@@ -1,0 +1,17 @@
+/** The objects of a file besides VMs and services. */
+
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { images } from "./images.ts";
+import { networks } from "./networks.ts";
+import { projects } from "./projects.ts";
+import { schedules } from "./schedules.ts";
+
+export const resourceKinds = { project: projects, network: networks, image: images, schedule: schedules } as const;
+
+export type ResourceName = keyof typeof resourceKinds;
+
+/** Returns the level of the cluster, and whether the user may change all that it has. */
+export async function clusterFacts(daemon: DaemonSession): Promise<{ level: number; isAdmin: boolean }> {
+  const { program, caller } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  return { level: program?.level || 1, isAdmin: caller === null || caller.role === "admin" };
+}

@@ -1,0 +1,56 @@
+/** What `apply` and `export --all` need to know of projects, networks, images and schedules. */
+
+import type { Interfaces } from "@oclif/core";
+import { type ErrorCode, UserError } from "../base/errors.ts";
+import type { Words } from "../cli/flags/setting-forms.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { type ShownChange, type ShownDifference, titleOfItem } from "../cli/views/apply-view.ts";
+import type { WantedItem } from "../cli/work/cluster-file.ts";
+
+export interface ResourceKind {
+  /** The settings of an object in a file. */
+  readonly flags: Interfaces.FlagInput;
+  /** The level from which a cluster has such objects. */
+  readonly level: number;
+  /** Whether only admins can change them. */
+  readonly needsAdmin: boolean;
+  /** Returns the objects as a file has them, by their names. */
+  readonly exported: (daemon: DaemonSession, consistent: boolean) => Promise<Readonly<Record<string, object>>>;
+  /** Compares the objects of a file with the cluster, and returns their changes in the order in which they are made. */
+  readonly plan: (daemon: DaemonSession, items: readonly WantedItem[], isAdmin: boolean) => Promise<ResourceChange[]>;
+}
+
+export interface ResourceChange extends ShownChange {
+  readonly make: (notify: (line: string) => void) => Promise<unknown>;
+  /** The role of the user does not suffice for it. */
+  readonly isForbidden?: boolean;
+}
+
+/** `present`: undefined if the object does not exist. */
+export function changeOf(
+  { kind, name }: WantedItem,
+  present: Words | undefined,
+  wanted: Words,
+  make: ResourceChange["make"],
+): ResourceChange {
+  const differences = present === undefined ? [] : differencesOf(present, wanted);
+  const action = present === undefined ? "create" : differences.length === 0 ? "none" : "change";
+  return { kind, name, action, differences, nextStart: [], notes: [], make };
+}
+
+function differencesOf(present: Words, wanted: Words): readonly ShownDifference[] {
+  return Object.keys({ ...present, ...wanted })
+    .map((setting) => ({ setting, is: present[setting] ?? null, wanted: wanted[setting] ?? null }))
+    .filter(({ is, wanted: value }) => JSON.stringify(is) !== JSON.stringify(value));
+}
+
+export function refusal(item: Pick<WantedItem, "kind" | "name">, code: ErrorCode, why: string, next = ""): UserError {
+  return new UserError(code, `${titleOfItem(item)}: ${why}`, { next: `Nothing was changed. ${next}`.trim() });
+}
+
+export function byNames<View extends { readonly name: string }>(
+  views: readonly View[],
+  wordsOf: (view: View) => object,
+): Readonly<Record<string, object>> {
+  return Object.fromEntries(views.map((view) => [view.name, wordsOf(view)]));
+}

@@ -1,0 +1,61 @@
+/** `export --all`: a file from which `apply` builds the cluster again. It has references in place of all secrets. */
+
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import { exportCluster } from "../cli/work/cluster-export.ts";
+import type { Section } from "../cli/work/cluster-file.ts";
+import { secretWords } from "../cli/work/secret-reference.ts";
+import type { VmView } from "../transport/messages.generated.ts";
+import { isFormerVersion, listImages } from "./images.ts";
+import { byNames } from "./resource.ts";
+import { clusterFacts, resourceKinds, type ResourceName } from "./resource-kinds.ts";
+import { authorizedKeys } from "./workloads.ts";
+
+export interface WholeExport {
+  readonly cluster: Readonly<Record<Section, Readonly<Record<string, object>>>>;
+  /** The images that the file lacks, because the cluster knows no URL for them. */
+  readonly omittedImages: readonly string[];
+}
+
+export async function exportWhole(
+  daemon: DaemonSession,
+  workloads: { readonly vms: readonly VmView[]; readonly services: readonly VmView[] },
+  consistent: boolean,
+): Promise<WholeExport> {
+  const { level } = await clusterFacts(daemon);
+  const all = async (kind: ResourceName) =>
+    level < resourceKinds[kind].level ? {} : resourceKinds[kind].exported(daemon, consistent);
+  const cluster = {
+    ...{ projects: await all("project"), networks: await all("network"), images: await all("image") },
+    ...wholeWorkloads(workloads.vms, workloads.services),
+    schedules: await all("schedule"),
+  };
+  const named = new Set(workloads.vms.map((view) => settingsIn(view).wanted.image as string));
+  const omitted = (await listImages(daemon, consistent)).filter(
+    (image) => !Object.hasOwn(cluster.images, image.name) && (!isFormerVersion(image) || named.has(image.name)),
+  );
+  return { cluster, omittedImages: omitted.map(({ name }) => name) };
+}
+
+export function wholeWorkloads(
+  vms: readonly VmView[],
+  services: readonly VmView[],
+): Pick<WholeExport["cluster"], "vms" | "services"> {
+  const plain = exportCluster(vms, services);
+  return {
+    vms: byNames(vms, (view) => {
+      const { wanted, hidden } = settingsIn(view);
+      const keys = wanted.cloudInit?.sshKeys;
+      return {
+        ...plain.vms[view.name],
+        ...(keys && { [authorizedKeys]: keys }),
+        ...secretWords("vms", view.name, hidden),
+      };
+    }),
+    services: byNames(services, ({ name }) => {
+      const { env = [], ...words } = plain.services[name] ?? {};
+      const variables = (env as readonly string[]).map((variable) => variable.slice(0, variable.indexOf("=")));
+      return { ...words, ...secretWords("services", name, variables) };
+    }),
+  };
+}

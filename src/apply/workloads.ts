@@ -1,0 +1,94 @@
+/** Turns the VMs and services of a file into requests, with their secrets and in the order of their dependencies. */
+
+import { cloudInitOf, type CloudInitFlags } from "../cli/flags/cloud-init-flags.ts";
+import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { titleOfItem } from "../cli/views/apply-view.ts";
+import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import type { Wanted } from "../cli/work/cluster-apply.ts";
+import type { WantedItem } from "../cli/work/cluster-file.ts";
+import { documentOf, wordOf } from "../cli/work/secret-reference.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import type { SettingName } from "../machine/model/vm-settings.ts";
+import { readTextFileSync } from "../system/text-file.ts";
+import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { absentSecrets, keptNote, missingSecret } from "./missing-secrets.ts";
+
+type Request = Init<VmCreateRequest>;
+
+/** Returns the request that the flags of a VM or a service stand for. */
+export type RequestOf = (item: WantedItem) => Request;
+
+/** The setting of a VM that has public SSH keys themselves, where `ssh-key` has their files. */
+export const authorizedKeys = "authorized-keys";
+
+/** Throws if a secret is not found, and the cluster does not have it either. */
+export async function wantedWorkloads(
+  daemon: DaemonSession,
+  items: readonly WantedItem[],
+  requestOf: RequestOf,
+): Promise<readonly Wanted[]> {
+  const views = new Map<string, VmView>();
+  for (const kind of ["vm", "service"] as const) {
+    if (!items.some((item) => item.kind === kind && absentSecrets(item).length > 0)) continue;
+    for (const view of (await listWorkloads(daemon, kind, true)).vms) views.set(`${kind}/${view.name}`, view);
+  }
+  const wanted = items.flatMap((item): readonly Wanted[] => {
+    const { kind, name, flags, named } = item;
+    if (kind !== "vm" && kind !== "service") return [];
+    const formerName = flags["former-name"] as string | undefined;
+    const view = views.get(`${kind}/${name}`) ?? (formerName ? views.get(`vm/${formerName}`) : undefined);
+    const request = (kind === "vm" ? withFirstBoot : withVariables)(item, requestOf(item), view);
+    const start = named.includes("start") ? request.start : undefined;
+    return [{ kind, name, request, start, formerName, remarks: keptNote(item) }];
+  });
+  return afterNeighbours(wanted);
+}
+
+/** `apply` keeps a setting for the first boot that a request lacks. */
+function withFirstBoot(item: WantedItem, request: Request, view: VmView | undefined): Request {
+  const keys = (item.flags[authorizedKeys] ?? []) as readonly string[];
+  if (item.secrets.size === 0 && keys.length === 0) return request;
+  const flags: Record<string, unknown> = { ...item.flags };
+  // Errors call each text by its key.
+  const texts = new Map<string, string>();
+  for (const [name, secret] of item.secrets) {
+    const value = documentOf(secret);
+    if (value !== undefined) texts.set((flags[name] = `the secret ${name} of ${titleOfItem(item)}`), value);
+    else if (view === undefined || !settingsIn(view).hidden.includes(name as SettingName))
+      throw missingSecret(item, name);
+  }
+  if (keys.length > 0) {
+    const title = `${authorizedKeys} of ${titleOfItem(item)}`;
+    texts.set(title, keys.join("\n"));
+    flags["ssh-key"] = [...(item.flags["ssh-key"] as readonly string[]), title];
+  }
+  const read = (file: string): string => texts.get(file) ?? readTextFileSync(file);
+  return { ...request, cloudInit: cloudInitOf(flags as unknown as CloudInitFlags, { read }) };
+}
+
+function withVariables(item: WantedItem, request: Request, view: VmView | undefined): Request {
+  const present = (view && settingsIn(view).wanted.run?.env) ?? [];
+  const secrets = [...item.secrets].map(([name, secret]) => {
+    if (secret.content !== undefined) return `${name}=${wordOf(secret)}`;
+    const kept = present.findLast((variable) => variable.startsWith(`${name}=`));
+    if (kept === undefined) throw missingSecret(item, name);
+    return kept;
+  });
+  return { ...request, run: { ...request.run, env: [...(request.run?.env ?? []), ...secrets] } };
+}
+
+/** Moves each workload behind the first one that has a label which it must be near. The others keep their order. */
+function afterNeighbours(wanted: readonly Wanted[]): readonly Wanted[] {
+  const firstWith = new Map<string, Wanted>();
+  for (const item of wanted.toReversed()) for (const label of item.request.labels ?? []) firstWith.set(label, item);
+  const [seen, ordered] = [new Set<Wanted>(), [] as Wanted[]];
+  const add = (item: Wanted): void => {
+    if (seen.has(item)) return;
+    seen.add(item);
+    for (const label of item.request.place?.near ?? []) add(firstWith.get(label) ?? item);
+    ordered.push(item);
+  };
+  for (const item of wanted) add(item);
+  return ordered;
+}
