@@ -5,6 +5,7 @@ import { settingsIn } from "../cli/views/vm-spec-view.ts";
 import { exportCluster } from "../cli/work/cluster-export.ts";
 import type { Section } from "../cli/work/cluster-file.ts";
 import { secretWords } from "../cli/work/secret-reference.ts";
+import type { VmSpec } from "../machine/model/records.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { isFormerVersion, listImages } from "./images.ts";
 import { byNames } from "./resource.ts";
@@ -48,6 +49,7 @@ export function wholeWorkloads(
       const keys = wanted.cloudInit?.sshKeys;
       return {
         ...plain.vms[view.name],
+        ...(wouldBeBound(wanted) && { failover: "lease" }),
         ...(keys && { [authorizedKeys]: keys }),
         ...secretWords("vms", view.name, hidden),
       };
@@ -58,4 +60,9 @@ export function wholeWorkloads(
       return { ...words, ...secretWords("services", name, variables) };
     }),
   };
+}
+
+/** A VM that got its disk later is not bound to its worker, but a new one with a disk is, unless the file says so. */
+function wouldBeBound({ failover, diskMib, replicas = 1 }: VmSpec): boolean {
+  return failover === undefined && diskMib > 0 && replicas < 2;
 }

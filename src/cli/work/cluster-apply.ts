@@ -96,7 +96,10 @@ async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promi
 
 function changeOf(item: Wanted, plan: PlannedCreate): Change {
   const { change } = plan;
-  const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])];
+  const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])].filter(
+    // A VM without this setting has a lease.
+    ({ setting, is, wanted }) => !(setting === "failover" && is === null && wanted === "lease"),
+  );
   const fixed = differences.find(({ changeable }) => !changeable);
   if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
   if (change?.refusal && lasts(item, change.refusal.code)) throw refused(item, change.refusal);

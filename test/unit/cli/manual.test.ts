@@ -26,6 +26,8 @@ import {
 
 /** Programs that a reader has or is told to install. */
 const otherPrograms = ["apt-get", "curl", "git", "gunzip", "journalctl", "npm", "python3", "ssh", "systemctl"];
+/** Those of the pages about files and Ansible, whose examples run in tests with a cluster. */
+const automationPrograms = ["ansible-inventory", "ansible-playbook", "chmod", "head", "mkdir"];
 const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: Record<string, string> };
 
 async function checkBlixard(words: readonly string[]): Promise<void> {
@@ -48,7 +50,7 @@ describe.each(pages)("%s", (page) => {
     for (const [program = "", ...words] of programsIn(lines)) {
       if (program === "blixard") await checkBlixard(words);
       else if (program === "npm") checkNpm(words);
-      else expect(otherPrograms).toContain(program);
+      else expect([...otherPrograms, ...automationPrograms]).toContain(program);
     }
   });
 

@@ -236,7 +236,7 @@ test.each(changeableSettings)("%s is in the file of `export --all`", async (sett
   const [wanted] = await wantedWorkloads(null as never, await readItems(path), requestOf);
   const copy = new Stage().create(wanted!.request);
   if (setting === "password-file") expect(copy.view.hiddenSettings).toEqual([setting]);
-  else expect(copy.vm.spec).toEqual(created.vm.spec);
+  else expect({ failover: "lease", ...copy.vm.spec }).toEqual({ failover: "lease", ...created.vm.spec });
 });
 
 test("every field of a specification and every flag of `vm create` belongs to a setting", () => {
