@@ -97,7 +97,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   tla: ["values", "parse", "compile", "builtins", "generate", "search", ""],
   verify: ["history", "objects", "report", "", "follow", "model"],
   vm: ["images", "", "network", "qemu"],
-  web: ["", "timeline", "views", "server", "page"],
+  web: ["", "timeline", "views", "api", "server", "page"],
 };
 
 /**

@@ -71,6 +71,8 @@ const codes = {
 
 export type ErrorCode = keyof typeof codes;
 
+export const errorCodes = Object.keys(codes) as readonly ErrorCode[];
+
 /** Where an error occurred (row R9). All fields are optional. */
 export interface ErrorPlace {
   readonly node?: string;

@@ -167,6 +167,7 @@ const noChanges: DerivedChanges = {
 const timedKinds: ReadonlySet<Command["kind"]> = new Set([
   "token-create",
   "token-use",
+  "api-token-create",
   "user-add",
   "user-token",
   "user-login",
@@ -379,6 +380,8 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
     case "user-token":
     case "user-login":
     case "user-role":
+    case "api-token-create":
+    case "api-token-revoke":
     case "user-remove":
       return decideUser(state, command, moment);
     default:

@@ -19,6 +19,8 @@ export type Caller =
       readonly role: Role;
       readonly number: number;
       readonly byWeb?: true;
+      /** The secret of the call is an API token. */
+      readonly byToken?: true;
     }
   /** The process of the web console, at its socket. In its own name, it can only ask the daemon to verify logins. */
   | { readonly kind: "web" }

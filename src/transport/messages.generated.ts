@@ -2486,6 +2486,7 @@ export function readListUsersResponse(reader: Reader, end: number): ListUsersRes
 export interface UserInfo {
   readonly name: string;
   readonly role: string;
+  readonly apiTokens: readonly ApiTokenInfo[];
   readonly keys: readonly string[];
   readonly invited: boolean;
   readonly hasPassword: boolean;
@@ -2495,6 +2496,7 @@ export interface UserInfo {
 export function writeUserInfo(writer: Writer, message: Init<UserInfo>): void {
   if (message.name) writer.string(10, message.name);
   if (message.role) writer.string(18, message.role);
+  for (const item of message.apiTokens ?? []) writer.nested(162, writeApiTokenInfo, item);
   for (const item of message.keys ?? []) writer.string(26, item);
   if (message.invited) writer.bool(32, message.invited);
   if (message.hasPassword) writer.bool(40, message.hasPassword);
@@ -2504,6 +2506,7 @@ export function writeUserInfo(writer: Writer, message: Init<UserInfo>): void {
 export function readUserInfo(reader: Reader, end: number): UserInfo {
   let name: string = "";
   let role: string = "";
+  let apiTokens: ApiTokenInfo[] | undefined;
   let keys: string[] | undefined;
   let invited: boolean = false;
   let hasPassword: boolean = false;
@@ -2516,6 +2519,9 @@ export function readUserInfo(reader: Reader, end: number): UserInfo {
         break;
       case 18:
         role = reader.string("role");
+        break;
+      case 162:
+        (apiTokens ??= []).push(reader.nested(readApiTokenInfo));
         break;
       case 26:
         (keys ??= []).push(reader.string("keys"));
@@ -2534,7 +2540,7 @@ export function readUserInfo(reader: Reader, end: number): UserInfo {
     }
   }
   reader.ended(end);
-  return { name, role, keys: keys ?? none, invited, hasPassword, issuer };
+  return { name, role, apiTokens: apiTokens ?? none, keys: keys ?? none, invited, hasPassword, issuer };
 }
 
 export interface SetUserRoleRequest {
@@ -2571,6 +2577,186 @@ export function readSetUserRoleRequest(reader: Reader, end: number): SetUserRole
   }
   reader.ended(end);
   return { request, name, role };
+}
+
+export interface CreateApiTokenRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+  readonly role: string;
+  readonly ttlSeconds: number;
+  readonly label: string;
+}
+
+export function writeCreateApiTokenRequest(writer: Writer, message: Init<CreateApiTokenRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+  if (message.role) writer.string(26, message.role);
+  if (message.ttlSeconds) writer.uint(32, message.ttlSeconds);
+  if (message.label) writer.string(42, message.label);
+}
+
+export function readCreateApiTokenRequest(reader: Reader, end: number): CreateApiTokenRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  let role: string = "";
+  let ttlSeconds: number = 0;
+  let label: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        role = reader.string("role");
+        break;
+      case 32:
+        ttlSeconds = reader.uint();
+        break;
+      case 42:
+        label = reader.string("label");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name, role, ttlSeconds, label };
+}
+
+export interface CreateApiTokenResponse {
+  readonly token: string;
+  readonly info: ApiTokenInfo | null;
+}
+
+export function writeCreateApiTokenResponse(writer: Writer, message: Init<CreateApiTokenResponse>): void {
+  if (message.token) writer.string(10, message.token);
+  if (message.info !== undefined && message.info !== null) writer.nested(18, writeApiTokenInfo, message.info);
+}
+
+export function readCreateApiTokenResponse(reader: Reader, end: number): CreateApiTokenResponse {
+  let token: string = "";
+  let info: ApiTokenInfo | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        token = reader.string("token");
+        break;
+      case 18:
+        info = reader.nested(readApiTokenInfo);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { token, info };
+}
+
+export interface ApiTokenInfo {
+  readonly id: string;
+  readonly role: string;
+  readonly label: string;
+  readonly expiresAtMs: number;
+}
+
+export function writeApiTokenInfo(writer: Writer, message: Init<ApiTokenInfo>): void {
+  if (message.id) writer.string(10, message.id);
+  if (message.role) writer.string(18, message.role);
+  if (message.label) writer.string(26, message.label);
+  if (message.expiresAtMs) writer.double(33, message.expiresAtMs);
+}
+
+export function readApiTokenInfo(reader: Reader, end: number): ApiTokenInfo {
+  let id: string = "";
+  let role: string = "";
+  let label: string = "";
+  let expiresAtMs: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        id = reader.string("id");
+        break;
+      case 18:
+        role = reader.string("role");
+        break;
+      case 26:
+        label = reader.string("label");
+        break;
+      case 33:
+        expiresAtMs = reader.double();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { id, role, label, expiresAtMs };
+}
+
+export interface RevokeApiTokenRequest {
+  readonly request: RequestId | null;
+  readonly name: string;
+  readonly id: string;
+}
+
+export function writeRevokeApiTokenRequest(writer: Writer, message: Init<RevokeApiTokenRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.name) writer.string(18, message.name);
+  if (message.id) writer.string(26, message.id);
+}
+
+export function readRevokeApiTokenRequest(reader: Reader, end: number): RevokeApiTokenRequest {
+  let request: RequestId | null = null;
+  let name: string = "";
+  let id: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        name = reader.string("name");
+        break;
+      case 26:
+        id = reader.string("id");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, name, id };
+}
+
+export interface RevokeApiTokenResponse {
+  readonly index: number;
+}
+
+export function writeRevokeApiTokenResponse(writer: Writer, message: Init<RevokeApiTokenResponse>): void {
+  if (message.index) writer.uint(8, message.index);
+}
+
+export function readRevokeApiTokenResponse(reader: Reader, end: number): RevokeApiTokenResponse {
+  let index: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        index = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { index };
 }
 
 export interface SetUserRoleResponse {
@@ -14352,6 +14538,20 @@ export const clusterMethods = {
     [false, false] as const,
     [writeCreateUserTokenRequest, readCreateUserTokenRequest],
     [writeUserTokenResponse, readUserTokenResponse],
+  ),
+  createApiToken: method(
+    "/blixard.v1.Cluster/CreateApiToken",
+    ["admin"],
+    [false, false] as const,
+    [writeCreateApiTokenRequest, readCreateApiTokenRequest],
+    [writeCreateApiTokenResponse, readCreateApiTokenResponse],
+  ),
+  revokeApiToken: method(
+    "/blixard.v1.Cluster/RevokeApiToken",
+    ["admin"],
+    [false, false] as const,
+    [writeRevokeApiTokenRequest, readRevokeApiTokenRequest],
+    [writeRevokeApiTokenResponse, readRevokeApiTokenResponse],
   ),
   listUsers: method(
     "/blixard.v1.Cluster/ListUsers",

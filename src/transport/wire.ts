@@ -1,6 +1,6 @@
 /**
  * Basic types and functions for the code that is generated from `blixard.proto`, and the path of that file. The proto
- * is not parsed at run time, since that would add 50 ms to the start of each command; `generate.ts` creates
+ * is not parsed by commands, since that would add 50 ms to the start of each one; `generate.ts` creates
  * `messages.generated.ts` from it.
  */
 

@@ -154,6 +154,8 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.Login", () => command("login", node.address, "--token", token, "--context", name));
   // Answers to viewers are searched for secrets.
   await row("Vm.List", () => command("vm", "list", "--context", name));
+  const { info } = await row("Cluster.CreateApiToken", () => cluster.createApiToken({ ...newId(), name }));
+  await row("Cluster.RevokeApiToken", () => cluster.revokeApiToken({ ...newId(), name, id: info?.id }));
   await row("Cluster.SetUserRole", () => cluster.setUserRole({ ...newId(), name, role: "operator" }));
   await row("Cluster.ListUsers", () => cluster.listUsers({ read }));
   await row("Cluster.CreateProject", () => cluster.createProject({ ...newId(), name }));

@@ -24,6 +24,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
   await Promise.all([n3.start(), n4.start()]);
   const isNew = !isOfFirstRelease(cluster);
   const userToken = isNew ? (await n1!.json(["user", "add", "ci", "--role", "viewer"])).token : "";
+  const apiTokenId = isNew ? (await n1!.json(["user", "token", "ci", "--api"])).id : "";
   const backup = join(directory, "backup");
   const batch = join(directory, "batch.jsonl");
   writeFileSync(batch, '{"op":"put","key":"/c","value":"1"}\n{"op":"delete","key":"/c"}\n');
@@ -147,6 +148,8 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
           ["user add anna --role viewer", { name: "anna", token: expect.any(String), expiresAt: expect.any(String) }],
           ["user token anna", { name: "anna", token: expect.any(String) }],
           ["cluster web", { isOn: false, port: 8443, servers: [] }],
+          ["user tokens", { tokens: [{ name: "ci", id: apiTokenId, role: "viewer" }] }],
+          [`user revoke ci ${apiTokenId}`, { name: "ci", id: apiTokenId }],
           ["user set anna --role operator", { name: "anna", role: "operator", changed: true }],
           ["user list --filter name=anna", { users: [{ name: "anna", role: "operator", keys: [], invited: true }] }],
           ["notify add ops --webhook http://127.0.0.1:1/", { name: "ops", changed: true }],
@@ -266,6 +269,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
     "remove daily",
   ].map((it) => [`backup ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ["user list", 1, "NOT_IMPLEMENTED"],
+  ["user tokens", 1, "NOT_IMPLEMENTED"],
   ["snapshot list web", 1, "NOT_IMPLEMENTED"],
   ...snapshotChanges.map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
   [`vm backup web ${join(directory, "web.vmbackup")}`, 1, "NOT_IMPLEMENTED"],

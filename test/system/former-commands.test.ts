@@ -32,7 +32,7 @@ const withoutDaemon = [
 /** Commands for clusters with keys, which the first release does not have. */
 const withKeys = [
   ...["cluster:rotate-ca", "cluster:secure", "context:list", "context:remove", "login"],
-  ...["user:add", "user:remove", "user:set", "user:token"],
+  ...["user:add", "user:remove", "user:revoke", "user:set", "user:token"],
 ];
 
 interface Programs {

@@ -21,6 +21,31 @@ export const ttlFlag = Flags.custom<number>({ parse: async (text) => parseDurati
   helpValue: "DURATION",
 });
 
+const longestApiTtlMs = 365 * 86_400_000;
+const forApi = { dependsOn: ["api"] };
+
+/** The flags of `user token`. The longest lifetime depends on the kind of token, so `tokenSecondsOf` parses it. */
+export const tokenFlags = {
+  ttl: Flags.string({
+    description: "Lifetime of the token, at most 24h; with --api at most 365d. [default: 1h; with --api 30d]",
+    helpValue: "DURATION",
+  }),
+  api: Flags.boolean({
+    description: "Create a token for the HTTP API. It can be used until it expires or is revoked.",
+  }),
+  role: Flags.string({ ...forApi, description: "Role of the API token. [default: that of the user]", options: roles }),
+  label: Flags.custom<string>({ parse: async (text) => parseName(text, "label") })({
+    ...forApi,
+    description: "Name that says where the API token is used.",
+    helpValue: "NAME",
+  }),
+};
+
+/** Returns 0 for the default of the daemon. */
+export function tokenSecondsOf({ ttl, api }: { readonly ttl?: string | undefined; readonly api: boolean }): number {
+  return ttl === undefined ? 0 : ttlSecondsOf({ ttl: parseDuration(ttl, api ? longestApiTtlMs : longestTtlMs) });
+}
+
 export function ttlSecondsOf({ ttl = defaultTtlMs }: { readonly ttl?: number | undefined }): number {
   return Math.max(1, Math.round(ttl / 1000));
 }

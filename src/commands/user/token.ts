@@ -1,18 +1,29 @@
-import { ttlSecondsOf, ttlFlag, userArgument } from "../../cli/flags/user-flags.ts";
+import { tokenFlags, tokenSecondsOf, userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { apiTokenCreated } from "../../cli/views/api-token-view.ts";
 import { userToken } from "../../cli/views/user-view.ts";
 
 export default class UserToken extends DaemonCommand {
-  static override summary = "Create another token for a user, to log in on a further machine.";
+  static override summary = "Create another token for a user, to log in on a further machine, or for the HTTP API.";
   static override description =
-    "Prints only the token on stdout. It replaces a token that was not used. The existing TLS keys of the user stay valid.";
-  static override examples = ["<%= config.bin %> user token anna"];
+    "Prints only the token on stdout. A token for a login replaces one that was not used. The existing TLS keys of the user stay valid.";
+  static override examples = [
+    "<%= config.bin %> user token anna",
+    "<%= config.bin %> user token ci --api --role viewer --ttl 90d --label grafana",
+  ];
   static override args = { name: userArgument };
-  static override flags = { ttl: ttlFlag };
+  static override flags = tokenFlags;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(UserToken);
-    const [{ name }, ttlSeconds] = [args, ttlSecondsOf(flags)];
+    const [{ name }, ttlSeconds] = [args, tokenSecondsOf(flags)];
+    if (flags.api) {
+      const { role, label } = flags;
+      const created = await this.daemon(flags).write((daemon, request, options) =>
+        daemon.cluster.createApiToken({ request, name, role, label, ttlSeconds }, options),
+      );
+      return this.print(flags, apiTokenCreated(name, created));
+    }
     const made = await this.daemon(flags).write((daemon, request, options) =>
       daemon.cluster.createUserToken({ request, name, ttlSeconds }, options),
     );

@@ -7,6 +7,7 @@ import type { LoginRecord } from "../model/web-record.ts";
 import { listLogins } from "../state/logins.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Moment } from "../model/moment.ts";
+import { decideApiToken } from "./api-token.ts";
 
 /** Maximum number of users, and of keys for each. */
 const userLimit = 1_000;
@@ -35,6 +36,9 @@ export function decideUser(state: MachineState, command: UserCommand, moment: Mo
     }
     case "user-login":
       return decideLogin(known, command, moment);
+    case "api-token-create":
+    case "api-token-revoke":
+      return decideApiToken(known, command, moment);
     case "user-role": {
       const { role } = command;
       return accept({ changed: role !== user.role }, userWrite({ ...known, user: { ...user, role } }));

@@ -15,6 +15,7 @@ import {
   type Check,
   type Shape,
 } from "./check-value.ts";
+import { type ApiToken, type ApiTokenCommand, apiTokenShapes } from "./api-token.ts";
 import type { Name } from "./records.ts";
 import { type Role, roles } from "./role.ts";
 
@@ -30,6 +31,7 @@ export interface UserRecord {
   /** Index of the entry that added the user. It distinguishes the user from a former one of the same name. */
   readonly number: number;
   readonly role: Role;
+  readonly apiTokens?: readonly ApiToken[];
   /** With this token the user registers a key. Null if it was used. */
   readonly token: LoginToken | null;
   /** Hash of the password for the web console. */
@@ -68,6 +70,7 @@ export type CredentialCommand =
   | { readonly kind: "credential-set"; readonly subject: string; readonly publicKey: string };
 
 export type UserCommand =
+  | ApiTokenCommand
   /** Adds a user, who can register a key with a token. `sha256` is the hash of its secret. */
   | {
       readonly kind: "user-add";
@@ -121,6 +124,7 @@ export const credentialShapes: readonly (readonly [string, Shape])[] = [
   ["user-add", shape({ kind: isMessage, name: isName, role: isRole, sha256: isSha256, ttlMs: isCount(1, dayMs) })],
   ["user-token", shape({ kind: isMessage, name: isName, sha256: isSha256, ttlMs: isCount(1, dayMs) })],
   ["user-login", shape({ kind: isMessage, name: isName, sha256: isSha256, publicKey: isSha256 })],
+  ...apiTokenShapes,
   ["user-role", shape({ kind: isMessage, name: isName, role: isRole })],
   ["user-remove", shape({ kind: isMessage, name: isName })],
 ];

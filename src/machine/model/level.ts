@@ -138,6 +138,7 @@ export const levels: Readonly<Record<number, Level>> = {
     summary:
       "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, and guests get the mitigations of their processor",
     commands: [
+      ...(["api-token-create", "api-token-revoke"] as const),
       "trace-acknowledge",
       ...(["notify-set", "notify-remove", "notify-report", "notify-result"] as const),
       ...(["web-set", "web-authority", "web-password", "web-login", "web-oidc-login", "web-logout"] as const),
@@ -204,6 +205,9 @@ export const acknowledgeLevel = 6;
 
 /** From this level on, an image records the URL and the checksum of its download. */
 export const originLevel = 6;
+
+/** From this level on, users can have tokens for the HTTP API (`api-token.ts`). */
+export const apiTokenLevel = 6;
 
 /** From this level on, backups can have schedules (`schedule-record.ts`). */
 export const backupLevel = 5;

@@ -20,6 +20,10 @@ export const credentialWordings = {
   "login-token-used": (user: string) => `the token for user ${user} was used already`,
   "login-secret-wrong": (user: string) => `this is not the latest token for user ${user}`,
   "login-token-expired": (user: string) => `the token for user ${user} has expired`,
+  "api-token": (id: string, role: string) => `${id}, as ${role}`,
+  "api-token-role": (user: string, has: string, wanted: string) => `${user} is ${has}, so a token cannot be ${wanted}`,
+  "api-token-missing": (user: string, id: string) => `user ${user} has no API token ${id}`,
+  "too-many-api-tokens": (user: string, limit: number) => `user ${user} has ${limit} API tokens; revoke one first`,
   "user-role": (role: string) => role,
   "request-refused": (code: string, message: string) => `refused: ${message} (${code})`,
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -38,6 +38,7 @@ import type { RestoreHandlers } from "./restore-service.ts";
 import type { ScheduleHandlers } from "./schedule-service.ts";
 import type { LoginHandlers } from "./login-service.ts";
 import type { WebHandlers } from "./web-service.ts";
+import type { ApiTokenHandlers } from "./api-token-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { acknowledgeViolation, reportViolation } from "./violation-service.ts";
 import { readEvents } from "./event-service.ts";
@@ -77,6 +78,7 @@ type ClusterHandlers = Omit<
   | keyof NotifyHandlers
   | keyof MaintenanceHandlers
   | keyof ShardHandlers
+  | keyof ApiTokenHandlers
   | keyof UserHandlers
   | keyof WebHandlers
   | keyof LoginHandlers

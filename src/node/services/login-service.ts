@@ -6,7 +6,7 @@ import { validateCommand } from "../../machine/apply.ts";
 import { type Name, isName } from "../../machine/model/names.ts";
 import { clientOfUser } from "../../machine/model/requester.ts";
 import type { LoginOpened, OidcSettings, WebCommand } from "../../machine/model/web-record.ts";
-import { holderOf, oidcUserOf, webSettingsOf } from "../../machine/state/logins.ts";
+import { oidcUserOf, webSettingsOf } from "../../machine/state/logins.ts";
 import { getUser } from "../../machine/state/query.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { OidcLoginRequest, PasswordRequest, WebLogin } from "../../transport/messages.generated.ts";
@@ -20,6 +20,7 @@ import { LoginQueue } from "./login-queue.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { webCallerOf } from "./web-limits.ts";
 
 export interface LoginParts extends ServiceParts {
   readonly log: Log;
@@ -36,7 +37,7 @@ const catchUpMs = 1_000;
 export function loginHandlers(parts: LoginParts): LoginHandlers {
   const { replica, requests } = parts;
   const logins = new Logins(parts, monotonicClock);
-  const holder = (secret: string) => holderOf(replica.machine, hashOfSecret(secret), wallClock());
+  const holder = (secret: string) => webCallerOf(replica.machine, secret);
   return {
     async checkLogin({ secret }) {
       if (holder(secret) === undefined) await requests.linearize(catchUpMs).catch(() => undefined);

@@ -14,6 +14,7 @@ import type {
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { KvmObstacle, RunDir, VmHandle } from "../../vm/driver.ts";
+import { apiTokenHandlers } from "./api-token-service.ts";
 import { clusterService } from "./cluster-service.ts";
 import { kvService } from "./kv-service.ts";
 import { failoverHandlers } from "./failover-service.ts";
@@ -120,6 +121,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...notifyHandlers(parts),
       ...maintenanceHandlers({ ...parts, resolveNode }),
       ...shardHandlers(parts),
+      ...apiTokenHandlers(parts),
       ...userHandlers(parts),
       ...webHandlers(parts),
       ...loginHandlers({ ...parts, log: parts.log.for("web") }),

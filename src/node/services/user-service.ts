@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { validateCommand } from "../../machine/apply.ts";
+import { apiTokenInfo } from "../../machine/model/api-token.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { type CredentialAnswered, type TokenIssued, nodeSubject } from "../../machine/model/credential-record.ts";
 import { parseName } from "../../machine/model/names.ts";
@@ -51,6 +52,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
       const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
         ...{ name, role: user.role, keys },
         ...{ invited: user.token !== null, hasPassword: user.password !== undefined, issuer: user.oidc?.issuer ?? "" },
+        apiTokens: user.apiTokens?.map(apiTokenInfo),
       }));
       return { freshness, users };
     },
@@ -72,7 +74,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
   };
 }
 
-function roleOf(text: string): Role {
+export function roleOf(text: string): Role {
   const role = roles.find((one) => one === text);
   if (role !== undefined) return role;
   throw new UserError("INVALID_ARGUMENT", `there is no role ${JSON.stringify(text.slice(0, 40))}`, {

@@ -140,6 +140,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"),
   ...row(notAboutVms, "authority-add", "authority-remove", "credential-set"),
   ...row(notAboutVms, "user-add", "user-token", "user-login", "user-role", "user-remove"),
+  ...row(notAboutVms, "api-token-create", "api-token-revoke"),
   ...row(notAboutVms, "shards-set", "shard-prefer", "shard-retire", "shard-recover", "shard-plan", "shard-move"),
   ...row(notAboutVms, "shard-found", "shard-open", "shard-settle", "shard-part", "shard-drop"),
   ...row(notAboutVms, "batch-begin", "batch-lock", "batch-decide", "batch-finish", "batch-end"),

@@ -47,6 +47,9 @@ async function changeAccess(site: Site): Promise<void> {
     role: "operator",
   });
   await site.give("context remove ben");
+  const { id } = await site.give("user token ben --api --role viewer");
+  expect(await site.give("user tokens --consistent")).toMatchObject({ tokens: [{ name: "ben", id, role: "viewer" }] });
+  await site.give(`user revoke ben ${id}`);
   await site.give("user remove ben --yes");
   expect(await site.give("cluster secure")).toMatchObject({ without: [] });
   await site.give("cluster rotate-ca");

@@ -48,7 +48,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "Events GetWeb Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetFailover",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
     [admins]:
-      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
+      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken CreateApiToken RevokeApiToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

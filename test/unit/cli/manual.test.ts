@@ -25,7 +25,7 @@ import {
 } from "../../manual.ts";
 
 /** Programs that a reader has or is told to install. */
-const otherPrograms = ["apt-get", "curl", "git", "gunzip", "journalctl", "npm", "python3", "ssh", "systemctl"];
+const otherPrograms = ["apt-get", "curl", "git", "gunzip", "journalctl", "npm", "npx", "python3", "ssh", "systemctl"];
 /** Those of the pages about files and Ansible, whose examples run in tests with a cluster. */
 const automationPrograms = ["ansible-inventory", "ansible-playbook", "chmod", "head", "mkdir"];
 const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: Record<string, string> };

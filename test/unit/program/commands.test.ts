@@ -51,7 +51,7 @@ const promised = {
   snapshot: ["create", "delete", "list", "restore"],
   task: ["cancel", "list", "logs", "remove", "status", "submit", "wait"],
   trace: ["check-export", "checkpoint", "export", "show"],
-  user: ["add", "list", "remove", "set", "token"],
+  user: ["add", "list", "remove", "revoke", "set", "token", "tokens"],
   vm: [
     "backup",
     "clone",

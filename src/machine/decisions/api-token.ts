@@ -1,0 +1,51 @@
+/** Decisions about tokens for the HTTP API. */
+
+import { type ApiToken, type ApiTokenCommand, idOfToken, lowerRole } from "../model/api-token.ts";
+import { userSubject } from "../model/credential-record.ts";
+import { type Decision, type Write, accept, refuse } from "../model/decision.ts";
+import type { Moment } from "../model/moment.ts";
+import { recordEvent } from "../state/events.ts";
+import type { User } from "../state/query.ts";
+import { phrase } from "../texts/wording.ts";
+
+/** Of one user. */
+const mostTokens = 32;
+
+export function decideApiToken(known: User, command: ApiTokenCommand, moment: Moment): Decision {
+  return command.kind === "api-token-create"
+    ? decideCreation(known, command, moment)
+    : decideRevocation(known, command.id);
+}
+
+/** It also deletes the expired tokens of the user. */
+function decideCreation(
+  known: User,
+  { sha256, ttlMs, role = known.user.role, label, replaces }: Extract<ApiTokenCommand, { kind: "api-token-create" }>,
+  { dateMs }: Moment,
+): Decision {
+  const { name, user } = known;
+  // The provider decides the role of such a user at each login.
+  if (user.oidc !== undefined) return refuse("WRONG_STATE", "user-of-provider", name);
+  if (lowerRole(role, user.role) !== role) return refuse("INVALID_ARGUMENT", "api-token-role", name, user.role, role);
+  const kept = (user.apiTokens ?? []).filter((token) => token.expiresAtMs > dateMs && token.sha256 !== replaces);
+  if (kept.length >= mostTokens) return refuse("CONFLICT", "too-many-api-tokens", name, mostTokens);
+  const token: ApiToken = { sha256, role, expiresAtMs: dateMs + ttlMs, ...(label === undefined ? {} : { label }) };
+  return accept(token, tokensWrite(known, [...kept, token]), eventOf(name, "api-token-created", token));
+}
+
+function decideRevocation(known: User, id: string): Decision {
+  const { name, user } = known;
+  const token = user.apiTokens?.find((one) => idOfToken(one) === id);
+  if (token === undefined) return refuse("NOT_FOUND", "api-token-missing", name, id);
+  const kept = user.apiTokens?.filter((one) => one !== token) ?? [];
+  return accept({}, tokensWrite(known, kept), eventOf(name, "api-token-revoked", token));
+}
+
+function tokensWrite({ name, keys, user }: User, apiTokens: readonly ApiToken[]): Write {
+  return { table: "credential", key: userSubject(name), record: { keys, user: { ...user, apiTokens } } };
+}
+
+function eventOf(subject: string, what: string, token: ApiToken): Write {
+  const text = phrase("api-token", idOfToken(token), token.role);
+  return recordEvent({ kind: "user", what, subject, node: null, text });
+}

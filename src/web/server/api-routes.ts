@@ -1,0 +1,143 @@
+/** The routes of the HTTP API: one for each call of users, and its description. See docs/reference/http.md. */
+
+import { once } from "node:events";
+import { UserError } from "../../base/errors.ts";
+import { functionOf, keysOf } from "../../cli/session/any-call.ts";
+import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import { detailOf, userErrorOf } from "../../cli/session/failure.ts";
+import { readProto } from "../../cli/session/proto-file.ts";
+import { nearest } from "../../cli/terminal/nearest.ts";
+import type { CallOptions, Connection } from "../../transport/client.ts";
+import type { JsonObject } from "../api/json-mapping.ts";
+import { pageOf } from "../api/list-pages.ts";
+import { openApiOf } from "../api/openapi.ts";
+import { type Api, type Operation, apiOf, apiPrefix } from "../api/operations.ts";
+import { readComments } from "../api/proto-comments.ts";
+import { readRequest, requestIdOf } from "../api/request-reading.ts";
+import { withheldAdvice } from "../api/withheld.ts";
+import { type Exchange, type Refuse, type Route, linesHeaders, sendJson } from "./route.ts";
+import type { Visitor } from "./visitor.ts";
+
+/** As much as the daemon takes in one message. */
+const mostBodyBytes = 4 * 1024 * 1024;
+const callMs = 30_000;
+/** Changes without a request id, such as those of the members, wait for other nodes. */
+const onceMs = 120_000;
+/** An error within this time gets its status. After it, the head is sent although the stream is silent. */
+const headAfterMs = 2_000;
+
+const refuse: Refuse = (response, status, error) => {
+  if (status === 401) response.setHeader("www-authenticate", "Bearer");
+  sendJson(response, status, refusalOf(error));
+};
+
+/** Unlike a command that is typed again, a request that is sent again keeps its id. */
+const refusalOf = (error: UserError): JsonObject => ({ error: { ...detailOf(error), retrySafe: error.retrySafe } });
+
+/** Reads the proto, so the process must call it while it may read the files of the program. */
+export function apiRoutes(): readonly Route[] {
+  const { schema, text } = readProto();
+  const api = apiOf(schema);
+  const document = openApiOf(api, readComments(text));
+  const common = { secret: "bearer", refuse } as const;
+  return [
+    {
+      method: "GET",
+      path: "/openapi.json",
+      may: "anyone",
+      handle: ({ response }) => sendJson(response, 200, document),
+    },
+    ...api.operations.map((operation): Route => {
+      const { verb: method, path, role: may } = operation;
+      const handle = (exchange: Exchange, visitor: Visitor) => answer(api, operation, exchange, visitor);
+      return { ...common, method, path, may, handle, ...(method === "POST" && { mostBodyBytes }) };
+    }),
+    ...(["GET", "POST"] as const).map((method): Route => {
+      return {
+        ...common,
+        method,
+        path: `${apiPrefix}*`,
+        may: "viewer",
+        handle: (exchange) => refuseOther(api, exchange),
+      };
+    }),
+  ];
+}
+
+function refuseOther({ operations, withheld }: Api, { address, response }: Exchange): void {
+  const path = address.pathname.slice(0, 100);
+  const why = withheld.get(path);
+  if (why !== undefined)
+    throw new UserError("FORBIDDEN", `the HTTP API does not offer ${path}, because it ${why}`, {
+      next: withheldAdvice,
+    });
+  const verb = operations.find((operation) => operation.path === path)?.verb;
+  if (verb !== undefined) {
+    const error = new UserError("INVALID_ARGUMENT", `${path} has another method`, { next: `Use ${verb}.` });
+    return refuse(response.setHeader("allow", verb), 405, error);
+  }
+  const names = operations.map((operation) => operation.path.slice(apiPrefix.length));
+  const meant = nearest(path.slice(apiPrefix.length), names);
+  throw new UserError("NOT_FOUND", `the HTTP API has no call ${path}`, {
+    next: meant === null ? "/openapi.json lists all calls." : `Did you mean ${apiPrefix}${meant}?`,
+  });
+}
+
+async function answer({ mapping }: Api, operation: Operation, exchange: Exchange, visitor: Visitor): Promise<void> {
+  const { call, paging } = operation;
+  const id = requestIdOf(operation, exchange.request.headersDistinct["idempotency-key"]?.join(", "));
+  const chunks: Buffer[] = [];
+  for await (const chunk of exchange.body) chunks.push(chunk);
+  const { request, page } = readRequest(mapping, operation, exchange.address.searchParams, Buffer.concat(chunks));
+  const { session } = visitor.link;
+  const toJson = (message: unknown): JsonObject => mapping.toJson(operation.response, message);
+  if (call.method.responseStream) {
+    const { signal } = exchange;
+    const open = (daemon: Connection) => functionOf<AsyncIterable<unknown>>(daemon, call)(request, { signal });
+    return sendLines(exchange, session.stream(open), toJson);
+  }
+  const json = toJson(await ask(session, operation, request, id));
+  sendJson(exchange.response, 200, paging === null ? json : pageOf(paging, json, page));
+}
+
+function ask(session: DaemonSession, { call }: Operation, fields: object, id: string | undefined): Promise<unknown> {
+  const send = (daemon: Connection, request: object, options: CallOptions) =>
+    functionOf<Promise<unknown>>(daemon, call)(request, options);
+  switch (call.kind) {
+    case "read":
+      return session.read((daemon, options) => send(daemon, fields, options), callMs);
+    case "once":
+      return session.once((daemon, options) => send(daemon, fields, options), onceMs);
+    case "write": {
+      const options = { defaultMs: callMs, keys: keysOf(call, fields), ...(id !== undefined && { client: id }) };
+      return session.write((daemon, request, limits) => send(daemon, { ...fields, request }, limits), options);
+    }
+  }
+}
+
+/** Sends one line for each message, as fast as the client reads them. */
+async function sendLines(
+  { response, signal }: Exchange,
+  messages: AsyncIterable<unknown>,
+  toJson: (message: unknown) => JsonObject,
+): Promise<void> {
+  const sendHead = (): void => {
+    if (!response.headersSent) response.writeHead(200, linesHeaders).flushHeaders();
+  };
+  const timer = setTimeout(sendHead, headAfterMs);
+  try {
+    for await (const message of messages) {
+      sendHead();
+      if (!response.write(`${JSON.stringify(toJson(message))}\n`)) await once(response, "drain", { signal });
+    }
+    sendHead();
+    response.end();
+  } catch (thrown) {
+    if (signal.aborted) return;
+    const error = userErrorOf(thrown);
+    if (error === null || !response.headersSent) throw thrown;
+    response.end(`${JSON.stringify(refusalOf(error))}\n`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
