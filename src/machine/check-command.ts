@@ -125,7 +125,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["vm-pause", shape({ kind: isKind, name: isWorkloadName })],
   ["vm-resume", shape({ kind: isKind, name: isWorkloadName })],
   ["vm-restart", shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace })],
-  ["vm-delete", shape({ kind: isKind, name: isWorkloadName })],
+  ["vm-delete", shape({ kind: isKind, name: isWorkloadName }, { uuid: isIdentifier })],
   [
     "vm-set",
     shape(

@@ -9328,18 +9328,21 @@ export interface VmNameRequest {
   readonly request: RequestId | null;
   readonly name: string;
   readonly acceptDataLoss: boolean;
+  readonly uuid: string;
 }
 
 export function writeVmNameRequest(writer: Writer, message: Init<VmNameRequest>): void {
   if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
   if (message.name) writer.string(18, message.name);
   if (message.acceptDataLoss) writer.bool(24, message.acceptDataLoss);
+  if (message.uuid) writer.string(34, message.uuid);
 }
 
 export function readVmNameRequest(reader: Reader, end: number): VmNameRequest {
   let request: RequestId | null = null;
   let name: string = "";
   let acceptDataLoss: boolean = false;
+  let uuid: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9352,12 +9355,15 @@ export function readVmNameRequest(reader: Reader, end: number): VmNameRequest {
       case 24:
         acceptDataLoss = reader.bool();
         break;
+      case 34:
+        uuid = reader.string("uuid");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, acceptDataLoss };
+  return { request, name, acceptDataLoss, uuid };
 }
 
 export interface VmStopRequest {

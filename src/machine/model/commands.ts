@@ -71,7 +71,8 @@ export type VmCommand =
   | { readonly kind: "vm-resume"; readonly name: Name }
   /** Stops the process as `vm-stop` does, then starts a new one. */
   | { readonly kind: "vm-restart"; readonly name: Name; readonly force: boolean; readonly graceMs?: number }
-  | { readonly kind: "vm-delete"; readonly name: Name }
+  /** With `uuid`, another VM of this name is not deleted. */
+  | { readonly kind: "vm-delete"; readonly name: Name; readonly uuid?: string }
   /** Changes settings of the VM. Those that are absent do not change. */
   | ({ readonly kind: "vm-set"; readonly name: Name } & VmSettings)
   /** Gives a stopped VM another name. */

@@ -148,6 +148,7 @@ export const levels: Readonly<Record<number, Level>> = {
     fields: [
       "image-add.origin",
       ...(["vm-migrate.rescue", "worker-report.snapshots", "worker-admin.live", "worker-admin.returns"] as const),
+      "vm-delete.uuid",
       "backup-run.vm",
       ...(["backup-schedule.encryption", "backup-schedule.settings.parallel"] as const),
       ...(["backup-schedule.settings.bandwidthMib", "backup-schedule.settings.test"] as const),
@@ -246,6 +247,9 @@ export function laterFields(level: number, kind: string): readonly string[] {
   const added = Object.entries(levels).flatMap(([other, { fields }]) => (Number(other) > level ? fields : []));
   return added.filter((path) => path.startsWith(`${kind}.`)).map((path) => path.slice(kind.length + 1));
 }
+
+/** From this level on, a deletion can name the uuid of its VM. */
+export const deletionLevel = 6;
 
 /** From this level on, the tree of keys can have a limit. */
 export const treeLimitLevel = 5;

@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import { randomUUID } from "node:crypto";
 import type { VmAnswered, VmCommand } from "../../machine/model/commands.ts";
-import { levelOf, volumeLevel } from "../../machine/model/level.ts";
+import { deletionLevel, levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../machine/decisions/lease.ts";
 import { type MigrationPlan, planMigration } from "../../machine/decisions/migration-plan.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
@@ -16,6 +16,7 @@ import type {
   VmListRequest,
   VmListResponse,
   VmMigrateRequest,
+  VmNameRequest,
   VmRenameRequest,
   VmResponse,
   VmStopRequest,
@@ -194,6 +195,16 @@ async function renameVm(
   return changeVm(parts, request, { kind: "vm-rename", name, newName }, context);
 }
 
+async function deleteVm(
+  parts: VmServiceParts,
+  request: VmNameRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  const [name, uuid] = [parseWorkload("vm", request.name), request.uuid];
+  if (uuid !== "") requireLevel(parts, deletionLevel, "VMs can be deleted by their uuid");
+  return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
+}
+
 export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "usage"> {
   const nameOf = (name: string): Name => parseWorkload("vm", name);
   const inputs = new ExecInputs();
@@ -226,7 +237,7 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
     ...volumeHandlers(parts),
     pause: (request, context) => changeVm(parts, request, { kind: "vm-pause", name: nameOf(request.name) }, context),
     resume: (request, context) => changeVm(parts, request, { kind: "vm-resume", name: nameOf(request.name) }, context),
-    delete: (request, context) => changeVm(parts, request, { kind: "vm-delete", name: nameOf(request.name) }, context),
+    delete: (request, context) => deleteVm(parts, request, context),
     list: (request, context) => listKind(parts, "vm", request, context),
     get: ({ name, read }, context) => getNamed(parts, name, read, context),
     plan: (request, context) => planCreate(parts, request, context),

@@ -273,6 +273,15 @@ describe("room (row W3)", () => {
     log.accept(create("b", { cpus: 1, memoryMib: 600, diskMib: 4 }));
   });
 
+  test("a deletion that names a uuid spares another VM of this name", () => {
+    const log = MachineLog.started(6);
+    log.accept(worker("n1"));
+    log.accept(create("a"));
+    expect(log.refuse({ kind: "vm-delete", name: name("a"), uuid: "former" })).toContain("NOT_FOUND");
+    log.accept({ kind: "vm-delete", name: name("a"), uuid: "uuid-a" });
+    expect(getVm(log.state, "a")?.desired).toBe("deleted");
+  });
+
   test("a uuid belongs to one VM", () => {
     const log = withWorker();
     log.accept(create("a", { uuid: "same" }));
