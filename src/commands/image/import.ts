@@ -1,21 +1,12 @@
-import { existsSync } from "node:fs";
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { type ChecksumFlags, checkSums } from "../../importers/checksums.ts";
-import { type ImageSettings, importDisk, importUrl } from "../../importers/disk-import.ts";
-import { downloadText } from "../../importers/download.ts";
+import { imageSourceOf, importSource } from "../../importers/image-source.ts";
 import { fileNameIn, parseUrl } from "../../cli/flags/url.ts";
-import { isCatalogueName, isUrl } from "../../cli/flags/image-reference.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
-import { catalogueRow } from "../../cli/work/image-catalogue.ts";
-import { checkImageFiles } from "../../importers/image-files.ts";
-import { importImage } from "../../cli/work/image-import.ts";
 import { imageChanged } from "../../cli/views/image-view.ts";
 import { parseDigest } from "../../cli/flags/digest.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { memoryBounds, parseMebibytes } from "../../cli/flags/size.ts";
 import { UserError } from "../../base/errors.ts";
-import type { ImageResponse } from "../../transport/messages.generated.ts";
 
 export default class ImageImport extends DaemonCommand {
   static override summary = "Import an image for VMs: from the catalogue, from a URL, or from files.";
@@ -78,49 +69,12 @@ export default class ImageImport extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ImageImport);
-    const { kernel: source, initrd, disk } = args;
-    const files = [source, initrd, disk].filter((file) => file !== undefined);
-    if (initrd === undefined && flags.cmdline !== undefined)
-      throw new UserError("INVALID_ARGUMENT", "--cmdline is for an image with a kernel of its own", {
-        next: "Leave it out, or give: KERNEL INITRD [DISK].",
-      });
-    if (initrd !== undefined && files.some(isUrl))
-      throw new UserError("INVALID_ARGUMENT", "only a disk image or an ISO image can be imported from a URL", {
-        next: "Download the kernel and the initrd, then give their files.",
-      });
-    const isCatalogued = initrd === undefined && isCatalogueName(source) && !existsSync(source);
-    const row = isCatalogued ? catalogueRow(source) : undefined;
-    const url = row?.url ?? (isUrl(source) ? source : undefined);
+    const source = imageSourceOf([args.kernel, args.initrd, args.disk], flags);
+    const { row, url } = source;
     const name = flags.name ?? row?.image ?? defaultName(url);
-    const daemon = this.daemon(flags);
-    const { memory: memoryMib = row?.memoryMib, ready, "new-version": newVersion } = flags;
-    const settings = { name, memoryMib, ready, newVersion };
-    if (url === undefined) {
-      const added = await this.#importFiles(daemon, files, { ...settings, cmdline: flags.cmdline }, flags);
-      return this.print(flags, imageChanged(name, "imported", added));
-    }
-    const { sha256, checksums } = (flags.sha256 ?? flags.checksums) === undefined && row !== undefined ? row : flags;
-    // An unreachable daemon is reported before the download.
-    await daemon.read((asked, options) => asked.image.list({ onlyImported: true }, options));
-    const added = await importUrl(daemon, { url, sha256, checksums, isUnchecked: flags["no-checksum"] }, settings);
+    const added = await importSource(this.daemon(flags), name, source, (line) => this.notify(line));
     const notes = name === row?.image ? [`create a VM with \`blixard vm create NAME --image ${row.name}\``] : [];
     await this.print(flags, { ...imageChanged(name, "imported", added), notes });
-  }
-
-  async #importFiles(
-    daemon: DaemonSession,
-    files: readonly string[],
-    settings: ImageSettings,
-    { sha256, checksums }: ChecksumFlags,
-  ): Promise<ImageResponse> {
-    const signal = daemon.timeLimit();
-    const list =
-      checksums !== undefined && isUrl(checksums) ? await downloadText(parseUrl(checksums), signal) : undefined;
-    await checkSums(files, { sha256, checksums, list, signal });
-    const [kernel = "", initrd, disk] = files;
-    if (initrd === undefined) return importDisk(daemon, kernel, settings);
-    for (const warning of await checkImageFiles(files)) this.notify(warning);
-    return importImage(daemon, { ...settings, files: { kernel, initrd, disk } });
   }
 }
 
