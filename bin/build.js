@@ -43,7 +43,8 @@ const inputs = [
 
 /** The bundles. Each contains the commands and these modules; `bin/blixard.js` loads one of them. */
 const includedModules = {
-  commands: [],
+  // One apply starts the provider four times.
+  commands: ["provider/plugin-server.js"],
   verify: ["checks/trace-verification.js"],
   daemon: ["node/daemon.js", "node/host/v8-flags.js"],
 };

@@ -42,6 +42,19 @@ check_scripts() {
     if (others.length > 0) throw new Error(`these packages run scripts when they are installed: ${others}`);'
 }
 
+# OpenTofu has only a mirror to install from, so it contacts nobody. blixard is not in the path.
+use_provider() (
+  command -v tofu >/dev/null || { echo "tofu is not installed: the provider is not used" && exit; }
+  mkdir provider && cd provider
+  export XDG_CONFIG_HOME=$PWD/config CHECKPOINT_DISABLE=1 TF_CLI_CONFIG_FILE=$PWD/mirror.tfrc
+  printf '%s\n' 'provider_installation {' 'filesystem_mirror {' "path = \"$PWD/mirror\"" '}' '}' >mirror.tfrc
+  printf '%s\n' 'terraform {' 'required_providers {' 'blixard = { source = "blixard.internal/blixard/blixard" }' '}' '}' \
+    'resource "blixard_vm" "web" { name = "web" }' >main.tf
+  "$1" provider install --directory mirror
+  tofu init
+  tofu validate
+)
+
 use_without_daemon() {
   local blixard=$1
   "$blixard" --version | grep -E ' (commit [0-9a-f]{7}|built outside of git)'
@@ -49,6 +62,7 @@ use_without_daemon() {
   printf '%s\n' '---- MODULE Counter ----' 'EXTENDS Naturals' 'VARIABLE n' 'Init == n = 0' "Next == n' = (n + 1) % 3" 'Small == n < 3' '====' >Counter.tla
   printf '%s\n' 'INIT Init' 'NEXT Next' 'INVARIANT Small' >Counter.cfg
   "$blixard" model Counter.tla --workers 1
+  use_provider "$blixard"
   local page
   page=$(dirname "$(readlink -f "$blixard")")/../dist/web/page
   ls "$page"/{page.html,page.js,blixard.css,console.js,screen.js} >/dev/null

@@ -80,7 +80,8 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     uses: ["cli", "apply", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],
   },
-  program: { uses: ["cli", "commands"], types: [] },
+  provider: { uses: ["cli", "client", "commands", "importers", "backup", "transport"], types: ["machine", "node"] },
+  program: { uses: ["cli", "commands", "provider"], types: [] },
 };
 
 /**

@@ -27,6 +27,7 @@ export async function runProgram(given: readonly string[], root: string): Promis
   const argv = withUsualFlags(given);
   const { id, rest } = findCommand(argv);
   try {
+    if (given[0] === "__provider") return await provide();
     refuseDamagedWords(given);
     if (id !== null && !wantsHelp(rest)) return await start(id, rest, root);
     await explain(argv, root);
@@ -34,6 +35,12 @@ export async function runProgram(given: readonly string[], root: string): Promis
   } catch (thrown) {
     return fail(thrown, argv, id);
   }
+}
+
+/** Runs as the provider, for the script that `provider install` writes. */
+async function provide(): Promise<number> {
+  await (await import("../provider/plugin-server.ts")).servePlugin();
+  return exitStatus.ok;
 }
 
 /** Translates other ways to ask for the help and the version. */

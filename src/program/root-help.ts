@@ -15,7 +15,7 @@ export const helpGroups: Readonly<Record<string, readonly string[]>> = {
     ...["init", "join", "cluster", "node", "worker"],
     ...["backup", "notify", "user", "project", "reservation", "events"],
   ],
-  "FOR DEVELOPERS OF APPLICATIONS": ["service", "task", "kv"],
+  "FOR DEVELOPERS OF APPLICATIONS": ["service", "task", "kv", "provider"],
   "FOR AUDITORS AND RESEARCHERS": ["verify", "trace", "model", "simulate", "raft"],
   "FOR EVERYONE": ["login", "context", "completion", "demo"],
 };

@@ -43,6 +43,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
   writeFileSync(join(directory, "Counter.cfg"), "INIT Init\nNEXT Next\nINVARIANT Small\n");
   return [
     ["completion bash", { shell: "bash", script: expect.stringContaining("complete -F") }],
+    [`provider install --directory ${join(directory, "mirror")}`, { source: "blixard.internal/blixard/blixard" }],
     ["cluster token n9", { token: expect.any(String), expiresAt: expect.any(String) }],
     [`cluster join ${n1!.address} --learner --token ${token} --addr ${n3.address}`, { nodeId: n3.id }],
     ["cluster promote n3", { nodeId: n3.id }],

@@ -25,7 +25,7 @@ const formerCommands =
 const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
 /** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */
 const withoutDaemon = [
-  ...["completion", "demo", "model", "simulate"],
+  ...["completion", "demo", "model", "provider:install", "simulate"],
   ...["trace:check-export", "trace:export", "verify", "web"],
 ];
 

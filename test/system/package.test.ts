@@ -11,6 +11,7 @@ import { memoryDirectory } from "./memory-disk.ts";
 import { type Packages, packages } from "./packages.ts";
 import type { Json, Outcome } from "./program.ts";
 import { story } from "./story.ts";
+import { missingForTofu, requiredProviders, tofuProgram } from "./tofu.ts";
 
 const unit = "blixard.service";
 const data = "/var/lib/blixard";
@@ -137,6 +138,21 @@ step("the web console runs as a user of its own, and ends and returns with the u
   await eventually(() => server()?.state === "serving", waitMs, "the console");
   expect(session()).toContain('"user":null');
   json("cluster", "web", "--off");
+});
+
+step.skipIf(missingForTofu() !== null)("OpenTofu uses the provider of the package", () => {
+  const configuration =
+    'provider_installation {\n filesystem_mirror {\n path = "/root/.local/share/terraform/plugins"\n }\n}';
+  writeFileSync(machine.path("/root/mirror.tfrc"), configuration);
+  const key = 'resource "blixard_key" "one" {\n key = "/one"\n value = "of tofu"\n}';
+  writeFileSync(machine.path("/root/main.tf"), `${requiredProviders}\n${key}`);
+  const env = ["env", "-C", "/root", "HOME=/root", "CHECKPOINT_DISABLE=1", "TF_CLI_CONFIG_FILE=/root/mirror.tfrc"];
+  machine.do(...env, "blixard", "provider", "install");
+  // The directory of this version goes with the next upgrade.
+  expect(machine.do("readlink", "/root/.config/blixard/provider-program")).toMatch(/^(\/usr)?\/bin\/blixard$/);
+  machine.do(...env, tofuProgram, "init");
+  machine.do(...env, `BLIXARD_ADDR=${address}`, tofuProgram, "apply", "-auto-approve");
+  expect(json("kv", "get", "/one").value).toBe("of tofu");
 });
 
 step("a daemon that would fail again after a restart stays stopped", () => {

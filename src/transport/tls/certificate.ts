@@ -107,6 +107,12 @@ export function certifyOwnKey(uri: string, keys: KeyPair, nowMs: number): X509Ce
   return certify(name, keys.publicKey, extensions, { name, keys }, nowMs, nodeDays);
 }
 
+/** Creates a self-signed certificate for a host name, for a client that gets it on another way. */
+export function certifyHost(name: string, keys: KeyPair, nowMs: number): X509Certificate {
+  const extensions = extensionsOf(keys.publicKey, keys, hostName(name));
+  return certify(name, keys.publicKey, extensions, { name, keys }, nowMs, nodeDays);
+}
+
 /** Returns true if this authority has signed the certificate. Does not check dates. */
 export function isIssuedBy(certificate: X509Certificate, authority: X509Certificate): boolean {
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);

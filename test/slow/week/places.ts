@@ -58,6 +58,7 @@ export function settingsOf(workload: Workload): readonly (readonly [SettingName,
 /** Why the week does not give a command, by its id. All other commands must succeed in it. */
 export const omittedCommands: Readonly<Record<string, string>> = {
   completion: "It prints a script, and asks no cluster.",
+  "provider:install": "It writes files, and asks no cluster. provider.test.ts runs OpenTofu.",
   demo: "It founds a cluster of its own.",
   init: "The week begins with the single steps. first-steps.test.ts and tutorial.test.ts begin with this command.",
   join: "It belongs to `init`.",

@@ -45,6 +45,7 @@ const promised = {
   node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
   notify: ["add", "list", "remove", "test"],
   project: ["create", "set", "list", "delete"],
+  provider: ["install"],
   raft: ["status"],
   reservation: ["list"],
   service: ["list", "logs", "migrate", "remove", "restart", "start", "status", "stop"],

@@ -1,0 +1,93 @@
+/** What a kind of resource must do, and the part of a plan that is the same for all kinds. */
+
+import { UserError } from "../base/errors.ts";
+import { parseName } from "../cli/flags/name.ts";
+import { userErrorOf } from "../cli/session/failure.ts";
+import { type Attribute, meansSame, requiredText } from "./attributes.ts";
+import type { Operation } from "./operation.ts";
+import { isKnown, unknownValue, type Value, type Values } from "./values.ts";
+
+export interface Described {
+  readonly description: string;
+  /** The first one names the object. */
+  readonly attributes: readonly Attribute[];
+}
+
+export interface DataSource extends Described {
+  read(operation: Operation, config: Values): Promise<Values>;
+}
+
+/** `create` and `update` return at least the values that the plan has left unknown. */
+export interface Resource extends Described {
+  /** Throws if values that are all known contradict each other. It has no cluster. */
+  validate?(config: Values): Promise<unknown>;
+  /** Adds what only the cluster knows to a plan that creates or changes the object. */
+  review?(operation: Operation, plan: Plan): Promise<Plan>;
+  reviewRemoval?(operation: Operation, state: Values): void;
+  create(operation: Operation, planned: Values): Promise<Values>;
+  /** Returns null if the object is gone. After an import, the state has only the first attribute. */
+  read(operation: Operation, state: Values): Promise<Values | null>;
+  /** Absent if every change replaces the object. */
+  update?(operation: Operation, planned: Values, prior: Values): Promise<Values>;
+  remove(operation: Operation, state: Values): Promise<unknown>;
+}
+
+export interface Plan {
+  /** Null for a new object. */
+  readonly prior: Values | null;
+  readonly planned: Values;
+  /** The attributes that the configuration changes. */
+  readonly changed: readonly string[];
+  /** Those of them that replace the object. */
+  readonly replacing: readonly string[];
+}
+
+/**
+ * Compares a configuration with the state. It asks no cluster, because the client plans again before it applies, and
+ * demands the same values.
+ */
+export async function planOf(attributes: readonly Attribute[], prior: Values | null, config: Values): Promise<Plan> {
+  const planned: Record<string, Value> = {};
+  for (const attribute of attributes.filter(({ use }) => use !== "computed")) {
+    const { name, isKept = false } = attribute;
+    const [was = null, wanted = null] = [prior?.[name], config[name]];
+    // Clients accept the prior value in place of the configured one, unless it is null.
+    const stays = was !== null && ((isKept && wanted === null) || (await meansSame(attribute, was, wanted)));
+    planned[name] = stays ? was : wanted;
+  }
+  const changed: Attribute[] = [];
+  for (const attribute of attributes.filter(({ use }) => use !== "computed"))
+    if (!(await meansSame(attribute, prior?.[attribute.name], planned[attribute.name]))) changed.push(attribute);
+  for (const { name, use, isKept = false } of attributes)
+    if (use === "computed")
+      planned[name] = prior !== null && (isKept || changed.length === 0) ? (prior[name] ?? null) : unknownValue;
+  const replacing = changed.filter(({ replaces }) => prior !== null && replaces === true);
+  return { prior, planned, changed: changed.map(({ name }) => name), replacing: replacing.map(({ name }) => name) };
+}
+
+/** Returns the state after an apply. Clients demand every value that the plan has shown. */
+export function settled(planned: Values, result: Values): Values {
+  return Object.fromEntries(
+    Object.entries(planned).map(([name, value]) => [name, isKnown(value) ? value : (result[name] ?? null)]),
+  );
+}
+
+/** The name of an object that cannot be renamed. */
+export function nameAttribute(what: string): Attribute {
+  return { ...requiredText("name", `Name of the ${what}.`, (text) => parseName(text, what)), replaces: true };
+}
+
+/** Advice for an object that the cluster has and the state lacks. */
+export function importAdvice(type: string, id: string): string {
+  return `Import it with \`tofu import ${type}.NAME ${id}\`, or choose another name.`;
+}
+
+export function existsAlready(type: string, what: string, id: string): UserError {
+  return new UserError("ALREADY_EXISTS", `${what} ${id} exists already`, { next: importAdvice(type, id) });
+}
+
+/** For `catch`: an object that is gone is no error. */
+export function nullIfAbsent(error: unknown): null {
+  if (userErrorOf(error)?.code === "NOT_FOUND") return null;
+  throw error;
+}

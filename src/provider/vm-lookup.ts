@@ -1,0 +1,52 @@
+/** Finds the VM of a state, and compares it with values. */
+
+import { UserError } from "../base/errors.ts";
+import { tooOld } from "../cli/work/vm-set.ts";
+import { listWorkloads } from "../cli/work/workload-list.ts";
+import type { SettingName } from "../machine/model/vm-settings.ts";
+import type { PlannedChange, PlannedCreate } from "../node/services/vm-plan.ts";
+import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { consistent, type Operation } from "./operation.ts";
+import { nullIfAbsent } from "./resource.ts";
+import { textIn, type Values } from "./values.ts";
+
+export async function vmNamed(operation: Operation, name: string): Promise<VmView | null> {
+  const found = await operation
+    .read((asked, options) => asked.vm.get({ name, ...consistent }, options))
+    .catch(nullIfAbsent);
+  return found?.vm ?? null;
+}
+
+/** Another VM may have the name in the state, and the VM may have another one. An import knows only the name. */
+export async function findVm(operation: Operation, state: Values): Promise<VmView | null> {
+  const id = textIn(state, "id");
+  const named = await vmNamed(operation, textIn(state, "name"));
+  if (named !== null && (id === "" || named.uuid === id)) return named;
+  const { vms } = await listWorkloads(operation.daemon, "vm", true);
+  return vms.find(({ uuid }) => uuid === (id || textIn(state, "name"))) ?? null;
+}
+
+export async function requireVm(operation: Operation, state: Values): Promise<VmView> {
+  const view = await findVm(operation, state);
+  if (view !== null) return view;
+  throw new UserError("NOT_FOUND", `VM ${textIn(state, "name")} was deleted meanwhile`, { next: "Plan again." });
+}
+
+export async function askPlan(operation: Operation, request: Init<VmCreateRequest>): Promise<PlannedCreate> {
+  const { plan } = await operation.read((asked, options) => asked.vm.plan(request, options));
+  return JSON.parse(plan) as PlannedCreate;
+}
+
+export interface Comparison extends PlannedChange {
+  readonly differing: readonly SettingName[];
+}
+
+/** The cluster compares, because it knows the defaults, the addresses that it has assigned, and the secrets. */
+export async function compare(operation: Operation, view: VmView, request: Init<VmCreateRequest>): Promise<Comparison> {
+  const { differences, change } = await askPlan(operation, { ...request, name: view.name, node: "" });
+  if (differences === null)
+    throw new UserError("CONFLICT", `VM ${view.name} was deleted or renamed meanwhile`, { next: "Plan again." });
+  if (change === undefined) throw tooOld("the provider");
+  return { ...change, differing: [...differences, ...change.further].map(({ setting }) => setting) };
+}

@@ -1,0 +1,115 @@
+/** What a plan says about a VM: the loss of its data, a restart, and what the cluster would refuse. */
+
+import { UserError } from "../base/errors.ts";
+import { parseNewDisk } from "../cli/flags/new-disk.ts";
+import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import { catalogueRowOf, plannedVm } from "../importers/catalogue-vm.ts";
+import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { PlannedChange } from "../node/services/vm-plan.ts";
+import type { VmView } from "../transport/messages.generated.ts";
+import { consistent, type Operation } from "./operation.ts";
+import { importAdvice, type Plan } from "./resource.ts";
+import { isKnown, textIn, unknownValue, type Values } from "./values.ts";
+import { attributesOfSetting, dataLoss, lossOf, settingOf, vmAttributes, wantedIn } from "./vm-attributes.ts";
+import { askPlan, compare, requireVm, vmNamed } from "./vm-lookup.ts";
+
+export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> {
+  const { prior, planned, changed } = plan;
+  if (prior === null) {
+    await reviewCreation(operation, planned);
+    return plan;
+  }
+  const view = await requireVm(operation, prior);
+  const isOtherSystem = changed.includes("image") && (await isBoundToImage(operation, view, prior, planned));
+  const replacing = [...plan.replacing, ...(isOtherSystem ? ["image"] : [])];
+  if (replacing.length > 0) {
+    if (lossOf(view) !== null) warnOfLoss(operation, view.name, `replaced, because ${replacing.join(" and ")} changes`);
+    return { ...plan, replacing };
+  }
+  await reviewUpdate(operation, view, plan);
+  const mayGetDisk = prior["if_destroyed"] === null && changed.some((name) => ["disk", "volume"].includes(name));
+  return mayGetDisk ? { ...plan, planned: { ...planned, if_destroyed: unknownValue } } : plan;
+}
+
+export function reviewRemoval(operation: Operation, state: Values): void {
+  if (textIn(state, "if_destroyed") !== "") warnOfLoss(operation, textIn(state, "name"), "destroyed");
+}
+
+function warnOfLoss(operation: Operation, name: string, fate: string): void {
+  const detail = `Its snapshots and its second copy are deleted, too. \`blixard vm backup ${name}\` saves the data.`;
+  operation.warn(`VM ${name} is ${fate}: ${dataLoss}`, detail);
+}
+
+const isComplete = (planned: Values): boolean =>
+  vmAttributes.every(({ name, use }) => use === "computed" || isKnown(planned[name]));
+
+/** A client also plans a tainted VM as a new one. So a VM with this name may be the one that it destroys first. */
+async function reviewCreation(operation: Operation, planned: Values): Promise<void> {
+  const name = textIn(planned, "name");
+  const present = name === "" ? null : await vmNamed(operation, name);
+  if (present !== null) {
+    const loss = lossOf(present) === null ? "" : `; if this plan replaces it, ${dataLoss}`;
+    const detail = `Unless this plan destroys it first, the apply fails. ${importAdvice("blixard_vm", name)}`;
+    operation.warn(`VM ${name} exists already${loss}`, detail);
+  }
+  if (!isComplete(planned)) return;
+  const { flags, request } = await wantedIn({ ...planned, password: null });
+  const row = catalogueRowOf(flags);
+  const { refusal } = await askPlan(operation, row ? await plannedVm(operation.daemon, row, request) : request);
+  if (present === null) report(operation, name, refusal);
+}
+
+async function reviewUpdate(operation: Operation, view: VmView, { prior, planned, changed }: Plan): Promise<void> {
+  const title = `VM ${view.name}`;
+  if (changed.includes("name") && view.desired !== "stopped")
+    operation.warn(`${title} is stopped in order to be renamed`, "It keeps its disks.");
+  if (changed.includes("node") && planned["node"] !== null && planned["node"] !== view.ownerName)
+    operation.warn(`${title} stays on ${view.ownerName}`, `\`blixard vm migrate ${view.name}\` moves it.`);
+  if (!isComplete(planned) || changed.every((name) => settingOf(name) === undefined)) return;
+  for (const disk of volumesIn(prior).filter((name) => !volumesIn(planned).includes(name)))
+    operation.warn(`${title} keeps its disk ${disk}`, `\`blixard volume detach ${view.name} ${disk}\` takes it away.`);
+  const { request } = await wantedIn(planned);
+  const { refusal, nextStart, notes } = await compare(operation, view, request);
+  report(operation, view.name, refusal);
+  for (const note of notes) operation.warn(note);
+  const waiting = nextStart.flatMap(attributesOfSetting).filter(({ name }) => changed.includes(name));
+  if (waiting.length > 0 && planned["start"] !== false && !changed.includes("name"))
+    operation.warn(
+      `${title} gets the new ${waiting.map(({ name }) => name).join(", ")} at its next start`,
+      `After the apply, run \`blixard vm restart ${view.name}\`.`,
+    );
+}
+
+function volumesIn(values: Values | null): readonly string[] {
+  return ((values?.["volume"] ?? []) as readonly string[]).map((text) => parseNewDisk(text).name);
+}
+
+/** The same apply may create what is missing, or make room. Only an invalid request is sure to fail. */
+function report(operation: Operation, name: string, refusal: PlannedChange["refusal"]): void {
+  if (refusal === null || refusal.code === "NOT_FOUND") return;
+  const { code, message, next = "" } = refusal;
+  if (code === "INVALID_ARGUMENT") throw new UserError(code, message, { next });
+  operation.warn(`the cluster would refuse VM ${name} at present: ${message}`, next);
+}
+
+/** Returns whether only a new VM can have the planned image. */
+async function isBoundToImage(operation: Operation, view: VmView, prior: Values, planned: Values): Promise<boolean> {
+  const image = planned["image"] ?? null;
+  if (isKnown(image)) {
+    const { flags, request } = await wantedIn({ ...prior, password: null, image });
+    const { refusal, differing } = await compare(operation, view, request);
+    if (!differing.includes("image")) return false;
+    if (catalogueRowOf(flags) !== undefined) return true;
+    // A VM that moves refuses every change with the same code.
+    const isMoving = "moving" in (JSON.parse(view.details || "{}") as object);
+    if (refusal?.code !== "NOT_FOUND" && !isMoving) return refusal?.code === "CONFLICT";
+  }
+  // The new image may be a disk image. A VM with a disk is replaced only if that is sure to be needed.
+  if (lossOf(view) === null) return true;
+  const { wanted } = settingsIn(view);
+  const { images } = await operation.read((asked, options) =>
+    asked.image.list({ onlyImported: true, ...consistent }, options),
+  );
+  const manifest = images.find(({ digest }) => digest === wanted.imageDigest)?.manifest ?? "{}";
+  return (JSON.parse(manifest) as ImageManifest).disk !== undefined;
+}
