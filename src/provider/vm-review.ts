@@ -3,7 +3,7 @@
 import { UserError } from "../base/errors.ts";
 import { parseNewDisk } from "../cli/flags/new-disk.ts";
 import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import { catalogueRowOf, plannedVm } from "../importers/catalogue-vm.ts";
+import { catalogueRowOf } from "../importers/catalogue-vm.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { PlannedChange } from "../node/services/vm-plan.ts";
 import type { VmView } from "../transport/messages.generated.ts";
@@ -53,9 +53,8 @@ async function reviewCreation(operation: Operation, planned: Values): Promise<vo
     operation.warn(`VM ${name} exists already${loss}`, detail);
   }
   if (!isComplete(planned)) return;
-  const { flags, request } = await wantedIn({ ...planned, password: null });
-  const row = catalogueRowOf(flags);
-  const { refusal } = await askPlan(operation, row ? await plannedVm(operation.daemon, row, request) : request);
+  const { request } = await wantedIn({ ...planned, password: null });
+  const { refusal } = await askPlan(operation, request);
   if (present === null) report(operation, name, refusal);
 }
 
