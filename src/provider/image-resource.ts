@@ -35,14 +35,14 @@ export const imageResource: Resource = {
     if ((await findImage(operation, name)) !== undefined) throw existsAlready("blixard_image", "image", name);
     return importFrom(operation, planned, false);
   },
-  /** After an import, or if the name has other content, the source is not known. */
+  /** After an import, or if the name has other content, the source is known only if it was a public URL. */
   async read(operation, state) {
     const found = await findImage(operation, textIn(state, "name"));
     if (found === undefined) return null;
     if (found.digest === state["digest"]) return state;
     const { memoryMib, ready, cmdline } = JSON.parse(found.manifest) as ImageManifest;
     const settings = valuesOf(fromFlags, { memory: memoryMib && sizeText(memoryMib), ready, cmdline });
-    return { name: found.name, digest: found.digest, ...settings };
+    return { name: found.name, digest: found.digest, source: found.origin?.url || null, ...settings };
   },
   update: (operation, planned) => importFrom(operation, planned, true),
   remove(operation, state) {

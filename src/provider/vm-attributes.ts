@@ -1,7 +1,7 @@
 /** The attributes of `blixard_vm`. They come from the table of settings, through the flags of `vm create`. */
 
 import { parseName } from "../cli/flags/name.ts";
-import { settingsOf } from "../cli/flags/setting-flags.ts";
+import { settingFlags, settingsOf } from "../cli/flags/setting-flags.ts";
 import { comesFromFile, flagsOf, wordsOf } from "../cli/flags/setting-forms.ts";
 import { settingsIn } from "../cli/views/vm-spec-view.ts";
 import VmCreate, { type VmFlags } from "../commands/vm/create.ts";
@@ -45,8 +45,11 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
   wait: { description: "Wait until a VM that is started runs. [default: true]", fallback: true },
 };
 
+const { node: nodeFlag, start: startFlag, wait: waitFlag } = VmCreate.flags;
+
+/** Only the settings and these flags: the state could not tell whether a VM still has what an abbreviation gave it. */
 const fromFlags = attributesOf(
-  VmCreate.flags,
+  { ...settingFlags, node: nodeFlag, start: startFlag, wait: waitFlag },
   Object.assign({}, changes, Object.fromEntries(ofTable.map(([flag, row]) => [flag, { ...row, ...changes[flag] }]))),
 );
 

@@ -142,7 +142,7 @@ step("changes keep the encryption, its key and the S3 access key, and a VM keeps
   expect(project.state["blixard_backup_schedule.nightly"].recovery_key).toBe(recoveryKey);
   expect((await node.json(["vm", "status", "web"])).uuid).toBe(uuid);
   expect((await node.json(["export"])).vms["small-1"]).toMatchObject({
-    memory: "64MiB",
+    memory: "128MiB",
     disk: "8MiB",
     volume: ["logs=8MiB"],
   });
@@ -182,8 +182,8 @@ step("without its state, an apply takes over nothing; then every resource is imp
     .filter(([address]) => !/^data\.|\.db$/.test(address))
     .map(([address, { name, key }]) => `import {\n to = ${address}\n id = "${name ?? key}"\n}`);
   project.write(imports.join("\n"), "imports.tf");
-  // No answer has the source of an image or the secrets of a VM. The VMs have the defaults of their image.
-  expect(await project.apply()).toContain("9 imported, 0 added, 4 changed, 0 destroyed");
+  // No answer has the secrets of a VM, so they are set again.
+  expect(await project.apply()).toContain("9 imported, 0 added, 3 changed, 0 destroyed");
   for (const address of ["blixard_vm.web", "blixard_vm.small[1]"])
     expect(project.state[address].id).toBe(before[address].id);
   expect(project.state["blixard_image.debian"].digest).toBe(before["blixard_image.debian"].digest);

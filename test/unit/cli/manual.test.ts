@@ -26,7 +26,7 @@ import {
 
 /** Programs that a reader has or is told to install. */
 const otherPrograms = ["apt-get", "curl", "git", "gunzip", "journalctl", "npm", "npx", "python3", "ssh", "systemctl"];
-/** Those of the pages about files and Ansible, whose examples run in tests with a cluster. */
+/** Those of the pages about files, Ansible and OpenTofu, whose examples run in tests with a cluster. */
 const automationPrograms = ["ansible-inventory", "ansible-playbook", "chmod", "head", "mkdir", "tofu"];
 const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: Record<string, string> };
 
