@@ -20,13 +20,14 @@ export async function bundlePage(root, directory) {
   const { build } = await import("esbuild");
   const source = join(root, "src/web/page");
   rmSync(directory, { recursive: true, force: true });
-  await build({
-    ...{ bundle: true, minify: true, format: "esm", target: "es2022", legalComments: "none", logLevel: "error" },
-    entryPoints: ["page.tsx", "blixard.css", "console.ts", "screen.ts", "frame.css", "charts.ts", "charts.css"].map(
-      (name) => join(source, name),
-    ),
-    outdir: directory,
-  });
+  const bundle = (names, more = {}) =>
+    build({
+      ...{ bundle: true, minify: true, format: "esm", target: "es2022", legalComments: "none", logLevel: "error" },
+      ...{ entryPoints: names.map((name) => join(source, name)), outdir: directory, ...more },
+    });
+  // What the page imports on demand gets a file of its own, and what both need is in `chunk.js`.
+  await bundle(["page.tsx"], { splitting: true, chunkNames: "[name]" });
+  await bundle(["blixard.css", "console.ts", "screen.ts", "frame.css", "charts.ts", "charts.css"]);
   for (const name of ["page.html", "console.html", "screen.html"])
     copyFileSync(join(source, name), join(directory, name));
   const licences = Object.entries(libraries).map(([name, files]) => licenceOf(root, name, files));

@@ -65,7 +65,7 @@ use_without_daemon() {
   use_provider "$blixard"
   local page
   page=$(dirname "$(readlink -f "$blixard")")/../dist/web/page
-  ls "$page"/{page.html,page.js,blixard.css,console.js,screen.js} >/dev/null
+  ls "$page"/{page.html,page.js,chunk.js,cluster.js,blixard.css,console.js,screen.js} >/dev/null
   grep -q 'Mozilla Public License' "$page/LICENSES.txt"
 }
 

@@ -6,18 +6,18 @@ import type { Progress } from "../cli/terminal/progress.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
 import { copyAnswer } from "./copy-view.ts";
-import { type FileStore, isMissing } from "./file-store.ts";
+import { isMissing } from "./file-store.ts";
 import { restoreInPlace } from "./in-place-restore.ts";
-import { parseFileName, storeFor } from "./schedule-folder.ts";
+import { parseFileName } from "./schedule-folder.ts";
+import { openTarget } from "./schedule-target.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
-const storeOf = ({ settings }: TargetOfSchedule): Promise<FileStore> => storeFor(settings.to, settings.s3);
 
 export async function listTarget(target: TargetOfSchedule): Promise<readonly TargetFile[]> {
   const folder = folderOf(target);
-  const entries = await (await storeOf(target)).list(folder).catch((error: unknown) => {
+  const entries = await (await openTarget(target)).list(folder).catch((error: unknown) => {
     if (!isMissing(error) || target.settings.s3 !== undefined) throw error;
     // A local folder exists only on the workers that have written to it.
     if (!target.isUsed || target.settings.local) return [];
@@ -48,7 +48,7 @@ export async function restoreFromTarget(
     throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(file.slice(0, 120))} is not the backup of a VM`, {
       next: `Give the name of a file from the list of schedule ${target.schedule}, without its folder.`,
     });
-  const archive = await VmArchive.open(`${folderOf(target)}/${file}`, await storeOf(target));
+  const archive = await VmArchive.open(`${folderOf(target)}/${file}`, await openTarget(target));
   try {
     if (order.inPlace) return await replaceDisks(archive, order, parts);
     await parts.permit(archive.head.spec);

@@ -2,11 +2,10 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { ScheduleSettings } from "../machine/model/schedule-record.ts";
+import type { ScheduleRecord } from "../machine/model/schedule-record.ts";
 
-export interface TargetOfSchedule {
+export interface TargetOfSchedule extends Pick<ScheduleRecord, "settings" | "encryption"> {
   readonly schedule: string;
-  readonly settings: ScheduleSettings;
   /** Whether the schedule has written to its target before. */
   readonly isUsed: boolean;
 }

@@ -26,8 +26,17 @@ export type PageData =
   | WorkersPage
   | TimelinePage
   | FindPage
+  | ClusterPage
   | { readonly is: "images" }
   | { readonly is: "loading" | "missing"; readonly text: string };
+
+/** The browser reads the content of these pages by calls; `cluster-data.ts` has their answers. */
+export interface ClusterPage {
+  readonly is: "cluster";
+  readonly section: "backups" | "networks" | "projects" | "users" | "maintenance";
+  /** The schedule whose files are shown; empty: none. */
+  readonly name: string;
+}
 
 /** What all pages have. */
 export interface Frame {

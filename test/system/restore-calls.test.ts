@@ -72,7 +72,7 @@ beforeAll(async () => {
     clients.set(role, connectClient(n1.address, { timeoutMs, security: (await readContext(role)).security }));
   }
   for (const vm of ["db", "mail"]) await json(`vm create ${vm} --driver process --description of-${vm} --no-start`);
-  await json(`backup schedule nightly --vms all ${farOff} --to ${root} --local`);
+  await json(`backup schedule nightly --vms all ${farOff} --to ${root} --local --encrypt`);
   expect((await json("backup run nightly --vm db --wait")).backups).toMatchObject([{ vm: "db", state: "done" }]);
 });
 afterAll(async () => {

@@ -17,7 +17,7 @@ const columns: readonly Column<NetworkWorker>[] = [
 ];
 
 /** The network works in spite of these findings. */
-const isNote = ({ kind }: NetworkFinding): boolean => kind === "absent" || kind === "reduced-mtu";
+export const isNote = ({ kind }: NetworkFinding): boolean => kind === "absent" || kind === "reduced-mtu";
 
 export function networkStatusAnswer(
   name: string,

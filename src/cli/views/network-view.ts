@@ -15,7 +15,7 @@ function networkJson({ name, number, settings, vms, addresses, absent }: Network
   };
 }
 
-function kindOf(view: NetworkView): string {
+export function networkKind(view: NetworkView): string {
   const { bridge, vlan, internal, encrypted } = networkJson(view);
   if (bridge !== null) return `pool on ${bridge}${vlan === null ? "" : `, VLAN ${vlan}`}`;
   return `${internal ? "internal" : "private"}${encrypted ? ", encrypted" : ""}`;
@@ -27,7 +27,7 @@ export const networkListing: Listing<NetworkView> = {
   columns: {
     name: { cell: ({ name }) => name },
     range: { cell: ({ settings }) => settings?.range ?? null },
-    kind: { cell: kindOf },
+    kind: { cell: networkKind },
     vms: { cell: ({ vms, addresses }) => `${vms} of ${addresses}`, right: true },
     project: { cell: ({ settings }) => settings?.project || null },
   },

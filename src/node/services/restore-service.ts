@@ -77,7 +77,8 @@ async function targetOf(parts: Parts, name: string, context: CallContext): Promi
   const record = parts.replica.machine.schedules.get(schedule);
   if (record === undefined)
     throw new UserError("NOT_FOUND", `there is no schedule ${schedule}`, { next: "See `blixard backup list`." });
-  return { schedule, settings: record.settings, isUsed: record.isUsed === true };
+  const { settings, encryption, isUsed = false } = record;
+  return { schedule, settings, isUsed, ...(encryption && { encryption }) };
 }
 
 /** Every node chooses the same workers, so each finds the restores that another has begun. */

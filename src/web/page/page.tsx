@@ -6,6 +6,7 @@ import type { Frame, PageData } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
 import { type Shell, ShellContext, useAction } from "./action.ts";
 import { followLinks, here, withQuery } from "./address.ts";
+import { clusterTitle, LoadedCluster } from "./loaded-cluster.tsx";
 import { Images } from "./images.tsx";
 import { JobList } from "./jobs.tsx";
 import { onKey } from "./keys.tsx";
@@ -85,6 +86,7 @@ function frameOf({ update, lostMs }: Live): Frame | null {
 
 function titleOf(page: PageData | null): string {
   if (page?.is === "workload") return page.row.name;
+  if (page?.is === "cluster") return clusterTitle(page);
   if (page?.is === "list") return { vm: "VMs", service: "Services", task: "Tasks" }[page.kind];
   const titles: Record<string, string> = { images: "Images", workers: "Workers", timeline: "Timeline", find: "Find" };
   return titles[page?.is ?? ""] ?? "";
@@ -98,6 +100,8 @@ function Content({ page }: { page: PageData | null }) {
       return <List page={page} />;
     case "workload":
       return <Workload page={page} />;
+    case "cluster":
+      return <LoadedCluster page={page} />;
     case "images":
       return <Images />;
     case "workers":

@@ -15,12 +15,15 @@ const pages = {
   "/services": "Services",
   "/tasks": "Tasks",
   "/workers": "Workers",
+  "/backups": "Backups",
+  "/networks": "Cluster",
   "/timeline": "Timeline",
 };
 
 /** `page` is null until the content of the present address has arrived. */
 export function Top({ frame, page }: { frame: Frame | null; page: PageData | null }) {
-  const section = `/${location.pathname.split("/")[1]}`;
+  const first = location.pathname.split("/")[1];
+  const section = ["projects", "users", "maintenance"].includes(first ?? "") ? "/networks" : `/${first}`;
   return (
     <header class="top">
       <button class="unseen skip" onClick={() => document.querySelector("main")?.focus()}>

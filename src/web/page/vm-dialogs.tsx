@@ -5,9 +5,10 @@ import type { ListRow, WorkloadPage } from "../page-data.ts";
 import { hrefOf, nouns } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { go } from "./address.ts";
+import { BackUpDialog } from "./backup-dialogs.tsx";
 import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
 import { watchJobs } from "./jobs.tsx";
-import { ChangeButton, Command } from "./parts.tsx";
+import { ChangeButton } from "./parts.tsx";
 import { useRead } from "./read.ts";
 
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
@@ -26,12 +27,11 @@ export function MoreDialog({ page: { row, desired, group } }: { page: WorkloadPa
           <ChangeButton onClick={() => open(<PowerOffDialog name={name} />)}>Power off…</ChangeButton>
         )}
         {row.disk && <ChangeButton onClick={() => open(<SnapshotDialog name={name} />)}>Snapshot…</ChangeButton>}
+        <ChangeButton onClick={() => open(<BackUpDialog vm={name} />)}>Back up…</ChangeButton>
         <ChangeButton onClick={() => open(<CloneDialog name={name} />)}>Clone…</ChangeButton>
         <ChangeButton onClick={() => open(<RenameDialog name={name} />)}>Rename…</ChangeButton>
         <ChangeButton onClick={() => open(<DeleteDialog row={row} />)}>Delete…</ChangeButton>
       </div>
-      <p class="quiet">Backups are made in a terminal:</p>
-      <Command words={["vm", "backup", name, "FILE"]} />
       <div class="bar">
         <CloseButton label="Close" />
       </div>

@@ -39,7 +39,7 @@ export class Actions {
         call.is === "write" || call.is === "once" ? parseUuid(fields.text("id"), "an id of an action") : "";
       const parts: CallParts = {
         ...{ fields, session, jobs: this.jobs, workloads: this.#workloads, signal: AbortSignal.any([gone, signal]) },
-        write: (ask) => session.write(ask, { client }),
+        write: (ask, options) => session.write(ask, { ...options, client }),
       };
       if ("stream" in call) for await (const value of call.stream(parts)) yield { value };
       else if (client === "") yield { value: await call.run(parts) };

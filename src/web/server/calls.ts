@@ -11,6 +11,8 @@ import type { Kind } from "../page-data.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { usageCalls } from "./usage-calls.ts";
+import { backupCalls } from "./backup-calls.ts";
+import { clusterCalls } from "./cluster-calls.ts";
 import { imageCalls } from "./image-calls.ts";
 import { jobCalls } from "./job-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
@@ -76,6 +78,8 @@ function setAdmin({ fields, write }: CallParts): Promise<unknown> {
 const table: Readonly<Record<string, Call>> = {
   ...vmCalls,
   ...imageCalls,
+  ...backupCalls,
+  ...clusterCalls,
   ...jobCalls,
   "Vm.Start": change(
     "vm",

@@ -1,6 +1,7 @@
 /** From the address of a page to its content. It also tells the mirrors what is in sight. */
 
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
+import { clusterSections } from "../cluster-data.ts";
 import type { Kind, PageData, Update } from "../page-data.ts";
 import { nouns } from "../sentence.ts";
 import type { Landmark } from "../timeline/landmarks.ts";
@@ -43,6 +44,9 @@ export class Pages {
     if (kind !== undefined && more === undefined)
       return name ? this.#workload(kind, name, check) : this.#list(kind, query);
     if (pathname === "/timeline") return this.#timeline(query, check);
+    const section = clusterSections.find((one) => one === first);
+    if (section !== undefined && more === undefined && (!name || section === "backups"))
+      return { is: "cluster", section, name: name ?? "" };
     if (pathname === "/images") return { is: "images" };
     if (pathname === "/find") return findPage(mirror, query);
     if (pathname !== "/" && pathname !== "/workers") return { is: "missing", text: "There is no such page" };

@@ -16,6 +16,7 @@ const sentences: Readonly<Record<string, string>> = {
   "snapshot-restore": "A snapshot of @ is restored",
   "snapshot-delete": "A snapshot of @ is deleted",
   "backup-read-key": "The key of the backup schedule @ is read",
+  "backup-restore": "@ is restored from a backup",
   "backup-run": "The backup schedule @ is started",
   "notify-test": "A test notification goes to @",
   "cluster-backup": "The state of the cluster is backed up at @",

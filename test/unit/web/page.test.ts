@@ -21,7 +21,7 @@ test("the page has at most 40 KB packed without console and screen, and comes wi
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { bundlePage } = await import(join(root, "bin/bundle-page.js"));
   await bundlePage(root, directory);
-  const packed = ["page.html", "page.js", "blixard.css"].map(
+  const packed = ["page.html", "page.js", "chunk.js", "blixard.css"].map(
     (name) => gzipSync(readFileSync(join(directory, name))).length,
   );
   expect(packed.reduce((sum, bytes) => sum + bytes)).toBeLessThan(40_000);

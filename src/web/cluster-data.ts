@@ -1,0 +1,122 @@
+/** What the pages about backups, networks, projects, users and maintenance read from the server. */
+
+import type { State, Tone } from "./page-data.ts";
+
+export const clusterSections = ["backups", "networks", "projects", "users", "maintenance"] as const;
+
+export interface ScheduleRow {
+  readonly name: string;
+  readonly covers: string;
+  readonly times: string;
+  readonly target: string;
+  readonly keeps: string;
+  readonly nextRunMs: number;
+  /** The values of the dialog that changes it, by flag. It has no key. */
+  readonly form: Readonly<Record<string, string>>;
+}
+
+export interface LatestBackup {
+  readonly schedule: string;
+  /** Empty: the state of the cluster. */
+  readonly vm: string;
+  readonly state: State;
+  /** 0: there is no good backup. */
+  readonly takenMs: number;
+  readonly size: string;
+}
+
+export interface BackupsData {
+  readonly schedules: readonly ScheduleRow[];
+  /** Those with a problem come first. */
+  readonly latest: readonly LatestBackup[];
+  readonly paging: { readonly from: number; readonly size: number; readonly total: number };
+}
+
+export interface FileRow {
+  readonly file: string;
+  readonly worker: string;
+  /** Empty: the state of the cluster. */
+  readonly vm: string;
+  /** The name of its VM today; empty if the cluster does not have it. */
+  readonly presentName: string;
+  readonly takenMs: number;
+  readonly size: string;
+  /** The words with which `vm restore` finds this file. */
+  readonly words: readonly string[];
+}
+
+export interface FilesData {
+  readonly files: readonly FileRow[];
+  /** The value of `after` for older files; empty: there are none. */
+  readonly older: string;
+  readonly failures: readonly string[];
+}
+
+export interface RestoreRow {
+  readonly id: string;
+  readonly name: string;
+  readonly state: State;
+  readonly origin: string;
+  readonly begunMs: number;
+  readonly notes: readonly string[];
+}
+
+export interface NetworkRow {
+  readonly name: string;
+  readonly kind: string;
+  readonly range: string;
+  readonly vms: number;
+  readonly addresses: number;
+  readonly project: string;
+  readonly isPool: boolean;
+  readonly notes: readonly string[];
+}
+
+export interface Finding {
+  readonly tone: Tone;
+  readonly text: string;
+  readonly next: string;
+}
+
+export interface ResourceUse {
+  readonly text: string;
+  /** The used part of the limit, which may be above 1; null without a limit. */
+  readonly share: number | null;
+  /** The exact limit as its flag takes it; empty: none. */
+  readonly limit: string;
+}
+
+export const limitNames = ["vms", "cpus", "memory", "disk"] as const;
+
+export interface ProjectRow {
+  readonly name: string;
+  readonly use: Readonly<Record<(typeof limitNames)[number], ResourceUse>>;
+}
+
+export interface UserRow {
+  readonly name: string;
+  readonly role: string;
+  readonly access: string;
+}
+
+export interface Invitation {
+  /** Sets a password; empty if the cluster serves no page. */
+  readonly link: string;
+  readonly token: string;
+  readonly expiresAtMs: number;
+}
+
+export interface RoundData {
+  readonly isRunning: boolean;
+  /** Null: there has been no round. */
+  readonly state: State | null;
+  readonly what: string;
+  readonly machines: readonly { readonly name: string; readonly state: State; readonly isLeftDrained: boolean }[];
+}
+
+export interface RoundPlan {
+  readonly order: readonly string[];
+  readonly moves: readonly { readonly name: string; readonly state: State }[];
+  readonly notes: readonly string[];
+  readonly problems: readonly string[];
+}

@@ -1,0 +1,246 @@
+/** The pages about backups: the schedules with the latest backup of each VM, and the files of one schedule. */
+
+import { useEffect, useState } from "preact/hooks";
+import type { BackupsData, FileRow, FilesData, LatestBackup, RestoreRow, ScheduleRow } from "../cluster-data.ts";
+import type { Outcome } from "../page-data.ts";
+import { hrefOf } from "../sentence.ts";
+import { queried, withQuery } from "./address.ts";
+import { RestoreDialog, RunDialog } from "./backup-dialogs.tsx";
+import { Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { Heading, Pager, Prose, StateWord, timeText } from "./parts.tsx";
+import { useRead } from "./read.ts";
+import { ScheduleDialog } from "./schedule-dialog.tsx";
+import { call } from "./server.ts";
+
+const filesHref = (schedule: string, vm = ""): string => `/backups/${schedule}${vm === "" ? "" : `?vm=${vm}`}`;
+const clusterState = "Cluster state";
+
+/** Backups stay for years. */
+function dateText(timeMs: number): string {
+  const year = new Date(timeMs).getFullYear();
+  return year === new Date().getFullYear() ? timeText(timeMs) : `${year} ${timeText(timeMs)}`;
+}
+
+const scheduleColumns = [
+  { title: "Schedule", cell: ({ name }: ScheduleRow) => <b>{name}</b> },
+  { title: "Backs up", cell: ({ covers }: ScheduleRow) => covers },
+  {
+    title: "Daily at",
+    cell: ({ times, nextRunMs }: ScheduleRow) => (
+      <>
+        {times} <span class="why">next: {timeText(nextRunMs).slice(0, -3)}, your time</span>
+      </>
+    ),
+  },
+  {
+    title: "Target",
+    cell: ({ target, keeps }: ScheduleRow) => (
+      <>
+        {target} <span class="why">keeps {keeps}</span>
+      </>
+    ),
+  },
+];
+
+const scheduleActions = (schedule: ScheduleRow) => {
+  const { name } = schedule;
+  return (
+    <>
+      <a class="button small" href={filesHref(name)} aria-label={`Backups of ${name}`} data-row>
+        Backups
+      </a>
+      <Opener text="Run" of={name} needs="change" dialog={<RunDialog schedule={schedule} />} />
+      <Opener text="Change" of={name} dialog={<ScheduleDialog schedule={schedule} />} />
+      <Removal verb="Remove" noun="schedule" topic="backup" name={name} call="Schedule.Remove">
+        No further backups are made. Its files stay in the target, but this page lists only the files of schedules.
+      </Removal>
+    </>
+  );
+};
+
+const latestColumns = [
+  { title: "VM", cell: ({ vm }: LatestBackup) => (vm === "" ? clusterState : <a href={hrefOf("vm", vm)}>{vm}</a>) },
+  { title: "Schedule", cell: ({ schedule }: LatestBackup) => schedule },
+  { title: "State", cell: ({ state }: LatestBackup) => <StateWord state={state} /> },
+  {
+    title: "Last good",
+    class: "whole",
+    cell: ({ takenMs }: LatestBackup) => (takenMs === 0 ? "none" : dateText(takenMs)),
+  },
+  { title: "Size", class: "number", cell: ({ size }: LatestBackup) => size || "–" },
+];
+
+const latestActions = ({ schedule, vm }: LatestBackup) =>
+  vm !== "" && (
+    <a class="button small" href={filesHref(schedule, vm)} aria-label={`Backups of ${vm} by ${schedule}`} data-row>
+      Backups
+    </a>
+  );
+
+export function Backups() {
+  const read = useRead<BackupsData>("Backup.Rows", { from: Math.max(0, Math.trunc(Number(queried("from"))) || 0) });
+  return (
+    <>
+      <div class="head">
+        <div>
+          <h1>Backups</h1>
+          <p class="lead">A schedule backs up VMs every day, while they run. To restore a VM, open its backups.</p>
+        </div>
+        <Opener
+          text="Create schedule"
+          dialog={<ScheduleDialog taken={read.value?.schedules.map(({ name }) => name) ?? []} />}
+        />
+      </div>
+      <Restores />
+      <Read read={read} loading="Reading the schedules…">
+        {({ schedules, latest, paging }) => (
+          <>
+            <section>
+              <Heading title="Schedules" />
+              <Rows
+                {...{ label: "Schedules", rows: schedules, columns: scheduleColumns, actions: scheduleActions }}
+                keyOf={({ name }) => name}
+                empty="There is no schedule, so no VM is backed up."
+              />
+            </section>
+            {schedules.length > 0 && (
+              <section>
+                <Heading title="Latest backup of each VM" />
+                <Rows
+                  {...{ label: "Latest backups", rows: latest, columns: latestColumns, actions: latestActions }}
+                  keyOf={({ schedule, vm }) => `${schedule}/${vm}`}
+                  empty="No schedule has run yet."
+                />
+                <Pager paging={paging} />
+              </section>
+            )}
+          </>
+        )}
+      </Read>
+    </>
+  );
+}
+
+const restoreColumns = [
+  {
+    title: "VM",
+    cell: ({ name, state }: RestoreRow) =>
+      state.tone === "good" ? <a href={hrefOf("vm", name)}>{name}</a> : <b>{name}</b>,
+  },
+  {
+    title: "State",
+    cell: ({ state, notes }: RestoreRow) => (
+      <>
+        <StateWord state={state} />
+        {notes.map((note) => (
+          <span class="why indented">
+            <Prose text={note} />
+          </span>
+        ))}
+      </>
+    ),
+  },
+  { title: "Begun", cell: ({ begunMs, origin }: RestoreRow) => `${timeText(begunMs)} ${origin}` },
+];
+
+/** So many restores that have ended are shown. */
+const endedRestores = 3;
+
+function Restores() {
+  const all = useRead<readonly RestoreRow[]>("Backup.Restores", {}).value ?? [];
+  const rows = all.filter(({ state }, at) => state.tone === "wait" || at < endedRestores);
+  if (rows.length === 0) return null;
+  return (
+    <section>
+      <Heading title="Restores" />
+      <Rows label="Restores" rows={rows} keyOf={({ id }) => id} columns={restoreColumns} empty="" />
+    </section>
+  );
+}
+
+function FileOwner({ vm, presentName }: FileRow) {
+  if (vm === "") return <>{clusterState}</>;
+  const today = presentName === "" ? "not in the cluster" : presentName === vm ? "" : `today ${presentName}`;
+  return (
+    <>
+      <a href={withQuery({ vm, after: "" })}>{vm}</a> <span class="quiet">{today}</span>
+    </>
+  );
+}
+
+const fileColumns = [
+  { title: "VM", cell: (file: FileRow) => <FileOwner {...file} /> },
+  { title: "Taken", class: "whole", cell: ({ takenMs }: FileRow) => dateText(takenMs) },
+  { title: "Size", class: "number", cell: ({ size }: FileRow) => size },
+];
+
+export function BackupFiles({ schedule }: { schedule: string }) {
+  const [vm, after] = [queried("vm"), queried("after")];
+  const [outcome, setOutcome] = useState<Outcome<FilesData> | null>(null);
+  const [reads, setReads] = useState(0);
+  // Each list costs a worker a process, and may cost money in S3. So the page does not poll it.
+  useEffect(() => {
+    let isWanted = true;
+    setOutcome(null);
+    void call<FilesData>("Backup.Files", { schedule, vm, after }).then((read) => isWanted && setOutcome(read));
+    return () => void (isWanted = false);
+  }, [schedule, vm, after, reads]);
+  return (
+    <>
+      <div class="head">
+        <div>
+          <h1>Backups of {vm || schedule}</h1>
+          <p class="lead">
+            {vm === "" ? (
+              "In the target of this schedule"
+            ) : (
+              <>
+                By the schedule <a href={filesHref(schedule)}>{schedule}</a>
+              </>
+            )}
+            , the newest first. A small file has only the changes since the one before, and restores the whole VM.
+          </p>
+        </div>
+        <button onClick={() => setReads(reads + 1)}>Refresh</button>
+      </div>
+      <section>
+        <Read read={{ value: null, error: null, ...outcome }} loading="A worker reads the target…">
+          {(data) => <Files schedule={schedule} data={data} />}
+        </Read>
+      </section>
+    </>
+  );
+}
+
+function Files({ schedule, data: { files, older, failures } }: { schedule: string; data: FilesData }) {
+  const actions = (file: FileRow) =>
+    file.vm !== "" && (
+      <Opener
+        text="Restore"
+        of={`${file.vm} of ${dateText(file.takenMs)}`}
+        needs="change"
+        dialog={<RestoreDialog {...{ schedule, file }} taken={dateText(file.takenMs)} />}
+      />
+    );
+  return (
+    <>
+      {failures.map((failure) => (
+        <p class="state wait unread">
+          <Prose text={failure} />
+        </p>
+      ))}
+      <Rows
+        label="Files"
+        rows={files}
+        keyOf={({ file }) => file}
+        columns={fileColumns}
+        actions={actions}
+        empty="There is no backup."
+      />
+      <nav class="bar paging" aria-label="Rows">
+        {queried("after") !== "" && <a href={withQuery({ after: "" })}>Newest</a>}
+        {older !== "" && <a href={withQuery({ after: older })}>Older</a>}
+      </nav>
+    </>
+  );
+}

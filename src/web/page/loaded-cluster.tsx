@@ -1,0 +1,23 @@
+/** Loads the pages about backups and the cluster when one is first opened, so that the other pages stay small. */
+
+import { useEffect, useState } from "preact/hooks";
+import type { ClusterPage } from "../page-data.ts";
+import { Loading } from "./parts.tsx";
+
+let loaded: typeof import("./cluster.tsx") | null = null;
+
+export function LoadedCluster({ page }: { page: ClusterPage }) {
+  const [outcome, setOutcome] = useState("");
+  useEffect(() => {
+    import("./cluster.tsx").then(
+      (pages) => ((loaded = pages), setOutcome("loaded")),
+      () => setOutcome("failed"),
+    );
+  }, []);
+  if (loaded !== null) return <loaded.ClusterView page={page} />;
+  return <Loading text={outcome === "failed" ? "This page has not arrived. Load it again." : "Loading the page…"} />;
+}
+
+export function clusterTitle({ section, name }: ClusterPage): string {
+  return name === "" ? section.charAt(0).toUpperCase() + section.slice(1) : `Backups of ${name}`;
+}

@@ -1,0 +1,111 @@
+/** The page about projects, with what each uses of its limits. */
+
+import { limitNames, type ProjectRow, type ResourceUse } from "../cluster-data.ts";
+import { ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { CallDialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { useRead } from "./read.ts";
+
+const titles = { vms: "VMs", cpus: "CPUs", memory: "Memory", disk: "Disk" };
+
+const columns = [
+  {
+    title: "Project",
+    cell: ({ name }: ProjectRow) => (
+      <a href={`/vms?q=${name}`} data-row>
+        {name}
+      </a>
+    ),
+  },
+  ...limitNames.map((name) => ({
+    title: titles[name],
+    class: "use",
+    cell: ({ use }: ProjectRow) => <Use {...use[name]} />,
+  })),
+];
+
+function Use({ text, share }: ResourceUse) {
+  if (share === null)
+    return (
+      <>
+        {text} <span class="quiet">(no limit)</span>
+      </>
+    );
+  const [tone, word] = share > 1 ? ["bad", "over the limit"] : share === 1 ? ["wait", "full"] : ["", ""];
+  return (
+    <>
+      {text} {word && <span class={`limit ${tone}`}>({word})</span>}
+      <div class={`gauge ${tone}`} aria-hidden="true">
+        <div style={{ width: `${(100 * Math.min(1, share)).toFixed(1)}%` }} />
+      </div>
+    </>
+  );
+}
+
+const actions = (project: ProjectRow) => (
+  <>
+    <Opener text="Change" of={project.name} dialog={<ProjectDialog project={project} />} />
+    <Removal verb="Delete" noun="project" name={project.name} call="Project.Delete">
+      Only a project without VMs, services and unfinished tasks can be deleted.
+    </Removal>
+  </>
+);
+
+export function Projects() {
+  return (
+    <>
+      <ClusterHead
+        section="projects"
+        lead="The VMs, services and tasks of a project share its limits. Stopped VMs count, too."
+      >
+        <Opener text="Create project" dialog={<ProjectDialog />} />
+      </ClusterHead>
+      <section>
+        <Read read={useRead<readonly ProjectRow[]>("Project.Rows", {})} loading="Reading the projects…">
+          {(rows) => (
+            <Rows
+              label="Projects"
+              keyOf={({ name }) => name}
+              empty="There is no project."
+              {...{ rows, columns, actions }}
+            />
+          )}
+        </Read>
+      </section>
+    </>
+  );
+}
+
+function ProjectDialog({ project }: { project?: ProjectRow }) {
+  const before = Object.fromEntries(limitNames.map((name) => [name, project?.use[name].limit ?? ""]));
+  const [values, field] = useForm(before);
+  const name = project?.name ?? values["name"] ?? "";
+  const valueOf = (limit: string): string => (values[limit] ?? "").replaceAll(" ", "");
+  const changed = limitNames.filter((limit) => valueOf(limit) !== before[limit]);
+  const limits = Object.fromEntries(changed.map((limit) => [limit, valueOf(limit) || "none"]));
+  const isNew = project === undefined;
+  return (
+    <CallDialog
+      title={isNew ? "Create a project" : `Change the limits of ${name}`}
+      button={isNew ? "Create" : "Change"}
+      call={isNew ? "Project.Create" : "Project.Set"}
+      needs="admin"
+      fields={{ name, ...limits }}
+      isReady={isNew ? name !== "" : changed.length > 0}
+      command={["project", isNew ? "create" : "set", name || "NAME", ...flagWords(limits)]}
+    >
+      {isNew && <Field label="Name" {...field("name")} />}
+      <div class="fields">
+        <Field label="VMs" {...field("vms")} />
+        <Field label="CPUs" {...field("cpus")} />
+      </div>
+      <div class="fields">
+        <SizeField label="Memory" unit="GiB" {...field("memory")} />
+        <SizeField label="Disk" unit="GiB" {...field("disk")} />
+      </div>
+      <p class="quiet">
+        An empty field means no limit. A disk with a second copy counts twice. A limit below the present use stops
+        nothing.
+      </p>
+    </CallDialog>
+  );
+}

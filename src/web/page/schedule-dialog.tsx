@@ -1,0 +1,164 @@
+/** The dialog that creates or changes a schedule of backups. It never gets the stored keys of a schedule. */
+
+import { useState } from "preact/hooks";
+import { scheduleLimits } from "../../base/schedule-limits.ts";
+import type { ScheduleRow } from "../cluster-data.ts";
+import { useShell } from "./action.ts";
+import { asCheck, flagWords, Secret } from "./cluster-parts.tsx";
+import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { useRead } from "./read.ts";
+
+type FieldOf = ReturnType<typeof useForm>[1];
+
+const switches = ["cluster", "local", "encrypt"];
+const mostChoices = 60;
+
+function firstValues(): Record<string, string> {
+  return { vms: "all", at: "02:00", zone: Intl.DateTimeFormat().resolvedOptions().timeZone, keep: "7d,4w" };
+}
+
+interface ScheduleProps {
+  readonly schedule?: ScheduleRow;
+  /** The names that a new schedule must not have, because it would replace their settings. */
+  readonly taken?: readonly string[];
+}
+
+export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
+  const { open } = useShell();
+  const [values, field] = useForm(schedule?.form ?? firstValues());
+  const {
+    name: typed = "",
+    "access-key": access = "",
+    "secret-key": secret = "",
+    local,
+    endpoint,
+    region,
+    ...common
+  } = values;
+  const [name, isNew, to] = [schedule?.name ?? typed, schedule === undefined, values["to"] ?? ""];
+  const isS3 = /^\s*s3:/i.test(to);
+  const flags = { ...common, ...(isS3 ? { endpoint, region } : { local }) };
+  const keys = isS3 ? { "access-key": access, "secret-key": secret } : {};
+  return (
+    <CallDialog<{ recoveryKey: string }>
+      title={isNew ? "Create a schedule" : `Change schedule ${name}`}
+      button={isNew ? "Create" : "Change"}
+      call="Schedule.Set"
+      needs="admin"
+      fields={{ name, ...flags, ...keys }}
+      isReady={name !== "" && !taken.includes(name) && to !== "" && Boolean(values["vms"] || values["cluster"])}
+      notes={taken.includes(name) && <p class="state bad">A schedule has this name already.</p>}
+      command={["backup", "schedule", name || "NAME", ...flagWords({ ...flags, to: to || "TARGET" }, { switches })]}
+      onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog {...{ name, recoveryKey }} />)}
+    >
+      <div class="fields">
+        {isNew && <Field label="Name" placeholder="nightly" {...field("name")} />}
+        <Field label="Daily at" {...field("at")} />
+        <Field label="Time zone" {...field("zone")} />
+      </div>
+      <Subjects field={field} />
+      <Field
+        label="Target"
+        hint="A directory that all workers have mounted, or s3://BUCKET/PREFIX."
+        placeholder="/mnt/backups"
+        {...field("to")}
+      />
+      {isS3 ? (
+        <S3Fields field={field} hasKey={Boolean(endpoint) && endpoint === schedule?.form["endpoint"]} />
+      ) : (
+        <Check label="The directory is on a disk of each worker" {...asCheck(field("local"))} />
+      )}
+      <Keeping field={field} isEncrypted={schedule?.form["encrypt"] !== undefined} />
+    </CallDialog>
+  );
+}
+
+function Keeping({ field, isEncrypted }: { field: FieldOf; isEncrypted: boolean }) {
+  const hint = "3: the latest three of each VM. 7d,4w,12m,2y: one for each of these days, weeks, months and years.";
+  const tests = [
+    { value: "", label: "never" },
+    { value: "weekly", label: "weekly" },
+  ];
+  return (
+    <>
+      <Field label="Keep" placeholder="all" hint={hint} {...field("keep")} />
+      {isEncrypted ? (
+        <p class="quiet">Its backups are encrypted. The schedule keeps its key.</p>
+      ) : (
+        <Check label="Encrypt the backups" {...asCheck(field("encrypt"))} />
+      )}
+      <details>
+        <summary>Limits and tests</summary>
+        <div class="fields">
+          <Field
+            label="Workers at a time"
+            placeholder={String(scheduleLimits.defaultParallel)}
+            {...field("parallel")}
+          />
+          <SizeField label="Per second and worker" unit="MiB" placeholder="no limit" {...field("bandwidth")} />
+          <Field label="Boot a copy of each VM" options={tests} {...field("test")} />
+        </div>
+      </details>
+    </>
+  );
+}
+
+function KeyDialog({ name, recoveryKey }: { name: string; recoveryKey: string }) {
+  return (
+    <Dialog title={`Recovery key of ${name}`}>
+      <p>
+        <b>Keep this key outside the cluster and the target.</b> The page shows it only now. If the cluster is lost,
+        nothing can be restored without it.
+      </p>
+      <Secret label="Recovery key" text={recoveryKey} />
+      <div class="bar">
+        <CloseButton label="I have saved it" />
+      </div>
+    </Dialog>
+  );
+}
+
+function Subjects({ field }: { field: FieldOf }) {
+  const { value, onInput } = field("vms");
+  const isAll = value === "all";
+  const [filter, setFilter] = useState("");
+  const present = useRead<readonly string[]>("Backup.Vms", isAll ? null : {}, 10_000).value ?? [];
+  const chosen = isAll ? [] : value.split(",").filter(Boolean);
+  const names = [...new Set([...chosen, ...present])].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const shown = names.filter((name) => name.includes(filter.trim())).slice(0, mostChoices);
+  const choose = (name: string) => (isChosen: boolean) =>
+    onInput((isChosen ? [...chosen, name] : chosen.filter((other) => other !== name)).join());
+  return (
+    <fieldset class="subjects">
+      <legend>Backs up</legend>
+      <div class="checks">
+        <Check label="All VMs" isChecked={isAll} onChange={(all) => onInput(all ? "all" : "")} />
+        <Check label="The cluster state" {...asCheck(field("cluster"))} />
+      </div>
+      {!isAll && names.length > mostChoices && <Field label="Find a VM" value={filter} onInput={setFilter} />}
+      {!isAll && (
+        <div class="checks">
+          {shown.map((name) => (
+            <Check key={name} label={name} isChecked={chosen.includes(name)} onChange={choose(name)} />
+          ))}
+        </div>
+      )}
+    </fieldset>
+  );
+}
+
+function S3Fields({ field, hasKey }: { field: FieldOf; hasKey: boolean }) {
+  const placeholder = hasKey ? "unchanged" : "";
+  return (
+    <>
+      <div class="fields">
+        <Field label="Endpoint" placeholder="https://s3.example.org" {...field("endpoint")} />
+        <Field label="Region" placeholder="us-east-1" {...field("region")} />
+      </div>
+      <div class="fields">
+        <Field label="Access key" placeholder={placeholder} {...field("access-key")} />
+        <Field label="Secret key" isSecret placeholder={placeholder} {...field("secret-key")} />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,122 @@
+/** The calls of the pages about networks, projects, users and maintenance. */
+
+import { parseName } from "../../cli/flags/name.ts";
+import { networkFlags, networkSettingsOf } from "../../cli/flags/network-flags.ts";
+import { limitFlags, limitsOf } from "../../cli/flags/project-flags.ts";
+import { ttlSecondsOf } from "../../cli/flags/user-flags.ts";
+import { planMs } from "../../cli/work/worker-drain.ts";
+import type { UserTokenResponse } from "../../transport/messages.generated.ts";
+import type { Invitation } from "../cluster-data.ts";
+import { networkFindings, networkRow, projectRow, userRow } from "../views/cluster-rows.ts";
+import { roundData, roundPlan } from "../views/round-rows.ts";
+import type { Call, CallParts } from "./call.ts";
+import type { Fields } from "./fields.ts";
+import { flagsIn } from "./form-flags.ts";
+
+/** A worker waits some seconds for packets that are lost. */
+const probesMs = 20_000;
+
+const reading = (run: (parts: CallParts) => Promise<unknown>): Call => ({ is: "read", run });
+const forAdmins = (run: (parts: CallParts) => Promise<unknown>): Call => ({ is: "write", may: "admin", run });
+
+function removal(what: string, method: "deleteNetwork" | "deleteProject" | "removeUser"): Call {
+  return forAdmins(async ({ fields, write }) => {
+    fields.requireConfirmed("name");
+    const name = parseName(fields.text("name"), what);
+    await write<object>((daemon, request, options) => daemon.cluster[method]({ request, name }, options));
+    return {};
+  });
+}
+
+function projectChange(method: "createProject" | "setProject"): Call {
+  return forAdmins(async ({ fields, write }) => {
+    const name = parseName(fields.text("name"), "project");
+    const limits = limitsOf(await flagsIn(fields, limitFlags));
+    return write((daemon, request, options) => daemon.cluster[method]({ request, name, limits }, options));
+  });
+}
+
+function invitation(method: "addUser" | "createUserToken"): Call {
+  return forAdmins(async ({ fields, write }): Promise<Invitation> => {
+    const asked = {
+      name: parseName(fields.text("name"), "user"),
+      role: fields.text("role"),
+      ttlSeconds: ttlSecondsOf({}),
+    };
+    const made: UserTokenResponse = await write((daemon, request, options) =>
+      daemon.cluster[method]({ request, ...asked }, options),
+    );
+    return { link: made.link, token: made.token, expiresAtMs: made.expiresAtMs };
+  });
+}
+
+/** The request never has a command: no call of the page starts a program of its choice on a worker. */
+function roundOf(fields: Fields) {
+  return { reboot: true, only: fields.text("only").split(",").filter(Boolean), ifNotLive: fields.text("if-not-live") };
+}
+
+export const clusterCalls: Readonly<Record<string, Call>> = {
+  "Network.Rows": reading(async ({ session }) =>
+    (await session.read((daemon, options) => daemon.cluster.listNetworks({}, options))).networks.map(networkRow),
+  ),
+  "Network.Check": reading(async ({ session, fields }) => {
+    const name = parseName(fields.text("name"), "network");
+    return networkFindings(
+      await session.read((daemon, options) => daemon.cluster.networkStatus({ name }, options), probesMs),
+    );
+  }),
+  "Network.Create": forAdmins(async ({ fields, write }) => {
+    const name = parseName(fields.text("name"), "network");
+    const settings = networkSettingsOf(await flagsIn(fields, networkFlags));
+    return write((daemon, request, options) => daemon.cluster.createNetwork({ request, name, settings }, options));
+  }),
+  "Network.Delete": removal("network", "deleteNetwork"),
+
+  "Project.Rows": reading(async ({ session }) =>
+    (await session.read((daemon, options) => daemon.cluster.listProjects({}, options))).projects.map(projectRow),
+  ),
+  "Project.Create": projectChange("createProject"),
+  "Project.Set": projectChange("setProject"),
+  "Project.Delete": removal("project", "deleteProject"),
+
+  "User.Rows": reading(async ({ session }) =>
+    (await session.read((daemon, options) => daemon.cluster.listUsers({}, options))).users.map(userRow),
+  ),
+  "User.Add": invitation("addUser"),
+  "User.Invite": invitation("createUserToken"),
+  "User.SetRole": forAdmins(({ fields, write }) => {
+    const asked = { name: parseName(fields.text("name"), "user"), role: fields.text("role") };
+    return write((daemon, request, options) => daemon.cluster.setUserRole({ request, ...asked }, options));
+  }),
+  "User.Remove": removal("user", "removeUser"),
+
+  "Maintenance.Get": reading(async ({ session }) =>
+    roundData(await session.read((daemon, options) => daemon.cluster.getMaintenance({ withWait: true }, options))),
+  ),
+  "Maintenance.Members": reading(async ({ session }) => {
+    const { groups } = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
+    return (groups[0]?.members ?? [])
+      .map(({ name }) => name)
+      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  }),
+  "Maintenance.Plan": reading(async ({ session, fields }) =>
+    roundPlan(
+      await session.read((daemon, options) => daemon.cluster.planMaintenance(roundOf(fields), options), planMs),
+    ),
+  ),
+  "Maintenance.Start": forAdmins(({ fields, write }) =>
+    write((daemon, request, options) => daemon.cluster.startMaintenance({ ...roundOf(fields), request }, options), {
+      defaultMs: planMs,
+    }),
+  ),
+  "Maintenance.Stop": forAdmins(({ write }) =>
+    write((daemon, request, options) => daemon.cluster.stopMaintenance({ request }, options)),
+  ),
+  "Maintenance.Return": {
+    is: "write",
+    run: ({ fields, write }) => {
+      const asked = { node: fields.text("node"), admin: "active", returnVms: true };
+      return write((daemon, request, options) => daemon.worker.setAdmin({ ...asked, request }, options));
+    },
+  },
+};

@@ -1,0 +1,87 @@
+/** The content of the pages about backups. */
+
+import { formatDayTimes } from "../../cli/flags/backup-flags.ts";
+import { scheduleWords } from "../../cli/flags/schedule-flags.ts";
+import { formatBytes } from "../../cli/flags/size.ts";
+import type {
+  BackupView,
+  ListBackupFilesResponse,
+  ListBackupsResponse,
+  RestoreView,
+  ScheduleView,
+} from "../../transport/messages.generated.ts";
+import type { BackupsData, FilesData, LatestBackup, RestoreRow, ScheduleRow } from "../cluster-data.ts";
+import type { State } from "../page-data.ts";
+import { asSentence, authorText, counted, listed } from "../sentence.ts";
+
+const pageRows = 100;
+
+export function backupsData({ schedules, backups }: ListBackupsResponse, wantedFrom: number): BackupsData {
+  const sorted = backups.toSorted(
+    (one, other) =>
+      Number(other.problem !== "") - Number(one.problem !== "") ||
+      one.vm.localeCompare(other.vm, "en", { numeric: true }) ||
+      one.schedule.localeCompare(other.schedule),
+  );
+  const from = wantedFrom < sorted.length ? wantedFrom : 0;
+  return {
+    schedules: schedules.map(scheduleRow),
+    latest: sorted.slice(from, from + pageRows).map(latestBackup),
+    paging: { from, size: pageRows, total: sorted.length },
+  };
+}
+
+function scheduleRow(schedule: ScheduleView): ScheduleRow {
+  const { name, all, vms, cluster, minutes, zone, to, local, endpoint, encrypt, keep, nextRunMs } = schedule;
+  const at = formatDayTimes(minutes);
+  const state = all || vms.length > 0 ? "the cluster state" : "The cluster state";
+  return {
+    ...{ name, nextRunMs, times: `${at.replaceAll(",", ", ")} ${zone}`, keeps: keepText(keep) },
+    covers: listed([...(all ? ["All VMs"] : vms), ...(cluster ? [state] : [])]),
+    target: `${to}${endpoint === "" ? "" : ` at ${endpoint}`}${local ? ", on each worker" : ""}${encrypt ? ", encrypted" : ""}`,
+    form: Object.fromEntries(Object.entries(scheduleWords(schedule)).map(([flag, word]) => [flag, String(word)])),
+  };
+}
+
+function keepText(keep: ScheduleView["keep"]): string {
+  const { latest = 0, days = 0, weeks = 0, months = 0, years = 0 } = keep ?? {};
+  const periods = Object.entries({ day: days, week: weeks, month: months, year: years });
+  const parts = periods.flatMap(([period, count]) => (count === 0 ? [] : [counted(count, period)]));
+  return [...(latest === 0 ? [] : [`the latest ${latest}`]), ...parts].join(", ") || "all";
+}
+
+function latestBackup(backup: BackupView): LatestBackup {
+  const { schedule, vm, file, takenMs, bytes } = backup;
+  return { schedule, vm, state: backupState(backup), takenMs, size: file === "" ? "" : formatBytes(bytes) };
+}
+
+function backupState({ state, worker, problem, why }: BackupView): State {
+  if (state === "running") return { word: "running", tone: "wait", reason: `on ${worker}` };
+  if (problem !== "") return { word: problem, tone: "bad", reason: why };
+  return state === "done" ? { word: "good", tone: "good", reason: "" } : { word: state, tone: "wait", reason: "" };
+}
+
+export function filesData(schedule: string, { files, truncated, failures }: ListBackupFilesResponse): FilesData {
+  return {
+    files: files.map(({ file, worker, vm, presentName, source, takenMs, bytes }) => {
+      const at = new Date(takenMs).toISOString().replace(/\.\d+/, "");
+      const words = [vm, "--schedule", schedule, "--at", at, "--source", source];
+      return { file, worker, vm, presentName, takenMs, size: formatBytes(bytes), words };
+    }),
+    older: truncated ? (files.at(-1)?.key ?? "") : "",
+    failures: failures.map((failure) => asSentence(failure)),
+  };
+}
+
+export function restoreRow({ id, name, state, text, schedule, worker, by, begunMs, notes }: RestoreView): RestoreRow {
+  const [word, tone] =
+    state === "running"
+      ? (["restoring", "wait"] as const)
+      : state === "done"
+        ? (["restored", "good"] as const)
+        : (["failed", "bad"] as const);
+  return {
+    ...{ id, name, begunMs, state: { word, tone, reason: text }, notes: notes.map((note) => asSentence(note)) },
+    origin: `from ${schedule} on ${worker}, by ${authorText(by)}`,
+  };
+}

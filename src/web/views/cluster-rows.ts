@@ -1,0 +1,59 @@
+/** The content of the pages about networks, projects and users. */
+
+import { formatMebibytes } from "../../cli/flags/size.ts";
+import { isNote } from "../../cli/views/network-status-view.ts";
+import { networkKind } from "../../cli/views/network-view.ts";
+import type { NetworkStatusResponse, NetworkView, ProjectView, UserInfo } from "../../transport/messages.generated.ts";
+import type { Finding, NetworkRow, ProjectRow, ResourceUse, UserRow } from "../cluster-data.ts";
+import { asSentence, counted, digits, listed } from "../sentence.ts";
+
+const mostNotes = 8;
+
+export function networkRow(network: NetworkView): NetworkRow {
+  const { name, settings, vms, addresses, absent } = network;
+  const { range = "", project = "", bridge = "" } = settings ?? {};
+  const notes = absent.slice(0, mostNotes).map((worker) => `${worker.name} ${worker.reason}`);
+  if (absent.length > mostNotes) notes.push(`${counted(absent.length - mostNotes, "further worker")} cannot take part`);
+  return { name, kind: networkKind(network), range, vms, addresses, project, isPool: bridge !== "", notes };
+}
+
+export function networkFindings({ workers, findings }: NetworkStatusResponse): readonly Finding[] {
+  const names = workers.map(({ name }) => name);
+  const found = findings.map((finding): Finding => {
+    return {
+      tone: isNote(finding) ? "wait" : "bad",
+      text: asSentence(finding.text, [finding.node]),
+      next: finding.next,
+    };
+  });
+  if (found.some(({ tone }) => tone === "bad")) return found;
+  const verdict: Finding =
+    names.length === 0
+      ? { tone: "", text: "No VM runs in it, so there is nothing to test.", next: "" }
+      : { tone: "good", text: `It works on ${listed(names)}.`, next: "" };
+  return [verdict, ...found];
+}
+
+export function projectRow({ name, resources }: ProjectView): ProjectRow {
+  const useOf = (wanted: string): ResourceUse => {
+    const { used = 0, limit = 0, isLimited = false } = resources.find(({ resource }) => resource === wanted) ?? {};
+    const isSize = wanted.endsWith("Mib");
+    const format = isSize ? formatMebibytes : digits;
+    if (!isLimited) return { text: format(used), share: null, limit: "" };
+    const exact = !isSize ? String(limit) : limit % 1024 === 0 ? `${limit / 1024}GiB` : `${limit}MiB`;
+    // A limit of 0 is reached from the start.
+    const share = limit === 0 ? 1 + used : used / limit;
+    return { text: `${format(used)} of ${format(limit)}`, share, limit: exact };
+  };
+  return { name, use: { vms: useOf("vms"), cpus: useOf("cpus"), memory: useOf("memoryMib"), disk: useOf("diskMib") } };
+}
+
+export function userRow({ name, role, keys, invited, hasPassword, issuer }: UserInfo): UserRow {
+  const ways = [
+    ...(hasPassword ? ["password"] : []),
+    ...(issuer === "" ? [] : [issuer]),
+    ...(keys.length === 0 ? [] : [`command line (${counted(keys.length, "key")})`]),
+    ...(invited ? ["a link that was not used"] : []),
+  ];
+  return { name, role, access: ways.join(", ") || "none" };
+}
