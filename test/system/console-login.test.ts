@@ -1,8 +1,9 @@
 /** The HTTPS console in a browser: the link, the password, the end of a login, and the death of a node. */
 
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Tab, patienceMs } from "./browser.ts";
 import { type ConsoleSite, useConsole } from "./console-cluster.ts";
+import { proxyAddress, startProxy } from "./reverse-proxy.ts";
 import { useRun } from "./run.ts";
 import { createVm, hasBrowser, narrow, wide } from "./web-cluster.ts";
 
@@ -58,6 +59,26 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.sees("Log in", "h1");
     expect(await tab.page.locator("body").innerText()).not.toContain("mail");
     forgetErrors(tab, /401|net::ERR_/);
+  });
+
+  test("the console works behind a reverse proxy, which may change the node", async () => {
+    let node = site.cluster.node("n1");
+    const proxy = await startProxy(() => ({ url: site.urlOf(node), ca: site.authority }));
+    onTestFinished(proxy.close);
+    await site.web("--url", proxy.url, "--proxy", proxyAddress);
+    const { link } = await node.json(["user", "add", "pia", "--role", "operator"]);
+    expect(link).toContain(`${proxy.url}/welcome#pia.`);
+    const tab = await open(wide, link, { as: null });
+    for (const label of [/^Password/, "The same again"]) await tab.fill(label, "correct horse battery");
+    await tab.page.keyboard.press("Enter");
+    await tab.sees("pia", "header");
+    expect(node.log).toMatch(/has logged in.*pia.*127\.0\.0\.1/);
+    node = site.cluster.node("n2");
+    await tab.page.goto(`${proxy.url}/vms/mail`);
+    await tab.sees(/^mail$/, "h1");
+    await node.json(["vm", "set", "mail", "--description", "seen through the proxy"]);
+    await tab.sees("seen through the proxy");
+    await site.web("--url", "none", "--proxy", "none");
   });
 
   test("a login goes on at another node after its node was killed", async () => {

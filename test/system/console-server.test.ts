@@ -129,7 +129,7 @@ test("the daemon itself checks each call of the web process, and takes no progra
 
 test("changes and logins are recorded with their user, and no file has a password or a secret", async () => {
   const otto = await site.addUser("otto", "operator");
-  expect(await site.call("Vm.Set", { name: "mail", description: "of otto" }, otto)).toEqual({ value: {} });
+  expect(await site.call("Vm.Restart", { name: "mail" }, otto)).toEqual({ value: {} });
   expect((await site.ask("/session/end", { as: otto, body: {} })).status).toBe(200);
   const { stdout } = await node.process(["events", "--json"]);
   const own = stdout
@@ -323,7 +323,7 @@ async function shownCertificate(): Promise<X509Certificate> {
 
 test("the certificate is from an authority of its own, or from files that are read again", async () => {
   const own = new X509Certificate((await node.process(["cluster", "web", "--authority"])).stdout);
-  const ofCluster = new X509Certificate(readFileSync(join(node.dataDir, "keys/ca.pem")));
+  const ofCluster = new X509Certificate(readFileSync(join(node.dataDir, "tls/ca.pem")));
   expect(own.publicKey.equals(ofCluster.publicKey)).toBe(false);
   expect((await site.web()).authorityNames).toEqual(["127.0.0.1", "localhost", "n1"]);
   expect((await shownCertificate()).verify(own.publicKey)).toBe(true);

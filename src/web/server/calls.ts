@@ -134,6 +134,7 @@ const table: Readonly<Record<string, Call>> = {
   "Worker.SetAdmin": { is: "write", run: setAdmin },
   "Cluster.CreateToken": {
     is: "write",
+    may: "admin",
     run: async ({ fields, write }) => {
       const name = parseName(fields.text("name"), "node");
       const made = await write((daemon, request, options) => daemon.cluster.createToken({ name, request }, options));
