@@ -7,6 +7,7 @@ import { imageWarnings } from "../cli/views/image-view.ts";
 import { maintenanceWarnings } from "../cli/views/maintenance-view.ts";
 import { failureWarnings } from "../cli/views/notify-view.ts";
 import { keyWarnings } from "../cli/views/tree-size-view.ts";
+import { webProblems } from "../cli/views/web-view.ts";
 import { expiryWarnings, type OwnCertificate, signingWarnings } from "../cli/work/certificate-expiry.ts";
 import type { ClusterSurvey } from "../cli/work/cluster-wait.ts";
 import { importedImages } from "../cli/work/imported-images.ts";
@@ -15,7 +16,15 @@ import { redundancyWarnings } from "../cli/work/redundancy-warnings.ts";
 import { regionWarnings } from "../cli/work/region-warnings.ts";
 
 export type WarningTopic =
-  "certificates" | "redundancy" | "keys" | "regions" | "notifications" | "backups" | "images" | "maintenance";
+  | "certificates"
+  | "redundancy"
+  | "keys"
+  | "regions"
+  | "notifications"
+  | "backups"
+  | "console"
+  | "images"
+  | "maintenance";
 
 export interface HealthWarning {
   readonly topic: WarningTopic;
@@ -36,6 +45,7 @@ export async function healthWarnings(
     keys: keyWarnings(survey),
     regions: regionWarnings(leader?.groups[0]),
     notifications: failureWarnings(survey.failingTargets ?? []),
+    console: webProblems(nodes.flatMap(({ status }) => status?.web ?? [])),
     backups: backupWarnings(await daemon.read(backupProblems)),
     images: imageWarnings(await daemon.read(importedImages), nodes.length),
     maintenance: maintenanceWarnings(await daemon.read(lastRound)),

@@ -171,7 +171,7 @@ const timedKinds: ReadonlySet<Command["kind"]> = new Set([
   "user-add",
   "user-token",
   "user-login",
-  ...(["web-password", "web-login", "web-oidc-login"] as const),
+  ...(["web-password", "web-login", "web-oidc-login", "web-move"] as const),
   ...(["backup-schedule", "backup-run", "backup-advance", "backup-report"] as const),
 ]);
 

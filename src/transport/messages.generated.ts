@@ -2266,6 +2266,36 @@ export function readLoginSecret(reader: Reader, end: number): LoginSecret {
   return { secret };
 }
 
+export interface LoginTicket {
+  readonly ticket: string;
+  readonly source: string;
+}
+
+export function writeLoginTicket(writer: Writer, message: Init<LoginTicket>): void {
+  if (message.ticket) writer.string(10, message.ticket);
+  if (message.source) writer.string(18, message.source);
+}
+
+export function readLoginTicket(reader: Reader, end: number): LoginTicket {
+  let ticket: string = "";
+  let source: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        ticket = reader.string("ticket");
+        break;
+      case 18:
+        source = reader.string("source");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { ticket, source };
+}
+
 export interface PasswordRequest {
   readonly name: string;
   readonly password: string;
@@ -14725,6 +14755,20 @@ export const clusterMethods = {
     ["web"],
     [false, false] as const,
     [writeOidcLoginRequest, readOidcLoginRequest],
+    [writeWebLogin, readWebLogin],
+  ),
+  createLoginTicket: method(
+    "/blixard.v1.Cluster/CreateLoginTicket",
+    ["web"],
+    [false, false] as const,
+    [writeLoginSecret, readLoginSecret],
+    [writeLoginTicket, readLoginTicket],
+  ),
+  moveLogin: method(
+    "/blixard.v1.Cluster/MoveLogin",
+    ["web"],
+    [false, false] as const,
+    [writeLoginTicket, readLoginTicket],
     [writeWebLogin, readWebLogin],
   ),
   logout: method(

@@ -72,7 +72,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     for (const label of [/^Password/, "The same again"]) await tab.fill(label, "correct horse battery");
     await tab.page.keyboard.press("Enter");
     await tab.sees("pia", "header");
-    expect(node.log).toMatch(/has logged in.*pia.*127\.0\.0\.1/);
+    expect(node.log).toMatch(/"user":"pia","source":"127\.0\.0\.1"/);
     node = site.cluster.node("n2");
     await tab.page.goto(`${proxy.url}/vms/mail`);
     await tab.sees(/^mail$/, "h1");
@@ -84,14 +84,22 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
   test("a login goes on at another node after its node was killed", async () => {
     const [n1, n3] = [site.cluster.node("n1"), site.cluster.node("n3")];
     const { name, password } = await site.addUser("ben", "operator");
-    const tab = await open(wide, "/vms/mail", { as: null, node: n3 });
-    await Promise.all([tab.page.waitForResponse("**/session/nodes"), logIn(tab, name, password)]);
+    // Under another host name, so that the browser does not send the cookie to the other nodes.
+    const tab = await open(wide, `${site.urlOf(n3).replace("127.0.0.1", "localhost")}/vms/mail`, { as: null });
+    const [nodes] = await Promise.all([tab.page.waitForResponse("**/session/nodes"), logIn(tab, name, password)]);
+    const [{ ticket }] = (await nodes.json()).value;
+    const move = async (text: string) =>
+      JSON.parse((await site.ask("/session/move", { as: null, body: { ticket: text } })).text);
+    expect((await move(ticket)).error.message).toContain("n3 still serves the console");
     await tab.sees(/^mail$/, "h1");
     const { generation } = await site.cluster.vm("mail", n1);
     await n3.kill9();
+    expect((await move(ticket.replace(n3.id, n1.id))).error.message).toContain("its ticket is not valid");
     await tab.sees("No connection to this node", ".notice");
     await tab.press("Continue at n2", "link");
     await tab.page.waitForURL(`${site.urlOf(site.cluster.node("n2"))}/vms/mail`);
+    await tab.sees("ben", "header");
+    expect((await move(ticket)).error.message).toContain("it has ended");
     await Promise.all([tab.page.waitForResponse("**/call/Vm.Restart"), tab.press("Restart")]);
     const restarted = async () => (await site.cluster.vm("mail", n1)).generation;
     await expect.poll(restarted, { timeout: patienceMs }).toBe(generation + 1);

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { type IncomingMessage, type ServerResponse, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import Provider from "oidc-provider";
+import { Provider } from "oidc-provider";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Answer, type ConsoleSite, cookieIn, useConsole } from "./console-cluster.ts";
 import { expectRefusal } from "./program.ts";
@@ -60,7 +60,10 @@ beforeAll(async () => {
 afterAll(() => void server.close().closeAllConnections());
 
 /** Follows the redirections as a browser does, until the provider sends it back. */
-async function visitProvider(sub: string, claims: object): Promise<{ readonly cookie: string; readonly query: string }> {
+async function visitProvider(
+  sub: string,
+  claims: object,
+): Promise<{ readonly cookie: string; readonly query: string }> {
   accounts.set((subject = sub), claims);
   const begun = await site.ask("/session/oidc-begin", { as: null, body: {} });
   let url = new URL(JSON.parse(begun.text).value.url);

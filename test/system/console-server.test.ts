@@ -61,7 +61,7 @@ test("without a login, only the files of the page and the login answer", async (
   const open = routes.filter(({ may, secret }) => may === "anyone" && secret !== "bearer");
   expect(open.map(({ method, path }) => `${method} ${path}`).filter((name) => !name.includes("openapi"))).toEqual([
     "GET /session",
-    ...["password", "link", "oidc-begin", "oidc-finish", "end"].map((name) => `POST /session/${name}`),
+    ...["password", "link", "oidc-begin", "oidc-finish", "move", "end"].map((name) => `POST /session/${name}`),
     "GET /*",
   ]);
   const closed = routes.filter(({ may }) => may !== "anyone");
@@ -308,6 +308,7 @@ test("a port that is taken is reported, and bad settings are refused", async () 
   const port = String((other.address() as AddressInfo).port);
   const { status, stderr } = await node.process(["cluster", "web", "--port", port]);
   expect([status, stderr]).toEqual([1, expect.stringMatching(/n1 does not serve .* another program uses this port/)]);
+  expect(JSON.stringify(await node.json(["cluster", "health"]))).toContain("n1 does not serve the web console");
   const taken = await node.process(["vm", "create", "shop", "--driver", "process", "--publish", `${port}:80`]);
   expectRefusal(taken, 6, "ALREADY_EXISTS", /the web console listens on this port/);
   await site.web("--port", "0");

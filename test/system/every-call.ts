@@ -141,6 +141,8 @@ async function webCalls({ row, name: round, node, client: { cluster } }: Round):
   await row("Cluster.SetPassword", () => web.setPassword({ name, password, tokenSecret: token.split(".")[1] ?? "" }));
   const { secret } = await row("Cluster.PasswordLogin", () => web.passwordLogin({ name, password }));
   await row("Cluster.CheckLogin", () => web.checkLogin({ secret }));
+  const ticket = await row("Cluster.CreateLoginTicket", () => web.createLoginTicket({ secret }));
+  await row("Cluster.MoveLogin", () => refused(web.moveLogin(ticket), "UNAUTHENTICATED"));
   await row("Cluster.Logout", () => web.logout({ secret }));
   await row("Cluster.BeginOidcLogin", () => refused(web.beginOidcLogin({}), "WRONG_STATE"));
   await row("Cluster.FinishOidcLogin", () => refused(web.finishOidcLogin({}), "WRONG_STATE"));

@@ -6,11 +6,14 @@ declare module "oidc-provider" {
     findAccount(context: unknown, subject: string): object;
   }
 
-  export default class Provider {
+  export class Provider {
     readonly Grant: new (of: object) => { addOIDCScope(scope: string): void; save(): Promise<string> };
     constructor(issuer: string, configuration: Configuration);
     callback(): RequestListener;
-    interactionDetails(request: IncomingMessage, response: ServerResponse): Promise<{ params: Record<string, unknown> }>;
+    interactionDetails(
+      request: IncomingMessage,
+      response: ServerResponse,
+    ): Promise<{ params: Record<string, unknown> }>;
     interactionFinished(request: IncomingMessage, response: ServerResponse, result: object): Promise<void>;
   }
 }

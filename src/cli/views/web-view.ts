@@ -48,9 +48,18 @@ export function webAnswer(status: WebStatus): Answer {
 }
 
 export function webWarnings({ servers }: Pick<WebStatus, "servers">): readonly string[] {
-  return servers.flatMap(({ name, state, problem, restriction }) => [
-    ...(restriction === "" ? [] : [`${name} serves the web console only on loopback: ${restriction}`]),
-    ...(problem === "" || state !== "serving" ? [] : [`${name} keeps its former certificate: ${problem}`]),
-    ...(state === "failed" ? [`${name} does not serve the web console: ${problem}`] : []),
-  ]);
+  const restricted = servers.filter(({ restriction }) => restriction !== "");
+  const texts = restricted.map(
+    ({ name, restriction }) => `${name} serves the web console only on loopback: ${restriction}`,
+  );
+  return [...texts, ...webProblems(servers)];
+}
+
+export function webProblems(servers: readonly WebServer[]): readonly string[] {
+  return servers.flatMap(({ name, state, problem }) => {
+    if (state === "failed") return `${name} does not serve the web console: ${problem}`;
+    return state === "serving" && problem !== ""
+      ? `${name} keeps its former certificate for the web console: ${problem}`
+      : [];
+  });
 }

@@ -30,6 +30,8 @@ export function decideWeb(state: MachineState, command: WebCommand, moment: Mome
       if (known?.user.password !== command.password) return refuse("UNAUTHENTICATED", "password-wrong");
       return opened(state, known, command.login, moment, mostLogins - 1);
     }
+    case "web-move":
+      return decideMove(state, command, moment);
     case "web-oidc-login":
       return decideOidc(state, command, moment);
   }
@@ -75,6 +77,16 @@ function decideOidc(state: MachineState, command: Of<"web-oidc-login">, moment: 
   const known = { name, keys: [], user };
   const full = before === undefined ? fullRefusal(state) : null;
   return full ?? opened(state, known, login, moment, mostLogins - 1, userWrite(known));
+}
+
+function decideMove(state: MachineState, { from, login }: Of<"web-move">, { dateMs }: Moment): Decision {
+  const record = state.logins.get(from);
+  if (record === undefined || record.expiresAtMs <= dateMs) return refuse("UNAUTHENTICATED", "login-ended");
+  if (state.logins.has(login)) return refuse("CONFLICT", "login-exists");
+  const { name, expiresAtMs } = record;
+  const value: LoginOpened = { name, expiresAtMs };
+  const end: Write = { table: "login", key: from, record: null };
+  return accept(value, end, { table: "login", key: login, record }, eventOf(name, "web-moved"));
 }
 
 function decideLogout(state: MachineState, { login }: Of<"web-logout">): Decision {

@@ -84,6 +84,8 @@ export type WebCommand =
       readonly role: Role;
       readonly login: string;
     }
+  /** Gives the login `from` another secret. It ends at the same time as before. */
+  | { readonly kind: "web-move"; readonly from: string; readonly login: string }
   | { readonly kind: "web-logout"; readonly login: string };
 
 /** `value` of an accepted command that opens a login. */
@@ -127,5 +129,6 @@ export const webShapes: readonly (readonly [string, Shape])[] = [
     "web-oidc-login",
     shape({ kind, issuer: isMessage, subject: isMessage, names: isListOf(isName, 4), role: isRole, login: isSha256 }),
   ],
+  ["web-move", shape({ kind, from: isSha256, login: isSha256 })],
   ["web-logout", shape({ kind, login: isSha256 })],
 ];

@@ -16,6 +16,7 @@ export const credentialWordings = {
   "web-off": () => "the web console is switched off",
   "password-wrong": () => "the name or the password is wrong",
   "provider-changed": () => "the provider of OpenID Connect was changed during the login",
+  "login-ended": () => "the login has ended",
   "login-exists": () => "a login has this secret already",
   "login-token-used": (user: string) => `the token for user ${user} was used already`,
   "login-secret-wrong": (user: string) => `this is not the latest token for user ${user}`,

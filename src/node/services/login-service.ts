@@ -6,17 +6,19 @@ import { validateCommand } from "../../machine/apply.ts";
 import { type Name, isName } from "../../machine/model/names.ts";
 import { clientOfUser } from "../../machine/model/requester.ts";
 import type { LoginOpened, OidcSettings, WebCommand } from "../../machine/model/web-record.ts";
-import { oidcUserOf, webSettingsOf } from "../../machine/state/logins.ts";
+import { holderOf, oidcUserOf, webSettingsOf } from "../../machine/state/logins.ts";
 import { getUser } from "../../machine/state/query.ts";
 import type { Clock } from "../../shell/ports.ts";
-import type { OidcLoginRequest, PasswordRequest, WebLogin } from "../../transport/messages.generated.ts";
+import type { LoginTicket, OidcLoginRequest, PasswordRequest, WebLogin } from "../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
+import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import type { Init } from "../../transport/wire.ts";
-import { createSecret, hashOfSecret, monotonicClock, wallClock } from "../host/concrete.ts";
+import { type DialNode, createSecret, hashOfSecret, monotonicClock, wallClock } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { GuessLimit, type Guesser } from "./guess-limit.ts";
 import { LoginQueue } from "./login-queue.ts";
+import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
@@ -24,11 +26,20 @@ import { webCallerOf } from "./web-limits.ts";
 
 export interface LoginParts extends ServiceParts {
   readonly log: Log;
+  readonly keys: NodeKeys;
+  readonly dialNode: DialNode;
 }
 
 export type LoginHandlers = Pick<
   ServiceHandlers["cluster"],
-  "checkLogin" | "passwordLogin" | "setPassword" | "beginOidcLogin" | "finishOidcLogin" | "logout"
+  | "checkLogin"
+  | "passwordLogin"
+  | "setPassword"
+  | "beginOidcLogin"
+  | "finishOidcLogin"
+  | "createLoginTicket"
+  | "moveLogin"
+  | "logout"
 >;
 
 /** A follower may not have applied a login that another node has just opened. */
@@ -51,6 +62,12 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
     setPassword: (asked, context) => logins.byLink(asked, context),
     beginOidcLogin: async (asked) => ({ url: await logins.providerUrl(asked) }),
     finishOidcLogin: (asked, context) => logins.byProvider(asked, context),
+    async createLoginTicket({ secret }) {
+      const [login, { sealKey }] = [hashOfSecret(secret), parts.keys];
+      const isValid = sealKey !== null && replica.machine.logins.has(login);
+      return { ticket: isValid ? ticketOf(login, replica.raft.self, sealKey) : "" };
+    },
+    moveLogin: (asked, context) => logins.byTicket(asked, context),
     async logout({ secret }, context) {
       const [user, login] = [holder(secret), hashOfSecret(secret)];
       if (user === undefined || !replica.machine.logins.has(login)) return {};
@@ -115,6 +132,15 @@ class Logins {
     const number = getUser(replica.machine, name)?.user.number;
     const opened = await this.#open((login) => commandWith(hash, login), number, source, context);
     return { ...opened, device: deviceMark(hash) };
+  }
+
+  async byTicket({ ticket, source }: LoginTicket, context: CallContext): Promise<Init<WebLogin>> {
+    const { replica, requests, keys, dialNode } = this.#parts;
+    const from = await loginOfTicket(ticket, keys.sealKey, dialNode);
+    await requests.linearize(timeoutOf(context));
+    const user = holderOf(replica.machine, from, wallClock());
+    if (user === undefined) throw notMoved("it has ended");
+    return this.#open((login) => ({ kind: "web-move", from, login }), user.number, source, context);
   }
 
   providerUrl({ seed, url }: OidcLoginRequest): Promise<string> {

@@ -45,7 +45,8 @@ export function isDeviceMark(mark: string, hash: string | undefined): boolean {
   return isSame(deviceMark(hash ?? nobodys, mark.split(".")[0]), mark) && hash !== undefined;
 }
 
-function isSame(one: string, other: string): boolean {
+/** Takes the same time wherever the texts differ. */
+export function isSame(one: string, other: string): boolean {
   const [a, b] = [Buffer.from(one), Buffer.from(other)];
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -10,6 +10,10 @@ import { isConsole, noServer } from "./server.ts";
 
 const UserContext = createContext<LoginState["user"]>(null);
 
+/** The ticket of a link from a node that has failed. It leaves the address at once. */
+const ticket = /^#ticket=([\w.-]+)$/.exec(location.hash)?.[1];
+if (ticket !== undefined) history.replaceState(null, "", location.href.replace(/#.*/, ""));
+
 async function ask<T>(path: string, fields?: object): Promise<Outcome<T>> {
   const options = fields === undefined ? {} : { method: "POST", body: JSON.stringify(fields) };
   return fetch(path, options)
@@ -90,6 +94,7 @@ function useAttempt() {
 function Login({ provider }: { provider: string }) {
   const { error, isBusy, attempt } = useAttempt();
   useEffect(() => {
+    if (ticket !== undefined) void attempt("/session/move", { ticket }, () => location.reload());
     if (location.pathname !== "/oidc") return;
     const query = location.search;
     history.replaceState(null, "", location.origin + (sessionStorage.getItem("wanted") ?? "/"));
@@ -183,5 +188,8 @@ export function useOtherConsoles(): readonly OtherConsole[] {
     if (!isConsole) return;
     void ask<OtherConsole[]>("/session/nodes").then((outcome) => "value" in outcome && setOthers(outcome.value));
   }, []);
-  return others.map(({ name, url }) => ({ name, url: url + location.pathname + location.search }));
+  return others.map((other) => ({
+    ...other,
+    url: `${other.url}${location.pathname}${location.search}#ticket=${other.ticket}`,
+  }));
 }

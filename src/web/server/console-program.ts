@@ -8,6 +8,8 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { withAdvice } from "../../base/errors.ts";
+// Downloads would load it on demand, when this process may not be able to read the directory of the program.
+import "../../importers/http-request.ts";
 import type { WebAccount, WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
 import { ConsoleServer } from "./console-server.ts";
 

@@ -25,11 +25,12 @@ export function loginRoutes(parts: LoginParts): readonly Route[] {
   };
   return [
     { method: "GET", path: "/session", may: "anyone", handle: (exchange) => sendState(parts, exchange) },
-    { method: "GET", path: "/session/nodes", may: "viewer", handle: sendNodes },
+    { method: "GET", path: "/session/nodes", may: "viewer", handle: (...asked) => sendNodes(parts, ...asked) },
     post("/session/password", byPassword),
     post("/session/link", byLink),
     post("/session/oidc-begin", beginAtProvider),
     post("/session/oidc-finish", finishAtProvider),
+    post("/session/move", byTicket),
     post("/session/end", logOut),
   ];
 }
@@ -39,11 +40,14 @@ async function sendState({ visitors, orders }: LoginParts, { request, response }
   sendJson(response, 200, { value });
 }
 
-async function sendNodes({ response }: Exchange, { link }: Visitor): Promise<void> {
+async function sendNodes({ visitors }: LoginParts, { request, response }: Exchange, { link }: Visitor): Promise<void> {
   const { servers } = await link.session.read((daemon, options) => daemon.cluster.getWeb({}, options));
+  const { ticket } = await visitors.daemon.cluster.createLoginTicket({ secret: cookieOf(request, "login") });
+  // A browser that reaches this node on loopback is on the machine, where the other ones may be, too.
+  const isLocal = servers.some(({ name, restriction }) => name === link.status.name && restriction !== "");
   const value: readonly OtherConsole[] = servers
-    .filter(({ name, url, restriction }) => name !== link.status.name && url !== "" && restriction === "")
-    .map(({ name, url }) => ({ name, url }));
+    .filter(({ name, url, restriction }) => name !== link.status.name && url !== "" && (restriction === "" || isLocal))
+    .map(({ name, url }) => ({ name, url, ticket }));
   sendJson(response, 200, { value });
 }
 
@@ -62,6 +66,11 @@ async function byLink(parts: LoginParts, exchange: Exchange): Promise<void> {
   const asked = { name: fields.text("name"), password: fields.text("password"), tokenSecret: fields.text("secret") };
   const { cluster } = parts.visitors.daemon;
   sendLogin(exchange.response, await cluster.setPassword({ ...asked, source: source(parts, exchange) }));
+}
+
+async function byTicket(parts: LoginParts, exchange: Exchange): Promise<void> {
+  const asked = { ticket: (await fieldsOf(exchange)).text("ticket"), source: source(parts, exchange) };
+  sendLogin(exchange.response, await parts.visitors.daemon.cluster.moveLogin(asked));
 }
 
 /** The provider sends the browser to a page, whose script finishes the login. So all cookies can be strict. */

@@ -40,7 +40,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Peer: { "former node open": "Connect", "node open": "PullSnapshot" },
   Cluster: {
     [everybody]: "Identify AddMember Login",
-    web: "CheckLogin PasswordLogin SetPassword BeginOidcLogin FinishOidcLogin Logout",
+    web: "CheckLogin PasswordLogin SetPassword BeginOidcLogin FinishOidcLogin CreateLoginTicket MoveLogin Logout",
     [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus ListBackupFiles ListRestores",
     [`node ${operators}`]: "Trace RestoreBackup",
     "node open": "ReadCheckpoint TunnelKey",

@@ -59,6 +59,18 @@ test("a user has the latest 16 logins, and expired ones are deleted", () => {
   expect(log.state.logins.keys()).toEqual([hash(21)]);
 });
 
+test("a login moves once, and gains no time by it", () => {
+  const log = started();
+  log.accept(setPassword);
+  const before = log.state.logins.get(hash(1));
+  log.timeMs += 60_000;
+  log.accept({ kind: "web-move", from: hash(1), login: hash(2) });
+  expect([holder(log, 1), log.state.logins.get(hash(2))]).toEqual([undefined, before]);
+  expect(log.refuse({ kind: "web-move", from: hash(1), login: hash(3) })).toMatch(/^UNAUTHENTICATED/);
+  log.timeMs += settings.loginMs;
+  expect(log.refuse({ kind: "web-move", from: hash(2), login: hash(3) })).toMatch(/^UNAUTHENTICATED/);
+});
+
 test("logins end with their user and with the console", () => {
   const ends: readonly Command[] = [
     { kind: "user-remove", name: anna },
