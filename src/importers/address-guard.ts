@@ -6,6 +6,7 @@
 import { lookup } from "node:dns/promises";
 import { UserError } from "../base/errors.ts";
 import { isLocalOnly, parseIp } from "../base/ip-address.ts";
+import { isLoopback } from "../base/loopback-address.ts";
 import { shownUrl } from "../cli/flags/url.ts";
 
 /** Resolves to the addresses to which a request may connect. Throws `FORBIDDEN`. */
@@ -40,14 +41,14 @@ const resolveName = async (name: string): Promise<readonly string[]> =>
   (await lookup(name, { all: true })).map(({ address }) => address);
 
 /**
- * `mirrors` are URLs from the configuration of the server. Those with an IP address in place of a name may be local,
- * with exactly their port.
+ * `mirrors` are URLs from the configuration of the server. Those with a loopback address in place of a name are
+ * allowed, with exactly their port.
  */
 export function addressGuard(mirrors: readonly string[] = [], resolve = resolveName): AddressGuard {
   return async (url, hasProxy) => {
     const host = hostIn(url);
     const isAddress = parseIp(host) !== null;
-    if (isAddress && mirrors.some((mirror) => new URL(mirror).origin === url.origin)) return [host];
+    if (isLoopback(host) && mirrors.some((mirror) => new URL(mirror).origin === url.origin)) return [host];
     // Behind a proxy, this machine may know no foreign names.
     const unknown = (error: unknown): Promise<never[]> => (hasProxy ? Promise.resolve([]) : Promise.reject(error));
     const early = addressRefusal(url, []);

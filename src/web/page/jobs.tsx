@@ -46,7 +46,8 @@ function Job({ job: { id, title, state, text, notes, percent, link, mayCancel } 
       <span class={`state ${{ running: "wait", done: "good", failed: "bad" }[state]}`} />
       <div>
         <p role={state === "running" ? undefined : "status"}>
-          <b>{state === "failed" ? `${title} has failed.` : `${title}:`}</b> <Prose text={text} />
+          {state !== "done" && <b>{state === "failed" ? `${title} has failed. ` : `${title}: `}</b>}
+          <Prose text={text} />
         </p>
         {notes.map((note) => (
           <p>

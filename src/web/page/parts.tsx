@@ -111,7 +111,9 @@ export function Command({ words, isWhole = false }: { words: readonly string[]; 
 export function Commands({ lines, isWhole = false }: { lines: readonly (readonly string[])[]; isWhole?: boolean }) {
   const { commandFlags } = useShell().frame;
   const texts = lines.map((words) => commandText(["blixard", ...words, ...(isWhole ? [] : commandFlags)]));
-  return <pre class="command">{texts.join("\n")}</pre>;
+  // A line must not end at a hyphen of a flag.
+  const parts = texts.join("\n").split(/( )(--[a-z-]{1,24})/);
+  return <pre class="command">{parts.map((part, at) => (at % 3 === 2 ? <span>{part}</span> : part))}</pre>;
 }
 
 export function Heading({ title, children }: { title: string; children?: ComponentChildren }) {

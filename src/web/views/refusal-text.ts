@@ -7,6 +7,7 @@ import { labelOf } from "./vm-form.ts";
 export function refusalText(message: string): string {
   return message
     .replace(/^the command is refused: /, "")
+    .replace(/; (move it )?without --live.*/, "; it can move with a restart")
     .replace(/^field ([\w.]+)/, (_, path: string) => nameOfField(path))
     .replace(/^--([a-z-]+): /, (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all));
 }

@@ -18,7 +18,7 @@ export type Choices = Readonly<Partial<Record<"image" | "network" | "project", r
 type Look = Partial<Omit<FormField, "flag">>;
 
 const choicesOf = (values: readonly string[]): readonly Choice[] =>
-  values.map((value) => ({ value, label: value || "automatic" }));
+  values.map((value) => ({ value, label: value || "default" }));
 
 /** By section and flag, in the order of the dialog. */
 const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
@@ -42,7 +42,13 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
   },
   "Second copy, restart and health check": {
     replicas: { label: "Copies of the disk", initial: "1", options: choicesOf(["1", "2"]) },
-    failover: {},
+    failover: {
+      options: [
+        { value: "", label: "default", hint: "Off for a disk with one copy." },
+        { value: "lease", label: "on" },
+        { value: "never", label: "off", hint: "It is bound to its worker." },
+      ],
+    },
     restart: {},
     "restart-limit": { initial: "", placeholder: "none" },
     "restart-backoff": { label: "Restart delay" },

@@ -43,7 +43,10 @@ test("the refusal does not repeat the query, which may be a secret", () => {
 describe("the guard", () => {
   const names: Record<string, string[]> = { "good.example": ["192.0.2.1"], "bad.example": ["192.0.2.1", "127.0.0.1"] };
   const resolve = async (name: string) => names[name] ?? Promise.reject(new Error("no such name"));
-  const guard = addressGuard(["http://127.0.0.1:8/a.img", "http://bad.example/a.img"], resolve);
+  const guard = addressGuard(
+    ["http://127.0.0.1:8/a.img", "http://bad.example/a.img", "http://169.254.0.1/a.img"],
+    resolve,
+  );
   const ask = (url: string, hasProxy = false) => guard(new URL(url), hasProxy);
 
   test("returns the addresses that it has checked, and checks names also for a proxy", async () => {
@@ -57,7 +60,12 @@ describe("the guard", () => {
 
   test("allows a local mirror only by the address and the port that the catalogue has", async () => {
     expect(await ask("http://127.0.0.1:8/SHA512SUMS")).toEqual(["127.0.0.1"]);
-    for (const url of ["http://127.0.0.1:9/a.img", "http://127.0.0.2:8/a.img", "http://bad.example/a.img"])
+    for (const url of [
+      "http://127.0.0.1:9/a.img",
+      "http://127.0.0.2:8/a.img",
+      "http://bad.example/a.img",
+      "http://169.254.0.1/a.img",
+    ])
       await expect(ask(url), url).rejects.toMatchObject(forbidden);
   });
 });

@@ -66,6 +66,7 @@ test.each([
   ["field settings.cloudInit.hostname must be a name", "Host name must be a name"],
   ["field spec.place.near must be a list", "Placement must be a list"],
   ["field graceMs must be a number", "the grace must be a number"],
+  ["VM a cannot; without --live it is stopped and started again", "VM a cannot; it can move with a restart"],
   ["there is no VM field", "there is no VM field"],
 ])("%s is said with the names of the dialog", (message, text) => {
   expect(refusalText(message)).toBe(text);
