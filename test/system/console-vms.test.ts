@@ -44,8 +44,8 @@ afterAll(() => {
 });
 
 const vmOf = (name: string): Promise<Json> => site.cluster.vm(name, n2);
-const becomes = (name: string, fields: object) =>
-  expect.poll(() => vmOf(name), { timeout: patienceMs }).toMatchObject(fields);
+const becomes = async (name: string, fields: object) =>
+  await expect.poll(() => vmOf(name), { timeout: patienceMs }).toMatchObject(fields);
 const imageNamed = async (name: string): Promise<Json> =>
   (await n2.json(["image", "list", "--consistent"])).images.find((one: Json) => one.name === name);
 const choose = (tab: Tab, label: string, option: string) =>
