@@ -1,6 +1,6 @@
 /** The real `ansible-playbook` configures a Debian guest, as docs/how-to/ansible.md prints it. */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { blocksIn } from "../manual.ts";
@@ -40,8 +40,6 @@ test(
     expect(publish).toBeUndefined();
     const hosts = readFileSync(join(run.directory, "config/blixard/known_hosts"), "utf8");
     expect(hosts.trimEnd().split("\n"), `one host key for Ansible and \`vm ssh\`, of ${uuid}`).toHaveLength(1);
-    const sockets = join(run.directory, "ansible/cp");
-    for (const socket of readdirSync(sockets)) await shell.type(`ssh -S ${join(sockets, socket)} -O exit web || true`);
     await cluster.any.json(["vm", "delete", "web", "--wait"]);
   },
 );
