@@ -16,6 +16,11 @@ const startMs = 20_000;
 const endMs = 10_000;
 /** A guest that has arrived waits for the end of the server. */
 const pollMs = { starting: 20, ending: 2 } as const;
+/**
+ * A pre-shared key of QEMU is bound to SHA-256, which rules out AES-256 in TLS 1.3. GnuTLS would then choose ChaCha20,
+ * for which it needs five times the processor time of AES-128. Every client of TLS 1.3 offers AES-128 (RFC 8446, 9.1).
+ */
+const priority = "NORMAL:-CIPHER-ALL:+AES-128-GCM";
 
 export interface ServerOrder {
   /** Identifies the link. It is the name of the export. */
@@ -86,7 +91,7 @@ export class NbdProcess {
     const log = openSync(logPath, "w", 0o600);
     // prettier-ignore
     const args = [
-      "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir })}`, "--tls-creds", "key",
+      "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir, priority })}`, "--tls-creds", "key",
       "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", pidPath,
       "--format", "raw", "--discard", "unmap", path,
     ];
