@@ -23,6 +23,7 @@ export interface TestedBackup {
 const keptFields = [
   ...(["driver", "cpus", "cpu", "memoryMib", "diskMib", "disks", "image", "imageDigest"] as const),
   ...(["boot", "bootDeadlineMs", "cloudInit"] as const),
+  ...(["nvram", "firmware", "tpm", "diskBus", "hyperv", "clock"] as const),
 ];
 
 /** Schedules for all VMs leave out those with this label. */

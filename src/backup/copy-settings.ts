@@ -77,6 +77,13 @@ const rules: Readonly<Record<SettingName, Rule | typeof shared>> = {
   ...{ disk: shared, volume: shared, replicas: shared, offline: shared, share: shared, restart: shared },
   ...{ failover: shared, "boot-deadline": shared, "start-within": shared, project: shared, priority: shared },
   ...{ preempt: shared, "ssh-key": shared, "password-file": shared },
+  ...{ firmware: shared, tpm: shared, "disk-bus": shared, "nic-model": shared, hyperv: shared, clock: shared },
+  cdrom: {
+    part: ({ cdrom }) => (cdrom === undefined ? "" : `the CD ${cdrom}`),
+    without: (spec) => patched(spec, { cdrom: null }),
+    verdict: () => "drop",
+    reason: "CDs are not copied; `vm set --cdrom` inserts one",
+  },
   network: {
     part: (spec) => listed("the addresses", addressesOf(spec)),
     without: withoutAddresses,

@@ -5,7 +5,7 @@ import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { withSentVolume } from "../cli/work/volume-sending.ts";
 import { listWorkloads } from "../cli/work/workload-list.ts";
-import { disksOf, type Volume } from "../machine/model/volume-layout.ts";
+import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
 import { dataPlaces } from "./vm-restore.ts";
@@ -75,6 +75,8 @@ function placeMapping(saved: Volume, savedMib: number, wanted: Volume): (place: 
     const target = disksOf(wanted).find(({ name }) => name === disk.name);
     return target === undefined ? [] : [{ offsetMib, diskMib, toMib: target.offsetMib }];
   });
+  if (saved.nvram !== undefined && wanted.nvram !== undefined)
+    ranges.push({ offsetMib: saved.nvram.offsetMib, diskMib: nvramMib, toMib: wanted.nvram.offsetMib });
   return (place) => {
     const range = ranges.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
     return range === undefined ? null : range.toMib + place - range.offsetMib;

@@ -14,8 +14,10 @@ import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
 import { examineFile, machine, withRawData } from "./disk-image.ts";
 import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
 import { createVmWithVolume, withoutAddresses } from "../cli/work/volume-sending.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import { nvramFrom } from "./foreign-nvram.ts";
 import { type Mapped, specFrom } from "./foreign-spec.ts";
-import type { ForeignDisk, ForeignVm } from "./foreign-vm.ts";
+import type { ForeignDisk, ForeignVm, Omitted } from "./foreign-vm.ts";
 import { libvirtVm } from "./libvirt-domain.ts";
 import { ovfVm } from "./ovf-envelope.ts";
 import { isProxmoxConf, proxmoxVm } from "./proxmox-conf.ts";
@@ -30,6 +32,8 @@ export interface ForeignOptions {
   readonly networks: ReadonlyMap<string, string>;
   /** Keep the MAC addresses. */
   readonly address: boolean;
+  /** The level of the cluster. Default: the newest one. */
+  readonly level?: number | undefined;
   /** Ends the conversion of the disks. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -68,10 +72,9 @@ export function findDisks(
   description: string,
   { files, directory }: ForeignOptions,
 ): readonly FoundDisk[] {
-  const unknown = [...files.keys()].find(
-    (key) => !vm.disks.some(({ device, source }) => key === device || key === source),
-  );
-  const known = vm.disks.map(({ device }) => device).join(", ") || "none";
+  const all = [...vm.disks, ...Object.values(vm.nvram).filter((file) => file !== undefined)];
+  const unknown = [...files.keys()].find((key) => !all.some(({ device, source }) => key === device || key === source));
+  const known = all.map(({ device }) => device).join(", ") || "none";
   if (unknown !== undefined)
     throw new UserError("NOT_FOUND", `${description} has no disk ${unknown}; its disks are: ${known}`);
   if (vm.disks.length === 0)
@@ -149,8 +152,9 @@ function placesOf({ source }: ForeignDisk, description: string, directory: strin
 
 /** A raw disk that is ready to be sent. */
 interface ReadyDisk {
-  /** Null for an empty disk. The file may end before the disk does. */
+  /** Null for an empty disk, and for one that has `data`. The file may end before the disk does. */
   readonly path: string | null;
+  readonly data?: Buffer;
   readonly bytes: number;
   /** Which file it comes from, and what is odd about that. */
   readonly notes: readonly string[];
@@ -179,8 +183,38 @@ export async function withForeign(
     // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
     const { spec, omitted } = specFrom(vm, { sizesMib, boot }, options);
-    return act({ spec: options.address ? spec : withoutAddresses(spec), omitted }, disks);
+    const nvram = spec.nvram === undefined ? null : await readNvram(vm, spec, description, options);
+    const mapped = {
+      spec: options.address ? spec : withoutAddresses(spec),
+      omitted: [...omitted, ...(nvram?.omitted ?? [])],
+    };
+    return act(mapped, nvram === null ? disks : [nvram.part, ...disks]);
   });
+}
+
+const withoutFile = {
+  variables: "the VM gets new UEFI variables, without boot entries",
+  tpm: "the VM gets a new TPM, which cannot unseal the keys of the former one",
+} as const;
+
+/** Returns the first part of the volume. A VM whose files for it are missing may boot nevertheless. */
+async function readNvram(vm: ForeignVm, spec: VmSpec, description: string, { files, directory }: ForeignOptions) {
+  const found: { variables?: FoundDisk; tpm?: FoundDisk } = {};
+  const omitted: Omitted[] = [];
+  for (const part of ["variables", "tpm"] as const) {
+    const disk = vm.nvram[part];
+    if (disk === undefined) continue;
+    const { device, source } = disk;
+    const path = files.get(device) ?? files.get(source) ?? placesOf(disk, description, directory).find(existsSync);
+    if (path !== undefined) found[part] = { disk, path, how: "given" };
+    else {
+      const why = `its file was not found, so ${withoutFile[part]}; give --disk ${device}=FILE`;
+      omitted.push({ line: 0, what: `${device} (${source})`, why });
+    }
+  }
+  const data = await nvramFrom(spec, found);
+  const notes = Object.values(found).map(({ disk, path }) => `${disk.device} is read from ${path}`);
+  return { part: { path: null, data, bytes: data.length, notes }, omitted };
 }
 
 type Firmware = ForeignVm["firmware"] | null;
@@ -231,9 +265,13 @@ export async function sendForeign(
   const limit = daemon.timeLimit();
   return createVmWithVolume(daemon, wanted, async (send) => {
     let end = 0;
-    for (const { path, bytes: diskBytes } of disks) {
+    for (const { path, data: whole = Buffer.alloc(0), bytes: diskBytes } of disks) {
       const first = end;
       end += Math.ceil(diskBytes / pieceBytes);
+      for (let place = 0; place * pieceBytes < whole.length; place += 1) {
+        const data = whole.subarray(place * pieceBytes, (place + 1) * pieceBytes);
+        if (!data.equals(zeros)) await send(first + place, sha256Of(data), data);
+      }
       if (path === null) continue;
       const { size: bytes } = await stat(path);
       const file = await open(path, "r");

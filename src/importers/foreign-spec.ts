@@ -2,6 +2,9 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DiskBoot } from "../machine/model/image-record.ts";
+import { needsNvram, pcLevel, type PcSettings } from "../machine/model/pc-settings.ts";
+import { plainSettings } from "../machine/model/vm-settings.ts";
+import { withNvramFirst } from "../machine/model/volume-layout.ts";
 import type { Nic, VmDisk, VmSpec } from "../machine/model/records.ts";
 import { type ForeignDisk, type ForeignNic, type ForeignVm, nameFrom, type Omitted } from "./foreign-vm.ts";
 
@@ -9,6 +12,8 @@ export interface Mapping {
   readonly name?: string | undefined;
   /** The bridge here for each network of the description; `user` is QEMU's user network. */
   readonly networks: ReadonlyMap<string, string>;
+  /** The level of the cluster. Default: the newest one. */
+  readonly level?: number | undefined;
 }
 
 export interface Mapped {
@@ -49,7 +54,18 @@ export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping:
     ...(vm.restartsOnFailure ? { restart: { when: "on-failure", limit: 0, backoffMs: 1_000 } } : {}),
     ...(vm.description === "" ? {} : { description: shortened(vm.description) }),
   };
-  return { spec, omitted: [...omitted, ...networks, ...vm.omitted] };
+  const all = [...omitted, ...networks, ...vm.omitted];
+  if ((mapping.level ?? pcLevel) < pcLevel) return { spec, omitted: [...all, ...belowLevel(vm.pc)] };
+  const pc = { ...spec, ...(boot.firmware === "uefi" && { firmware: "uefi" as const }), ...vm.pc };
+  return { spec: needsNvram(pc) ? withNvramFirst(pc) : pc, omitted: all };
+}
+
+function belowLevel(pc: PcSettings): readonly Omitted[] {
+  return plainSettings.flatMap(({ name, field }) => {
+    const value: unknown = Reflect.get(pc, field);
+    const what = value === true ? name : `${name} ${String(value)}`;
+    return value === undefined ? [] : [{ line: 0, what, why: `this setting needs level ${pcLevel} of the cluster` }];
+  });
 }
 
 const descriptionBytes = 4_096;

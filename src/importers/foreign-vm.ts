@@ -3,6 +3,8 @@
  * (`libvirt-domain.ts`, `proxmox-conf.ts`) return it, together with a list of everything else in the description.
  */
 
+import type { PcSettings } from "../machine/model/pc-settings.ts";
+
 export interface ForeignVm {
   /** As the other program has it; `nameFrom` makes a valid name of it. */
   readonly name: string;
@@ -10,6 +12,10 @@ export interface ForeignVm {
   readonly cpus: number;
   readonly memoryMib: number;
   readonly firmware: "bios" | "uefi";
+  /** Only the settings that differ from their defaults. */
+  readonly pc: PcSettings;
+  /** The files with the variables of UEFI and with the state of the TPM. */
+  readonly nvram: { readonly variables?: ForeignDisk | undefined; readonly tpm?: ForeignDisk | undefined };
   /** The disk from which the VM boots is the first one. */
   readonly disks: readonly ForeignDisk[];
   readonly nics: readonly ForeignNic[];
@@ -73,9 +79,9 @@ export class Omissions {
 
 /** Reasons that several formats need. */
 export const reasons = {
-  driver: "becomes virtio, for which the guest needs a driver",
+  becomes: (model: string) => `becomes ${model}, for which the guest needs a driver`,
+  oldTpm: "the VM gets a new TPM 2.0",
   processor: "the guest sees the processor of its worker",
-  bootEntries: "boot entries of UEFI are not kept: the disk must have EFI/BOOT/BOOTX64.EFI",
   noCounterpart: "has no counterpart here",
   passthrough: "devices of the other machine are not carried over",
   folders: "folders of the other machine are not carried over",
@@ -95,4 +101,33 @@ export function nameFrom(text: string): string {
 export function bootFirst<T>(disks: readonly T[], boots: (disk: T) => boolean): readonly T[] {
   const first = disks.find(boots) ?? disks[0];
   return first === undefined ? [] : [first, ...disks.filter((disk) => disk !== first)];
+}
+
+/** A disk or a network interface, and its bus or model in the words of the description. */
+export interface Attachment {
+  readonly model: string;
+  /** Lists the device as changed. */
+  readonly omit: (reason: string) => void;
+}
+
+/**
+ * Returns the one bus or model that all these devices get: that of the first, or `fallback` if a VM cannot have it.
+ * Lists the devices that get another one.
+ */
+export function commonModel<Model extends string>(
+  devices: readonly Attachment[],
+  known: readonly Model[],
+  fallback: Model,
+): Model | undefined {
+  const [first] = devices;
+  const common = first && (known.find((model) => model === first.model) ?? fallback);
+  for (const { model, omit } of devices) if (model !== common) omit(reasons.becomes(`${common}`));
+  return common === "virtio" ? undefined : common;
+}
+
+/** Returns the settings without those that have their defaults. */
+export function pcOf(settings: {
+  readonly [Field in keyof PcSettings]: PcSettings[Field] | undefined | false;
+}): PcSettings {
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value));
 }

@@ -4,15 +4,26 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { bootFirst, type ForeignDisk, type ForeignNic, type ForeignVm, Omissions, reasons } from "./foreign-vm.ts";
+import { diskBuses, nicModels } from "../machine/model/pc-settings.ts";
+import {
+  type Attachment,
+  bootFirst,
+  commonModel,
+  type ForeignDisk,
+  type ForeignNic,
+  type ForeignVm,
+  Omissions,
+  pcOf,
+  reasons,
+} from "./foreign-vm.ts";
 import type { XmlElement } from "./xml-file.ts";
 
 /** What a VM has here in another form, or does not need. */
 const replaced: Readonly<Record<string, readonly string[]>> = {
   domain: ["devices", "name", "title", "description", "vcpu", "memory", "pm", "resource", "seclabel"],
-  os: ["boot", "bootmenu", "bios", "type", "firmware"],
-  features: ["acpi", "apic", "pae", "smm", "vmport"],
-  devices: ["emulator", "controller", "video", "console", "serial", "rng", "memballoon", "disk", "interface"],
+  os: ["boot", "bootmenu", "bios", "type", "firmware", "nvram"],
+  features: ["acpi", "apic", "pae", "smm", "vmport", "hyperv"],
+  devices: ["emulator", "controller", "video", "console", "serial", "rng", "memballoon", "disk", "interface", "tpm"],
   disk: ["driver", "source", "target", "boot", "serial", "address", "alias", "backingStore", "mirror"],
   interface: ["mac", "source", "target", "model", "vlan", "address", "alias", "boot", "rom", "driver"],
 };
@@ -20,7 +31,6 @@ const replaced: Readonly<Record<string, readonly string[]>> = {
 const why: Readonly<Record<string, string>> = {
   uuid: "the VM gets a new one",
   genid: "the VM gets a new one",
-  nvram: reasons.bootEntries,
   kernel: "the VM starts with the boot loader of its disk",
   initrd: "the VM starts with the boot loader of its disk",
   cmdline: "the VM starts with the boot loader of its disk",
@@ -84,13 +94,16 @@ class Domain {
       .map(orderOf)
       .filter(Boolean)
       .sort((one, other) => Number(one) - Number(other));
+    const ordered = bootFirst(disks, (disk) => orderOf(disk) === earliest);
+    const machine = this.#machine(ordered, devices);
     return {
       name: this.#textOf("name"),
       description: [this.#textOf("title"), this.#textOf("description")].filter(Boolean).join("\n"),
       cpus: this.#cpus(),
       memoryMib: this.#memoryMib(),
       firmware: this.#firmware(),
-      disks: bootFirst(disks, (disk) => orderOf(disk) === earliest).map((disk) => this.#disk(disk)),
+      ...machine,
+      disks: ordered.map((disk) => this.#disk(disk)),
       nics: nics.filter((nic) => nic !== null),
       labels: [],
       restartsOnFailure: this.#textOf("on_crash") === "restart",
@@ -131,7 +144,8 @@ class Domain {
       return own.forEach((child) => this.#omit(child));
     }
     if (name === "clock") {
-      if (element.attribute("offset") !== "utc") this.#omit(element, "the clock of the guest begins with UTC");
+      if (!["utc", "localtime"].includes(element.attribute("offset")))
+        this.#omit(element, "the clock of the guest begins with UTC");
       return;
     }
     if (name === "cpu") return this.#readProcessor(element);
@@ -182,8 +196,52 @@ class Domain {
   #firmware(): "bios" | "uefi" {
     const os = this.#root.child("os");
     const loader = os?.child("loader");
-    if (loader?.attribute("secure") === "yes") this.#omit(loader, "UEFI starts without Secure Boot");
     return os?.attribute("firmware") === "efi" || loader?.attribute("type") === "pflash" ? "uefi" : "bios";
+  }
+
+  #machine(disks: readonly XmlElement[], devices: XmlElement | undefined): Pick<ForeignVm, "pc" | "nvram"> {
+    const attached = (element: XmlElement | undefined, model: string): Attachment => ({
+      model: model.startsWith("virtio") || model === "" ? "virtio" : model,
+      omit: (reason) => element && this.#omit(element, reason),
+    });
+    const hasVirtioScsi = devices?.all("controller").some((one) => one.attribute("model").startsWith("virtio-scsi"));
+    const buses = disks.map((disk) => {
+      const [target, bus] = [disk.child("target"), disk.child("target")?.attribute("bus") ?? ""];
+      return attached(target, bus === "scsi" && hasVirtioScsi !== true ? "other" : bus);
+    });
+    const models = (devices?.all("interface") ?? []).map((nic) => nic.child("model"));
+    const tpm = devices?.child("tpm");
+    const backend = tpm?.child("backend");
+    const isTpm2 = backend?.attribute("type") === "emulator" && backend.attribute("version") !== "1.2";
+    if (tpm !== undefined && !isTpm2) this.#omit(tpm, reasons.oldTpm);
+    const isUefi = this.#firmware() === "uefi";
+    const pc = pcOf({
+      firmware: isUefi && (this.#hasSecureBoot() ? "secure" : "uefi"),
+      tpm: tpm !== undefined,
+      diskBus: commonModel(buses, diskBuses, "sata"),
+      nicModel: commonModel(
+        models.map((model) => attached(model, model?.attribute("type") ?? "")),
+        nicModels,
+        "e1000",
+      ),
+      hyperv: this.#root.child("features")?.child("hyperv") !== undefined,
+      clock: this.#root.child("clock")?.attribute("offset") === "localtime" && "local",
+    });
+    const stored = this.#root.child("os")?.child("nvram");
+    const source = stored === undefined ? "" : stored.text || sourceOf(stored);
+    const state = `/var/lib/libvirt/swtpm/${this.#textOf("uuid")}/tpm2/tpm2-00.permall`;
+    const variables = isUefi && source !== "" ? { device: "nvram", source, isRaw: false } : undefined;
+    return { pc, nvram: { variables, tpm: isTpm2 ? { device: "tpm", source: state, isRaw: false } : undefined } };
+  }
+
+  /** A firmware that can enforce Secure Boot does so only if it has keys. */
+  #hasSecureBoot(): boolean {
+    const os = this.#root.child("os");
+    const features = os?.child("firmware")?.all("feature") ?? [];
+    const keys = features.find((feature) => feature.attribute("name") === "enrolled-keys");
+    return keys === undefined
+      ? os?.child("loader")?.attribute("secure") === "yes"
+      : keys.attribute("enabled") === "yes";
   }
 
   /** Whether it is a hard disk. Lists other drives with a medium. */
@@ -197,8 +255,6 @@ class Domain {
   #disk(disk: XmlElement): ForeignDisk {
     this.#omitOthers(disk);
     const target = disk.child("target");
-    const bus = target?.attribute("bus") || "virtio";
-    if (target !== undefined && bus !== "virtio") this.#omit(target, reasons.driver);
     const serial = disk.child("serial")?.text;
     const format = disk.child("driver")?.attribute("type") ?? "";
     return {
@@ -220,8 +276,6 @@ class Domain {
     const keys = type === "network" ? ["network", "bridge"] : ["bridge", "network", "dev"];
     const [network = type, otherName] = keys.map((key) => source?.attribute(key) ?? "").filter(Boolean);
     this.#omitOthers(nic, [...(replaced["interface"] ?? []), "link"]);
-    const model = nic.child("model");
-    if (model !== undefined && !model.attribute("type").startsWith("virtio")) this.#omit(model, reasons.driver);
     const link = nic.child("link");
     if (link?.attribute("state") === "down") this.#omit(link, reasons.link);
     const mac = nic.child("mac")?.attribute("address").toLowerCase();

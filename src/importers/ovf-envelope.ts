@@ -4,7 +4,18 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { bootFirst, type ForeignDisk, type ForeignNic, type ForeignVm, Omissions, reasons } from "./foreign-vm.ts";
+import { diskBuses, nicModels, type PcSettings } from "../machine/model/pc-settings.ts";
+import {
+  type Attachment,
+  bootFirst,
+  commonModel,
+  type ForeignDisk,
+  type ForeignNic,
+  type ForeignVm,
+  Omissions,
+  pcOf,
+  reasons,
+} from "./foreign-vm.ts";
 import type { XmlElement } from "./xml-file.ts";
 
 /** Kinds of items (CIM_ResourceAllocationSettingData). */
@@ -63,7 +74,8 @@ class Envelope {
     const known = new Set<string>([...Object.values(kinds), ...replaced]);
     for (const item of items) {
       const kind = textOf(item, "ResourceType");
-      if (!known.has(kind)) this.#omit(item, reasons.noCounterpart);
+      if (isTpm(item)) this.#omit(item, reasons.oldTpm);
+      else if (!known.has(kind)) this.#omit(item, reasons.noCounterpart);
       else if ((kind === "15" || kind === "16") && textOf(item, "HostResource") !== "")
         this.#omit(item, reasons.medium);
     }
@@ -79,6 +91,7 @@ class Envelope {
       cpus: Math.max(1, Number((cpus && textOf(cpus, "VirtualQuantity")) || 1)),
       memoryMib,
       firmware: this.#firmware(),
+      ...{ pc: this.#machine(items), nvram: {} },
       disks: bootFirst(
         of(kinds.disk).map((item) => this.#disk(item)),
         ({ isEmpty }) => isEmpty !== true,
@@ -112,6 +125,26 @@ class Envelope {
   #omit(item: Item, reason: string): void {
     const [{ line, tag }] = item;
     this.#omissions.add(line, textOf(item, "ElementName") || textOf(item, "Description") || tag, reason);
+  }
+
+  #machine(items: readonly Item[]): PcSettings {
+    const of = (kind: string): readonly Item[] => items.filter((item) => textOf(item, "ResourceType") === kind);
+    const attached = (item: Item, model: string): Attachment => ({ model, omit: (why) => this.#omit(item, why) });
+    const buses = of(kinds.disk).map((disk) => {
+      const parent = textOf(disk, "Parent");
+      const controller = items.find((item) => parent !== "" && textOf(item, "InstanceID") === parent);
+      return attached(disk, controller === undefined ? "virtio" : busOf(controller));
+    });
+    const models = of(kinds.network).map((nic) => attached(nic, subtypeOf(nic).replace(/^(virtio.*)?$/, "virtio")));
+    const isSecure = this.#hardware
+      ?.all("Config")
+      .some((one) => /secureBoot\.?enabled$/i.test(one.attribute("key")) && one.attribute("value") === "true");
+    return pcOf({
+      firmware: this.#firmware() === "uefi" && (isSecure === true ? "secure" : "uefi"),
+      tpm: items.some(isTpm),
+      diskBus: commonModel(buses, diskBuses, "sata"),
+      nicModel: commonModel(models, nicModels, "e1000"),
+    });
   }
 
   /** VMware writes it as a setting of its own, VirtualBox in the description of its machine. */
@@ -177,6 +210,15 @@ function refines(element: XmlElement, item: Item): boolean {
 
 function textOf(item: Item, child: string): string {
   return item.findLast((element) => element.child(child) !== undefined)?.child(child)?.text ?? "";
+}
+
+const subtypeOf = (item: Item): string => textOf(item, "ResourceSubType").toLowerCase();
+const isTpm = (item: Item): boolean => subtypeOf(item) === "vmware.vtpm";
+
+/** Returns "" for a controller that no VM here can have. */
+function busOf(controller: Item): string {
+  const subtype = subtypeOf(controller);
+  return /virtio/.test(subtype) ? "scsi" : /ahci|sata/.test(subtype) ? "sata" : "";
 }
 
 function nicOf(item: Item): ForeignNic {

@@ -4,7 +4,17 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { bootFirst, type ForeignDisk, type ForeignNic, type ForeignVm, Omissions, reasons } from "./foreign-vm.ts";
+import { diskBuses, nicModels } from "../machine/model/pc-settings.ts";
+import {
+  bootFirst,
+  commonModel,
+  type ForeignDisk,
+  type ForeignNic,
+  type ForeignVm,
+  Omissions,
+  pcOf,
+  reasons,
+} from "./foreign-vm.ts";
 
 interface Setting {
   readonly key: string;
@@ -24,7 +34,7 @@ interface Section {
 const replaced = new Set([
   ...["name", "description", "cores", "sockets", "vcpus", "memory", "bios", "boot", "bootdisk", "tags", "onboot"],
   ...["net", "virtio", "scsi", "sata", "ide", "scsihw", "agent", "ostype", "meta", "vga", "serial", "tablet", "rng"],
-  ...["acpi", "hotplug", "keyboard", "machine", "parent", "digest"],
+  ...["acpi", "hotplug", "keyboard", "machine", "parent", "digest", "efidisk", "tpmstate", "localtime"],
 ]);
 
 const cloudInit = "the guest keeps what cloud-init has set up";
@@ -34,14 +44,12 @@ const why: Readonly<Record<string, string>> = {
   ),
   ...Object.fromEntries(["ipconfig", "nameserver", "searchdomain"].map((key) => [key, cloudInit])),
   cpu: reasons.processor,
-  efidisk: reasons.bootEntries,
   hostpci: reasons.passthrough,
   usb: reasons.passthrough,
   virtiofs: reasons.folders,
   smbios: "the VM gets a new one",
   vmgenid: "the VM gets a new one",
   unused: "the VM does not use this disk",
-  localtime: "the clock of the guest begins with UTC",
   template: "it becomes a VM, which `vm clone` can copy",
   balloon: "the guest gets all of its memory",
   startup: "VMs start without an order",
@@ -116,18 +124,48 @@ class Configuration {
     const disks = drives.flatMap((drive) => this.#disk(drive) ?? []);
     const order = this.#bootOrder();
     const first = order.find((device) => disks.some((disk) => disk.device === device));
+    const ordered = bootFirst(disks, ({ device }) => device === first);
+    const nics = settings.filter(({ key }) => /^net\d+$/.test(key));
+    const ofDisks = ordered.flatMap(({ device }) => drives.filter(({ key }) => key === device));
+    const { pc, nvram } = this.#machine(ofDisks, nics);
     return {
       name: this.#value("name") || `vm-${/(\d+)\.conf$/.exec(this.#path)?.[1] ?? "imported"}`,
       description,
       cpus: this.#number("vcpus") || (this.#number("cores") || 1) * (this.#number("sockets") || 1),
       memoryMib: Number(optionsIn(this.#value("memory"), "current").get("current") ?? 512),
       firmware: this.#value("bios") === "ovmf" ? "uefi" : "bios",
-      disks: bootFirst(disks, ({ device }) => device === first),
-      nics: settings.filter(({ key }) => /^net\d+$/.test(key)).map((setting) => this.#nic(setting)),
+      ...{ pc, nvram, disks: ordered },
+      nics: nics.map((setting) => this.#nic(setting)),
       labels: this.#labels(),
       restartsOnFailure: false,
       omitted: this.#omissions.all,
     };
+  }
+
+  #machine(disks: readonly Setting[], nics: readonly Setting[]): Pick<ForeignVm, "pc" | "nvram"> {
+    const attached = (modelOf: (setting: Setting) => string) => (setting: Setting) => ({
+      model: modelOf(setting),
+      omit: (reason: string) => this.#omit(setting, reason),
+    });
+    const hasVirtioScsi = this.#value("scsihw").startsWith("virtio");
+    const busOf = ({ key }: Setting): string =>
+      key.startsWith("scsi") && !hasVirtioScsi ? "" : key.replace(/\d+$/, "");
+    const [efi, tpm] = ["efidisk0", "tpmstate0"].map((key) => optionsIn(this.#value(key), "file"));
+    const [isUefi, hasTpm] = [this.#value("bios") === "ovmf", this.#value("tpmstate0") !== ""];
+    const isWindows = /^w/.test(this.#value("ostype"));
+    const tpmSetting = this.#present.settings.find(({ key }) => key === "tpmstate0");
+    const isTpm2 = tpm?.get("version") === "v2.0";
+    if (tpmSetting !== undefined && !isTpm2) this.#omit(tpmSetting, reasons.oldTpm);
+    const pc = pcOf({
+      firmware: isUefi && (efi?.get("pre-enrolled-keys") === "1" ? "secure" : "uefi"),
+      tpm: hasTpm,
+      diskBus: commonModel(disks.map(attached(busOf)), diskBuses, "sata"),
+      nicModel: commonModel(nics.map(attached(nicModelOf)), nicModels, "e1000"),
+      hyperv: isWindows,
+      clock: (this.#value("localtime") || (isWindows ? "1" : "0")) === "1" && "local",
+    });
+    const variables = isUefi ? stateFile("efidisk0", efi) : undefined;
+    return { pc, nvram: { variables, tpm: isTpm2 ? stateFile("tpmstate0", tpm) : undefined } };
   }
 
   #value(key: string): string {
@@ -146,7 +184,7 @@ class Configuration {
   #check(setting: Setting): void {
     const { key, value } = setting;
     const kind = key.replace(/\d+$/, "");
-    const isUsual = ["numa", "kvm", "balloon", "localtime", "template", "protection", "freeze", "autostart"];
+    const isUsual = ["numa", "kvm", "balloon", "template", "protection", "freeze", "autostart"];
     if (replaced.has(kind) || (isUsual.includes(kind) && value === (kind === "kvm" ? "1" : "0"))) return;
     if (kind === "cpu" && /^(?:cputype=)?host\b/.test(value)) return;
     if (kind === "balloon" && value === this.#value("memory")) return;
@@ -173,8 +211,6 @@ class Configuration {
       if (source !== "none" && !/cloudinit/.test(source)) this.#omit(setting, reasons.medium);
       return null;
     }
-    if (!key.startsWith("virtio") && !(key.startsWith("scsi") && this.#value("scsihw").startsWith("virtio")))
-      this.#omit(setting, reasons.driver);
     for (const [name, text] of options) {
       const reason = /^(?:mbps|iops|bps)/.test(name) ? reasons.limit : reasons.noCounterpart;
       if (!plainDiskOptions.has(name) && text !== "0") this.#omit({ ...setting, value: `${name}=${text}` }, reason);
@@ -194,11 +230,7 @@ class Configuration {
     const options = optionsIn(setting.value, "model");
     const omit = (name: string, reason: string): void =>
       this.#omit({ ...setting, value: `${name}=${options.get(name)}` }, reason);
-    const model = [...options].find(
-      ([name, text]) => /^[0-9A-F]{2}(:[0-9A-F]{2}){5}$/i.test(text) && name !== "macaddr",
-    );
-    const kind = model?.[0] ?? options.get("model") ?? "virtio";
-    if (kind !== "virtio") this.#omit(setting, reasons.driver);
+    const model = modelWithMac(options);
     if (options.get("firewall") === "1") omit("firewall", "the firewall of Proxmox VE does not protect this VM here");
     if (options.get("link_down") === "1") omit("link_down", reasons.link);
     if (options.has("rate")) omit("rate", reasons.limit);
@@ -223,6 +255,21 @@ class Configuration {
       this.#omit({ ...setting, value: wrong }, "labels have a-z, 0-9, '.', '_' and '-'");
     return tags.filter(isKey).map((tag) => `${tag.toLowerCase()}=yes`);
   }
+}
+
+/** An interface may begin with `MODEL=MAC`. */
+function modelWithMac(options: ReadonlyMap<string, string>): readonly [string, string] | undefined {
+  return [...options].find(([name, text]) => /^[0-9A-F]{2}(:[0-9A-F]{2}){5}$/i.test(text) && name !== "macaddr");
+}
+
+function nicModelOf({ value }: Setting): string {
+  const options = optionsIn(value, "model");
+  return modelWithMac(options)?.[0] ?? options.get("model") ?? "virtio";
+}
+
+function stateFile(device: string, options: ReadonlyMap<string, string> | undefined): ForeignDisk | undefined {
+  const source = options?.get("file");
+  return source === undefined ? undefined : { device, source, isRaw: false };
 }
 
 /** Reads `32G`, `4.5G` or a number of bytes. Returns 0 for anything else. */

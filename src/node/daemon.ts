@@ -246,7 +246,10 @@ function networksOf(node: LoadedNode, requests: Requests, log: Log) {
 }
 
 async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu) {
-  const drivers = await openDrivers(config, images.guestImage.bind(images), qemu.modelFor.bind(qemu));
+  const drivers = await openDrivers(config, {
+    ...{ images: images.guestImage.bind(images), cds: images.cdPath.bind(images) },
+    ...{ models: qemu.modelFor.bind(qemu), extras: qemu.extrasFor.bind(qemu) },
+  });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
   return { drivers, probes: new Map(await Promise.all(probes)) };
 }

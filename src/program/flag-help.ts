@@ -6,9 +6,9 @@ type Flags = Command.Class["flags"];
 
 /** The groups of the flags for the settings of a VM, in the order of the help. */
 export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
-  BASIC: ["image", "eject", "cpus", "memory", "start", "wait", "description", "project", "unset"],
-  DISK: ["disk", "volume", "replicas"],
-  NETWORK: ["network", "publish", "offline"],
+  BASIC: ["image", "os", "eject", "cpus", "memory", "start", "wait", "description", "project", "unset"],
+  DISK: ["disk", "volume", "replicas", "disk-bus", "cdrom"],
+  NETWORK: ["network", "publish", "offline", "nic-model"],
   "CLOUD-INIT": ["ssh-key", "password-file", "hostname", "user-data", "meta-data", "network-config"],
   "RESTART AND FAILOVER": ["restart", "restart-limit", "restart-backoff", "failover", "boot-deadline", "start-within"],
   "HEALTH CHECK": ["health", "health-interval", "health-timeout", "health-threshold"],
@@ -16,7 +16,7 @@ export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
     ...["node", "strategy", "spread", "prefer", "label", "no-labels"],
     ...["near", "apart", "prefer-near", "prefer-apart", "priority", "preempt"],
   ],
-  HARDWARE: ["driver", "cpu", "share", "device"],
+  HARDWARE: ["driver", "cpu", "firmware", "tpm", "hyperv", "clock", "share", "device"],
 };
 
 /** Their usage line does not list the flags. */

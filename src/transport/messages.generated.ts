@@ -8755,6 +8755,13 @@ export interface VmCreateRequest {
   readonly replicas: number;
   readonly offline: boolean;
   readonly project: string;
+  readonly firmware: string;
+  readonly tpm: boolean;
+  readonly diskBus: string;
+  readonly nicModel: string;
+  readonly cdrom: string;
+  readonly hyperv: boolean;
+  readonly clock: string;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -8794,6 +8801,13 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.replicas) writer.uint(456, message.replicas);
   if (message.offline) writer.bool(560, message.offline);
   if (message.project) writer.string(466, message.project);
+  if (message.firmware) writer.string(642, message.firmware);
+  if (message.tpm) writer.bool(648, message.tpm);
+  if (message.diskBus) writer.string(658, message.diskBus);
+  if (message.nicModel) writer.string(666, message.nicModel);
+  if (message.cdrom) writer.string(674, message.cdrom);
+  if (message.hyperv) writer.bool(680, message.hyperv);
+  if (message.clock) writer.string(690, message.clock);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -8833,6 +8847,13 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let replicas: number = 0;
   let offline: boolean = false;
   let project: string = "";
+  let firmware: string = "";
+  let tpm: boolean = false;
+  let diskBus: string = "";
+  let nicModel: string = "";
+  let cdrom: string = "";
+  let hyperv: boolean = false;
+  let clock: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -8944,12 +8965,33 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 466:
         project = reader.string("project");
         break;
+      case 642:
+        firmware = reader.string("firmware");
+        break;
+      case 648:
+        tpm = reader.bool();
+        break;
+      case 658:
+        diskBus = reader.string("disk_bus");
+        break;
+      case 666:
+        nicModel = reader.string("nic_model");
+        break;
+      case 674:
+        cdrom = reader.string("cdrom");
+        break;
+      case 680:
+        hyperv = reader.bool();
+        break;
+      case 690:
+        clock = reader.string("clock");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, offline, project };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock };
 }
 
 export interface SharedFolder {

@@ -185,6 +185,8 @@ export interface VmLink {
   detach(): Promise<void>;
 }
 
+export type GuestDisks = Volume & Pick<VmSpec, "cdrom">;
+
 /** Disks that a guest gets, loses or gets in another size only at its next start. */
 export interface WaitingDisks {
   readonly names: readonly string[];
@@ -262,7 +264,7 @@ export interface VmHandle {
    * Gives the running VM the disks of this volume, in their sizes, and takes away the others. Returns what must wait
    * for the next start, or null. Rejects if it can be tried again. Undefined if the driver does not support it.
    */
-  readonly fitDisks?: ((volume: Volume) => Promise<WaitingDisks | null>) | undefined;
+  readonly fitDisks?: ((volume: GuestDisks) => Promise<WaitingDisks | null>) | undefined;
   /** Connects to the screen of the guest by the protocol of VNC. Null or undefined if it has none. */
   readonly openScreen?: (() => Promise<Duplex | null>) | undefined;
   /** Connects to a port of the guest through QEMU's user network, whether it is published or not. */

@@ -4,9 +4,18 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
-import type { Volume } from "../machine/model/volume-layout.ts";
 import type { DeviceCount } from "../usage/meter.ts";
-import type { Probe, RunDir, VmIdentity, VmLink, VmMemory, VmStatus, WaitingDisks, Waits } from "./driver.ts";
+import type {
+  GuestDisks,
+  Probe,
+  RunDir,
+  VmIdentity,
+  VmLink,
+  VmMemory,
+  VmStatus,
+  WaitingDisks,
+  Waits,
+} from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
 import type { HeldVolume, WriteTracking } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
@@ -54,7 +63,7 @@ export interface VmControl {
   /** Returns the traffic of each disk of the guest. Default: that of the process counts. */
   diskCounts?(): Promise<readonly DeviceCount[]>;
   /** See `VmHandle.fitDisks`. */
-  fitDisks?(volume: Volume): Promise<WaitingDisks | null>;
+  fitDisks?(volume: GuestDisks): Promise<WaitingDisks | null>;
   /** Connects to the screen of the guest. Null if it has none. */
   openScreen?(): Promise<Duplex | null>;
   /** See `VmHandle.connectUserPort`. */

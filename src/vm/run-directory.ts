@@ -16,6 +16,7 @@
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse
  *     link/                 key and name of the link to the second copy, on the owner
+ *     tpm/                  socket and present state of the TPM
  *     equal.json            the volume is equal to its second copy, while the VM is stopped
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
@@ -82,6 +83,7 @@ const staleFiles = [
   "watchdog.log",
   "guard",
   "link",
+  "tpm",
   "equal.json",
 ] as const;
 
@@ -129,7 +131,7 @@ export async function clearRunDirectory(dir: RunDir): Promise<void> {
   uuidOf(dir);
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
   await chmod(dir.path, 0o700);
-  for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: file === "link" });
+  for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: true });
   await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(ignoreAbsent);
 }
 

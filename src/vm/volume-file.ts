@@ -9,9 +9,11 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
+import type { PcSettings } from "../machine/model/pc-settings.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { RunDir } from "./driver.ts";
+import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity } from "./run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";
 
@@ -42,7 +44,7 @@ export async function hadVolume(dir: RunDir): Promise<boolean> {
  * Throws if the VM ran here before and its volume is missing. `hasRun` is true if the cluster knows that it ran. A disk
  * that became larger gets its place in the volume, which can take long.
  */
-export async function requireVolume(dir: RunDir, volume: Volume, hasRun: boolean): Promise<void> {
+export async function requireVolume(dir: RunDir, volume: Volume & PcSettings, hasRun: boolean): Promise<void> {
   if (volume.diskMib === 0) return;
   if (existsSync(volumePath(dir))) return volume.disks === undefined ? undefined : ensureVolume(dir, volume);
   if (!hasRun && (await readIdentity(dir)) === null) return;
@@ -97,11 +99,12 @@ export async function removeArrivingVolume(dir: RunDir): Promise<void> {
  * Creates the sparse volume unless it exists, and gives it the disks of the specification. The file and its directory
  * entry are synced, so that data that the guest flushes survives a power failure.
  */
-export async function ensureVolume(dir: RunDir, volume: Volume): Promise<void> {
+export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
   if (volume.diskMib === 0) return;
   const file = await open(volumePath(dir), constants.O_RDWR | constants.O_CREAT, 0o600);
   try {
     await fitVolume(file, volume);
+    await prepareVariables(file, volume);
     await file.sync();
   } finally {
     await file.close();

@@ -17,15 +17,15 @@ import { eventually } from "../system/eventually.ts";
  * Returns the path of the Debian image. It is made once, and again if its script changes. BLIXARD_DEBIAN_IMAGE names
  * another one, such as the image that Debian publishes for clouds.
  */
-export function debianImage(): string {
+export function debianImage(variant: "cloud" | "pc" = "cloud"): string {
   const given = process.env["BLIXARD_DEBIAN_IMAGE"];
-  if (given !== undefined) return given;
+  if (given !== undefined && variant === "cloud") return given;
   const script = fileURLToPath(new URL("make-debian.sh", import.meta.url));
   const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "blixard", "images");
   const version = createHash("sha256").update(readFileSync(script)).digest("hex").slice(0, 12);
-  const image = join(cache, `debian-12-${version}.qcow2`);
+  const image = join(cache, `debian-12-${variant}-${version}.qcow2`);
   mkdirSync(cache, { recursive: true });
-  if (!existsSync(image)) execFileSync(script, [image], { stdio: ["ignore", 2, 2] });
+  if (!existsSync(image)) execFileSync(script, [image, variant], { stdio: ["ignore", 2, 2] });
   return image;
 }
 

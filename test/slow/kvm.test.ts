@@ -1,6 +1,9 @@
 /** Guests under real KVM change their worker: by a live migration, and by a failover (rows W6, D5, T4). */
 
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { bootDisk } from "../system/boot-disk.ts";
 import { KvmMachine, missingForKvmMachine } from "../system/kvm-machine.ts";
 import { succeeded } from "../system/program.ts";
 import { useRun } from "../system/run.ts";
@@ -67,5 +70,32 @@ test(
     await checkLiveMigration(machine);
     await checkFailover(machine);
     expect(succeeded(await machine.verifyTraces()).stdout).toMatch(/^Accepted: /);
+  },
+);
+
+test(
+  "under KVM, a guest gets vhost-net, and a PC the Hyper-V enlightenments",
+  { timeout: 3_600_000 },
+  async ({ skip }) => {
+    const missing = missingForKvmMachine("ip");
+    if (missing !== null) skip(missing);
+    const machine = await KvmMachine.boot(run);
+    await machine.shell("ip link add br0 type bridge && ip address add 192.0.2.1/24 dev br0 && ip link set br0 up");
+    await machine.startNode("n1");
+    await machine.cli("n1", ["cluster", "init"]);
+    await machine.cli("n1", ["worker", "register", ...patient]);
+    const network = ["--network", "bridge=br0,address=192.0.2.2/24"];
+    await machine.cli("n1", ["vm", "create", "web", ...network, "--wait", ...patient]);
+    expect(await machine.inGuest("web", "ping -c 1 -W 30 192.0.2.1")).toContain("1 packets received");
+    const { pid, guest } = await machine.json("n1", ["vm", "status", "web"]);
+    expect(guest.extras).toEqual(["vhost"]);
+    // The kernel has a thread for the packets.
+    await machine.shell(`cat /proc/[0-9]*/comm /proc/${pid}/task/*/comm 2>/dev/null | grep -q '^vhost-${pid}$'`);
+    await machine.cli("n1", ["vm", "delete", "web", "--yes", ...patient]);
+
+    writeFileSync(join(run.directory, "pc.raw"), bootDisk("login: "));
+    await machine.cli("n1", ["image", "import", "pc.raw", "--name", "pc", "--ready", "login:", ...patient]);
+    await machine.cli("n1", ["vm", "create", "pc", "--image", "pc", "--hyperv", "--offline", "--wait", ...patient]);
+    await machine.shell(`grep -q hv-stimer /proc/${(await machine.json("n1", ["vm", "status", "pc"])).pid}/cmdline`);
   },
 );

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # make-debian.sh OUT.qcow2: makes a disk image like Debian's for clouds, from Debian's packages: cloud-init, sshd,
 # QEMU's guest agent, and GRUB for BIOS and UEFI. It needs root. CACHE: directory for packages, kept between runs.
+# With `pc` after the name, it has the kernel for real machines, the signed boot loaders, and tools for UEFI and a TPM.
 set -euo pipefail
 out=$(realpath -m "${1:?usage: make-debian.sh OUT.qcow2}")
 cache=${CACHE:-$(dirname "$out")/packages}
@@ -26,6 +27,10 @@ fi
 say "install the packages"
 packages=linux-image-cloud-amd64,systemd-sysv,dbus,udev,cloud-init,openssh-server,qemu-guest-agent,iproute2
 packages+=,cloud-guest-utils,fdisk,e2fsprogs,zstd,sudo,systemd-resolved,libnss-resolve
+variant=${2:-cloud}
+if [ "$variant" = pc ]; then
+  packages=${packages/cloud-amd64/amd64},shim-signed,grub-efi-amd64-signed,efibootmgr,mokutil,sbsigntool,tpm2-tools
+fi
 # The package sources of this machine, as apt knows them.
 sources=$(apt-get indextargets --format 'deb $(SITE) $(RELEASE) main' | sort -u)
 cat >"$work/modules" <<'EOF'
@@ -94,6 +99,12 @@ grub-mkimage -O x86_64-efi -c "$work/early.cfg" -p /boot/grub -o "$work/BOOTX64.
 truncate -s 8M "$work/esp.fat"
 mkfs.vfat -n ESP "$work/esp.fat" >/dev/null
 mmd -i "$work/esp.fat" ::EFI ::EFI/BOOT
+if [ "$variant" = pc ]; then
+  mmd -i "$work/esp.fat" ::EFI/debian
+  cp "$root/usr/lib/shim/shimx64.efi.signed" "$work/BOOTX64.EFI"
+  mcopy -i "$work/esp.fat" "$root/usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed" ::EFI/BOOT/grubx64.efi
+  mcopy -i "$work/esp.fat" "$work/early.cfg" ::EFI/debian/grub.cfg
+fi
 mcopy -i "$work/esp.fat" "$work/BOOTX64.EFI" ::EFI/BOOT/BOOTX64.EFI
 truncate -s $((size_mib - 11))M "$work/root.ext4"
 mke2fs -q -t ext4 -U $uuid -E root_owner=0:0 -L root -m 1 -d "$root" "$work/root.ext4"

@@ -19,7 +19,7 @@ for directory; do mount --bind -o ro "$directory" "$root$directory"; done
 mount --bind . "$root$PWD"
 
 cp /bin/busybox $initrd/bin/
-modprobe --all --set-version "${kernel##*/vmlinuz-}" --show-depends virtio_pci virtiofs kvm_amd |
+modprobe --all --set-version "${kernel##*/vmlinuz-}" --show-depends virtio_pci virtiofs kvm_amd vhost_net bridge |
   awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
   while read -r module; do cp "$module" $initrd/modules/ && echo "${module##*/}"; done >$initrd/order
 

@@ -275,7 +275,12 @@ function machineFields(vm: VmView, details: VmDetails): readonly (readonly [stri
         ? "none"
         : `${formatMebibytes(vm.diskMib)}${disks.length === 0 ? "" : `: ${disks.map(diskText).join(", ")}`}`,
     ],
-    ["image", boot === undefined ? vm.image : `none; boots from its disk by ${boot.firmware.toUpperCase()}`],
+    [
+      "image",
+      boot === undefined
+        ? vm.image
+        : `none; boots from its disk by ${(details.firmware ?? boot.firmware) === "bios" ? "BIOS" : "UEFI"}`,
+    ],
     ["shares", folders.map(({ name, path }) => `${name}=${path}`).join(", ") || null],
     ["devices", devices.join(", ") || null],
   ];

@@ -8,6 +8,8 @@ import { catalogueRowOf, prepareVm } from "../../importers/catalogue-vm.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
+import { osFlag, withPreset } from "../../cli/flags/os-presets.ts";
+import { requirePcLevel } from "../../cli/work/cluster-level.ts";
 
 export default class VmCreate extends DaemonCommand {
   static override summary = "Create a VM, place it on a worker and start it.";
@@ -22,11 +24,13 @@ export default class VmCreate extends DaemonCommand {
     "<%= config.bin %> vm create web --image debian --memory 512 --ssh-key ~/.ssh/id_ed25519.pub --publish 2222:22 --wait",
     "<%= config.bin %> vm create web --network lan --publish 0.0.0.0:8080:80",
     "<%= config.bin %> vm create urgent --priority 10 --preempt",
+    "<%= config.bin %> vm create win --os windows --image win11 --cdrom virtio-win --memory 8GiB --disk 80GiB",
     "<%= config.bin %> vm create db1 --label app=db --apart app=db --spread zone",
   ];
   static override args = { name: vmArgument };
   static override flags = {
     ...settingFlags,
+    os: osFlag,
     node: nodeFlag({ description: "Worker to place it on, by name or id." }),
     start: Flags.boolean({ description: "Start the VM now.", default: true, allowNo: true }),
     wait: waitFlag,
@@ -40,6 +44,7 @@ export default class VmCreate extends DaemonCommand {
     // A daemon without networks would ignore the field, and put the VM on the user network. It refuses this call.
     if (flags.network.some(({ network }) => network !== undefined))
       await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
+    await requirePcLevel(daemon, [given]);
     const spec = row === undefined ? given : await prepareVm(daemon, row, given, (line) => this.notify(line));
     for (const warning of await installerWarnings(daemon, [spec])) this.notify(warning);
     const created = await daemon.write((asked, request, options) =>
@@ -57,5 +62,5 @@ export type VmFlags = Omit<Interfaces.InferredFlags<typeof VmCreate.flags>, "wai
 
 /** Builds the request from the flags. */
 export function specOf(name: string, flags: VmFlags): Init<VmCreateRequest> {
-  return { name, node: flags.node ?? "", start: flags.start, ...settingsOf(flags) };
+  return { name, node: flags.node ?? "", start: flags.start, ...settingsOf(withPreset(flags, flags.os)) };
 }

@@ -11,6 +11,7 @@ import { copyAnswer } from "../../backup/copy-view.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
+import { clusterLevel } from "../../cli/work/cluster-level.ts";
 
 export default class VmImport extends DaemonCommand {
   static override summary = "Create a VM from a file of `vm export`, libvirt or Proxmox VE, or from an OVA.";
@@ -70,6 +71,7 @@ export default class VmImport extends DaemonCommand {
       address,
       directory,
       signal,
+      level: flags["dry-run"] ? undefined : await clusterLevel(this.daemon(flags)),
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),
     };

@@ -50,7 +50,7 @@ function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmReco
 }
 
 /** Returns the VM with the disks of `spec`, if its worker has room for what it needs more than in the state. */
-function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
+export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
   const { name } = spec;
   const worker = state.workers.get(vm.owner);
   const freeMib = worker === undefined ? 0 : Math.max(0, freeOn(state, worker, name).diskMib);

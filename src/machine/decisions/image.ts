@@ -108,12 +108,15 @@ function decideRemoval(state: MachineState, { name, force }: Command<"image-remo
 /** Returns the names of the VMs that need each image of the catalogue, by the name of the image. */
 export function usersOfImages(state: MachineState): ReadonlyMap<string, readonly string[]> {
   const users = new Map<string, string[]>();
-  for (const { name, image, imageDigest } of listVms(state).flatMap((vm) => reservedSpecs(vm))) {
-    const found = imageDigest === undefined ? undefined : findImage(state, image, imageDigest);
-    if (found === undefined) continue;
-    const others = users.get(found.name);
-    if (others === undefined) users.set(found.name, [name]);
-    else if (others.at(-1) !== name) others.push(name);
+  const add = (image: string | undefined, vm: string): void => {
+    if (image === undefined) return;
+    const others = users.get(image);
+    if (others === undefined) users.set(image, [vm]);
+    else if (others.at(-1) !== vm) others.push(vm);
+  };
+  for (const { name, image, imageDigest, cdrom } of listVms(state).flatMap((vm) => reservedSpecs(vm))) {
+    add(imageDigest && findImage(state, image, imageDigest)?.name, name);
+    add(cdrom, name);
   }
   return users;
 }

@@ -104,6 +104,7 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
     ...(disk === null ? {} : { disk }),
     ...(copy === undefined ? {} : { copy: { node: copy.node, since: copy.sinceIndex } }),
     ...(guest == null ? {} : { model: guest.model }),
+    ...(guest?.extras === undefined ? {} : { extras: [...guest.extras] }),
   };
   const record: VmRecord = { ...vm, migration, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record }, ...writes);

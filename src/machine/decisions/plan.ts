@@ -11,6 +11,7 @@ import type { MachineState } from "../state/state.ts";
 import { levelOf } from "../model/level.ts";
 import { phrase, textOf } from "../texts/wording.ts";
 import { withAddresses } from "./network-addresses.ts";
+import { withPcSettings } from "./pc.ts";
 
 export interface PlannedWorker {
   readonly node: NodeId;
@@ -41,7 +42,8 @@ export interface Plan {
  */
 export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan {
   const level = levelOf(state);
-  const pinned = pinImage(state, asked);
+  const withImage = pinImage(state, asked);
+  const pinned = "accepted" in withImage ? withImage : withPcSettings(state, withImage);
   const whole = "accepted" in pinned ? asked : pinned;
   const connected = withAddresses(state, whole, state.vms.get(whole.name));
   const spec = "accepted" in connected ? whole : connected;

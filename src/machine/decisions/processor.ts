@@ -9,7 +9,7 @@ import type { NodeId, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
-import { findImage } from "./image.ts";
+import { bootOf, packageMissing } from "./pc.ts";
 
 /** Returns whether a VM that starts now gets the model `host`. Before level 5, every worker starts that one. */
 export function getsHostModel(state: MachineState, spec: VmSpec): boolean {
@@ -49,14 +49,10 @@ export function machineMissing(state: MachineState, { qemu }: WorkerRecord, spec
   return boot === undefined ? null : lacksMachine(qemu, boot.machine);
 }
 
-/** Returns why a worker cannot boot a VM that needs UEFI, or null. The text follows the name of the worker. */
-export function firmwareMissing(state: MachineState, { qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
-  const isMissing = qemu?.uefiBytes === 0 && spec.driver === "qemu" && bootOf(state, spec)?.firmware === "uefi";
-  return isMissing ? phrase("other-uefi", 0, 0) : null;
-}
-
-function bootOf(state: MachineState, spec: VmSpec): VmSpec["boot"] {
-  return spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot;
+/** Returns why a worker cannot boot a VM that needs UEFI or a TPM, or null. The text follows the name of the worker. */
+export function firmwareMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+  const isMissing = worker.qemu?.uefiBytes === 0 && (spec.firmware ?? bootOf(state, spec)?.firmware) === "uefi";
+  return isMissing ? phrase("other-uefi", 0, 0) : packageMissing(worker, spec);
 }
 
 function lacksMachine({ machines, version }: WorkerQemu, machine: string): Phrase | null {

@@ -15,14 +15,17 @@ import { findImage } from "./image.ts";
 import { freeOn, lacking } from "./placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "./disk-growth.ts";
-import { withDisks } from "./disk-addition.ts";
+import { withDisks, withLargerVolume } from "./disk-addition.ts";
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { levelOf, patchLevel } from "../model/level.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { differingSettings, type SettingName } from "../model/vm-settings.ts";
-import { rootDisk } from "../model/volume-layout.ts";
+import { rootDisk, withNvramBehind } from "../model/volume-layout.ts";
 import { addressWrites } from "./network-addresses.ts";
 import { withCopyRoom } from "./second-copy.ts";
+import { packageMissing, pcProblem } from "./pc.ts";
+import { needsNvram } from "../model/pc-settings.ts";
+import { copyOfSpec } from "./vm-spec.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -38,7 +41,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   if ("accepted" in changed) return changed;
   const problem = imageProblem(state, changed) ?? roomProblem(state, vm, changed);
   if (problem !== null) return problem;
-  const enlarged = withWantedDisks(state, changed, command);
+  const fitted = withWantedDisks(state, changed, command);
+  const enlarged = "accepted" in fitted ? fitted : withPcParts(state, vm, fitted);
   if ("accepted" in enlarged) return enlarged;
   const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);
@@ -67,6 +71,18 @@ function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set"
     return withDisks(state, vm, [{ name: rootDisk, diskMib }, ...volumes]);
   const spec = withLargerDisk(state, vm, diskMib, disk);
   return "accepted" in spec ? spec : withDisks(state, { ...vm, spec }, volumes);
+}
+
+/** Returns the VM with the NVRAM that its settings need, or why it cannot have them on its worker. */
+function withPcParts(state: MachineState, before: VmRecord, vm: VmRecord): VmRecord | Refused {
+  const [was, wanted] = [withNextSettings(before).spec, withNextSettings(vm).spec];
+  const problem = pcProblem(state, wanted, was);
+  if (problem !== null) return problem;
+  const worker = state.workers.get(vm.owner);
+  const lacks = worker === undefined || packageMissing(worker, was) !== null ? null : packageMissing(worker, wanted);
+  if (lacks !== null) return refuse("NO_CAPACITY", "settings-without-place", wanted.name, worker?.name ?? "", lacks);
+  if (!needsNvram(wanted) || vm.spec.nvram !== undefined) return vm;
+  return withLargerVolume(state, vm, copyOfSpec(withNvramBehind(vm.spec)));
 }
 
 const isSame = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other);

@@ -25,7 +25,7 @@ import { isLabels } from "../model/labels.ts";
 import { copyOfPlacement, isPlacementPolicy, listed, placementProblem } from "../model/placement-policy.ts";
 import { isProgram, kindProblem, programCopy } from "../model/program.ts";
 import type { VmSpec } from "../model/records.ts";
-import { copyOfDisk, disksProblem, isVmDisks } from "../model/vm-disks.ts";
+import { copyOfDisk, disksProblem, isNvram, isVmDisks } from "../model/vm-disks.ts";
 import { areNics, arePlainNics, isNetwork, networkCopy, networkProblem, nicCopy } from "../model/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../model/worker-resources.ts";
 import { collidesWithin } from "../state/ports.ts";
@@ -92,7 +92,7 @@ const optionalChecks = inOrder(checkOrder, {
   ...{ imageDigest: isSha256, publish: isListOf(isShape(portShape), 32), restart: isShape(restartShape) },
   ...{ run: isProgram, timeoutMs: isCount(1), health: isHealthCheck, labels: isLabels("key") },
   ...{ place: isPlacementPolicy, network: isNetwork, nics: areNics, cloudInit: isCloudInit },
-  ...{ disks: isVmDisks, boot: isDiskBoot, folders: areFolders, devices: areDevices },
+  ...{ disks: isVmDisks, nvram: isNvram, boot: isDiskBoot, folders: areFolders, devices: areDevices },
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
@@ -101,7 +101,7 @@ export const specShape: Shape = shape(requiredChecks, optionalChecks);
 export const plainSpecShape: Shape = shape(requiredChecks, { ...optionalChecks, nics: arePlainNics });
 
 /** Fields that no patch has: they stay, or follow from other decisions. */
-const unpatched = new Set(["name", "driver", "diskMib", "disks", "boot", "timeoutMs"]);
+const unpatched = new Set(["name", "driver", "diskMib", "disks", "nvram", "boot", "timeoutMs"]);
 
 /** The shape of a `SpecPatch` in a command. */
 export const patchShape: Shape = specShape
@@ -144,6 +144,7 @@ const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Fi
   nics: (nics) => nics.map(nicCopy),
   cloudInit: copyOfCloudInit,
   disks: (disks) => disks.map(copyOfDisk),
+  nvram: ({ offsetMib }) => ({ offsetMib }),
   boot: copyOfBoot,
   folders: (folders) => folders.map(({ name, path }) => ({ name, path })),
   devices: (devices) => [...devices],

@@ -23,6 +23,7 @@ import { isTask } from "../model/task-state.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyOfSpec } from "./vm-spec.ts";
 import { addressWrites, withAddresses } from "./network-addresses.ts";
+import { withPcSettings } from "./pc.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -33,7 +34,8 @@ type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 export function decideCreate(state: MachineState, command: Command<"vm-create">, index: number): Decision {
   const { uuid, start, node } = command;
   const pinned = pinImage(state, copyOfSpec(command.spec));
-  const asked = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
+  const withDisks = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
+  const asked = "accepted" in withDisks ? withDisks : withPcSettings(state, withDisks);
   if ("accepted" in asked) return asked;
   const existing = state.vms.get(asked.name);
   if (existing !== undefined) {

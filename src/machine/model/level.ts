@@ -136,7 +136,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, and guests get the mitigations of their processor",
+      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, VMs keep UEFI variables and a TPM, and guests get the mitigations of their processor",
     commands: [
       ...(["api-token-create", "api-token-revoke"] as const),
       "trace-acknowledge",
@@ -161,6 +161,10 @@ export const levels: Readonly<Record<number, Level>> = {
       ...(["backup-schedule.encryption", "backup-schedule.settings.parallel"] as const),
       ...(["backup-schedule.settings.bandwidthMib", "backup-schedule.settings.test"] as const),
       ...(["backup-report.effort", "backup-report.good.verifiedMs", "backup-report.good.testedMs"] as const),
+      ...["firmware", "tpm", "diskBus", "nicModel", "cdrom", "hyperv", "clock", "nvram"].map(
+        (it) => `vm-create.spec.${it}`,
+      ),
+      ...["worker-register.qemu.lacks", "worker-report.qemu.lacks"],
     ],
     tables: ["web", "login", "round", "acknowledgement", "target", "incident"],
     entryKinds: [],

@@ -2,6 +2,7 @@
 
 import type { Phrase, Text } from "../texts/phrase.ts";
 import type { Name, NodeId } from "./names.ts";
+import type { MachineExtra } from "./qemu-record.ts";
 
 /** Defines how a VM is placed: when it is created, when it moves, and after its worker failed. */
 export interface PlacementPolicy {
@@ -61,6 +62,8 @@ export interface Migration {
   readonly placement?: Placement;
   /** For a live migration: the processor model that the guest has. Default: `host`. */
   readonly model?: string;
+  /** For a live migration: see `GuestMachine`. */
+  readonly extras?: readonly MachineExtra[];
   /** The copying of the VM's volume, which takes place before the VM changes its owner. */
   readonly disk?: VolumeTransfer;
   /** For a live migration: the second copy, if it was in sync at the beginning. It stays so, or the move fails. */

@@ -20,7 +20,20 @@ export interface WorkerQemu {
   readonly models: readonly string[];
   /** Features of the model `host`. Sorted. */
   readonly features: readonly string[];
+  /** From level 6 on: the packages that the worker lacks, if there are any. */
+  readonly lacks?: readonly PcPackage[];
 }
+
+/** Packages of Debian: the firmware for UEFI with variables, and the emulator of a TPM. */
+const pcPackages = ["ovmf", "swtpm"] as const;
+export type PcPackage = (typeof pcPackages)[number];
+
+/**
+ * Parts of a machine that no setting asks for. A guest gets them if it starts from level 6 on. The target of a live
+ * migration must have the same ones as the source.
+ */
+export const machineExtras = ["balloon", "cdrom", "tablet", "vhost"] as const;
+export type MachineExtra = (typeof machineExtras)[number];
 
 /** The model that has all features of the worker's processor, or all that QEMU can emulate. */
 export const hostModel = "host";
@@ -31,6 +44,8 @@ export interface GuestMachine extends Pick<WorkerQemu, "version" | "accelerator"
   readonly model: string;
   /** Size of its firmware for UEFI; 0: it has another one. */
   readonly uefiBytes: number;
+  /** Absent if it has none. */
+  readonly extras?: readonly MachineExtra[];
 }
 
 function matches(pattern: RegExp, problem: string): Check {
@@ -45,16 +60,24 @@ const areWords = isListOf(isWord, 1_024);
 const common = { version: isVersion, accelerator: isOneOf("kvm", "tcg"), uefiBytes: isCount(0) };
 
 export const isWorkerQemu: Check = isShape(
-  shape({ ...common, machines: areWords, vendor: isLine, processor: isLine, models: areWords, features: areWords }),
+  shape(
+    { ...common, machines: areWords, vendor: isLine, processor: isLine, models: areWords, features: areWords },
+    { lacks: isListOf(isOneOf(...pcPackages), pcPackages.length) },
+  ),
 );
 
 /** A `GuestMachine` with the generation of the VM at which it was seen. */
-export const isSeenGuest: Check = isShape(shape({ ...common, machine: isWord, model: isWord, generation: isCount(1) }));
+export const isSeenGuest: Check = isShape(
+  shape(
+    { ...common, machine: isWord, model: isWord, generation: isCount(1) },
+    { extras: isListOf(isOneOf(...machineExtras), machineExtras.length) },
+  ),
+);
 
 export function copyOfQemu(qemu: WorkerQemu): WorkerQemu {
-  const { version, accelerator, machines, uefiBytes, vendor, processor, models, features } = qemu;
+  const { version, accelerator, machines, uefiBytes, vendor, processor, models, features, lacks } = qemu;
   const lists = { machines: [...machines].sort(), models: [...models], features: [...features].sort() };
-  return { version, accelerator, uefiBytes, vendor, processor, ...lists };
+  return { version, accelerator, uefiBytes, vendor, processor, ...lists, ...(lacks && { lacks: [...lacks] }) };
 }
 
 export function isSameQemu(one: WorkerQemu | undefined, other: WorkerQemu | undefined): boolean {

@@ -8,6 +8,7 @@ import type { Migration, Placement, PlacementPolicy } from "./placement-record.t
 import type { WorkerQemu } from "./qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
+import type { PcSettings } from "./pc-settings.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
 export type { Name, NodeId } from "./names.ts";
@@ -18,7 +19,7 @@ export type DriverName = "qemu" | "process" | "runner";
  * Specification of a VM, a service or a task, as the user requests it. No field ever becomes part of a shell command or
  * of an unescaped QEMU argument.
  */
-export interface VmSpec {
+export interface VmSpec extends PcSettings {
   readonly name: Name;
   readonly driver: DriverName;
   readonly cpus: number;
@@ -27,6 +28,8 @@ export interface VmSpec {
   readonly diskMib: number;
   /** Absent: the volume is the only disk. */
   readonly disks?: readonly VmDisk[];
+  /** Where the volume has the variables of UEFI and the state of the TPM (`pc-settings.ts`). It never moves. */
+  readonly nvram?: { readonly offsetMib: number };
   /** Name of an image in the catalogue. `default` is the built-in test guest. */
   readonly image: Name;
   /** Digest of the image when the VM was created. The VM boots only this content. */

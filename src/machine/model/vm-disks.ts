@@ -6,7 +6,7 @@
  */
 
 import { isCount, isListOf, isShape, isTrue, shape, type Check } from "./check-value.ts";
-import { diskLimit, disksOf } from "./volume-layout.ts";
+import { diskLimit, disksOf, nvramMib, type Volume } from "./volume-layout.ts";
 import type { FormerRange, VmDisk, VmSpec } from "./records.ts";
 
 export type NewDisk = Pick<VmDisk, "name" | "diskMib">;
@@ -37,6 +37,8 @@ export const isVmDisks: Check = isListOf(
   ),
   diskLimit,
 );
+
+export const isNvram: Check = isShape(shape({ offsetMib: isCount(0, mibLimit) }));
 
 /** Copies a disk with its fields in a fixed order. An import may leave out the port. */
 export function copyOfDisk(disk: VmDisk, place: number): VmDisk {
@@ -80,7 +82,8 @@ export function withLargerRange(
 }
 
 /** Returns what is wrong with the disks of a specification, or null. */
-export function disksProblem({ driver, diskMib, disks }: Pick<VmSpec, "driver" | "diskMib" | "disks">): string | null {
+export function disksProblem({ driver, diskMib, disks, nvram }: Volume & Pick<VmSpec, "driver">): string | null {
+  if (nvram !== undefined && !isFree(disks, nvram.offsetMib, diskMib)) return "has no room for its NVRAM";
   if (disks === undefined) return null;
   if (driver !== "qemu") return `cannot have several disks with the driver ${driver}`;
   if (new Set(disks.map(({ name }) => name)).size !== disks.length) return "names a disk twice";
@@ -91,4 +94,10 @@ export function disksProblem({ driver, diskMib, disks }: Pick<VmSpec, "driver" |
     end = disk.offsetMib + disk.diskMib;
   }
   return end <= diskMib ? null : "has disks behind the end of its volume";
+}
+
+function isFree(disks: Volume["disks"], fromMib: number, volumeMib: number): boolean {
+  const untilMib = fromMib + nvramMib;
+  const isApart = ({ offsetMib, diskMib }: VmDisk): boolean => offsetMib >= untilMib || offsetMib + diskMib <= fromMib;
+  return untilMib <= volumeMib && disks?.every(isApart) === true;
 }

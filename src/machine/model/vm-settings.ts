@@ -11,6 +11,7 @@
 import type { CloudInit } from "./cloud-init.ts";
 import type { SpecPatch, VmSpec } from "./records.ts";
 import { nicsOf } from "./nic.ts";
+import { clocks, diskBuses, firmwares, nicModels } from "./pc-settings.ts";
 import { disksOf } from "./volume-layout.ts";
 
 /** What a change needs before the guest has it. With `first-boot`, only a guest that has never booted is sure to. */
@@ -50,6 +51,8 @@ export interface VmSetting {
 
 const duration = { kind: "duration", mostMs: 86_400_000 } as const;
 const firstBoot = { fields: ["cloudInit"], needs: "first-boot", isKept: true } as const;
+
+const ofPc = { needs: "next-start", isKept: true } as const;
 
 const table = {
   description: {
@@ -92,6 +95,38 @@ const table = {
     },
     help: "Number of workers that have the disks. With 2, the guest writes both copies, and the VM survives the loss of its machine. [default: 1]",
     remark: "With 1, the file of the second copy stays as an older copy.",
+  },
+  "disk-bus": {
+    ...{ ...ofPc, fields: ["diskBus"], type: { kind: "choice", options: diskBuses } },
+    help: "How the disks are connected. Every system has a driver for sata. [default: virtio]",
+    remark: "With `sata`, added and detached disks wait for the next start; with `scsi`, detached ones.",
+  },
+  cdrom: {
+    ...{ fields: ["cdrom"], needs: "nothing", type: { kind: "name" } },
+    help: "ISO image for the second CD drive, for example with drivers.",
+    remark: "`--unset cdrom` ejects the CD.",
+  },
+  firmware: {
+    ...{ ...ofPc, fields: ["firmware"], type: { kind: "choice", options: firmwares } },
+    help: "secure is UEFI with Secure Boot and the keys of Microsoft. The variables of UEFI are kept with the disks. [default: what the image needs]",
+    remark: "`uefi` and `secure` have separate variables, and so separate boot entries.",
+  },
+  tpm: {
+    ...{ ...ofPc, fields: ["tpm"], type: { kind: "switch" } },
+    help: "Give the guest a TPM 2.0. Its state is kept with the disks.",
+    remark: "`--unset tpm` removes the device, and keeps its state.",
+  },
+  hyperv: {
+    ...{ ...ofPc, fields: ["hyperv"], type: { kind: "switch" } },
+    help: "Offer the Hyper-V enlightenments, which speed up Windows. They need KVM, and are omitted without it.",
+  },
+  clock: {
+    ...{ ...ofPc, fields: ["clock"], type: { kind: "choice", options: clocks } },
+    help: "Time of the hardware clock. Windows expects local, the time zone of the worker. [default: utc]",
+  },
+  "nic-model": {
+    ...{ ...ofPc, fields: ["nicModel"], type: { kind: "choice", options: nicModels } },
+    help: "Model of the network interfaces. Windows has a driver for e1000e. [default: virtio]",
   },
   network: {
     ...{ fields: ["network", "nics"], needs: "next-start", value: (spec) => nicsOf({ ...spec, offline: false }) },

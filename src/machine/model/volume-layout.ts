@@ -6,7 +6,13 @@
 import type { VmDisk, VmSpec } from "./records.ts";
 
 /** What determines the disks of a VM. */
-export type Volume = Pick<VmSpec, "diskMib" | "disks">;
+export type Volume = Pick<VmSpec, "diskMib" | "disks" | "nvram">;
+
+/** A part of the volume. */
+export type Range = Pick<VmDisk, "offsetMib" | "diskMib">;
+
+/** Size of the NVRAM (`pc-settings.ts`). */
+export const nvramMib = 4;
 
 /** The disk of the image, or that of `vm create --disk`. */
 export const rootDisk = "root";
@@ -17,6 +23,18 @@ export const diskLimit = 12;
 /** Returns the disks of a VM. */
 export function disksOf({ diskMib, disks }: Volume): readonly VmDisk[] {
   return disks ?? (diskMib === 0 ? [] : [{ name: rootDisk, port: 0, offsetMib: 0, diskMib }]);
+}
+
+/** Returns all parts of the volume that are in use: the disks and the NVRAM. */
+export function rangesOf(volume: Volume): readonly Range[] {
+  const { nvram } = volume;
+  return nvram === undefined ? disksOf(volume) : [...disksOf(volume), { ...nvram, diskMib: nvramMib }];
+}
+
+/** Returns where a new volume has its first disk, which may have grown into another range since. */
+export function imageOffsetMib(volume: Volume): number {
+  const first = disksOf(volume).find(({ port }) => port === 0);
+  return (first?.former?.[0] ?? first)?.offsetMib ?? 0;
 }
 
 /** Returns the disks that the guest has. */
@@ -56,13 +74,24 @@ export function relocationsOf(volume: Volume, sizeMib: number): readonly Relocat
 }
 
 /** Returns the ranges that no disk uses. They are never used again, so what they contain can be deleted. */
-export function gapsOf(volume: Volume): readonly { readonly offsetMib: number; readonly diskMib: number }[] {
+export function gapsOf(volume: Volume): readonly Range[] {
   const gaps = [];
   let end = 0;
-  for (const { offsetMib, diskMib } of [...disksOf(volume)].sort((one, other) => one.offsetMib - other.offsetMib)) {
+  for (const { offsetMib, diskMib } of [...rangesOf(volume)].sort((one, other) => one.offsetMib - other.offsetMib)) {
     if (offsetMib > end) gaps.push({ offsetMib: end, diskMib: offsetMib - end });
     end = offsetMib + diskMib;
   }
   if (volume.diskMib > end) gaps.push({ offsetMib: end, diskMib: volume.diskMib - end });
   return gaps;
+}
+
+/** Returns the specification of a volume that exists, with the NVRAM behind its disks. */
+export function withNvramBehind(spec: VmSpec): VmSpec {
+  return { ...spec, diskMib: spec.diskMib + nvramMib, disks: disksOf(spec), nvram: { offsetMib: spec.diskMib } };
+}
+
+/** The same for a volume that does not exist yet. The NVRAM comes first, so that the last disk can grow in place. */
+export function withNvramFirst(spec: VmSpec): VmSpec {
+  const disks = disksOf(spec).map((disk) => ({ ...disk, offsetMib: disk.offsetMib + nvramMib }));
+  return { ...spec, diskMib: spec.diskMib + nvramMib, disks, nvram: { offsetMib: 0 } };
 }

@@ -1,4 +1,4 @@
-/** Texts about processors and versions of QEMU, from level 5 on; see `wording.ts`. */
+/** Texts about processors, firmware and versions of QEMU, from level 5 on; see `wording.ts`. */
 
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
@@ -10,6 +10,12 @@ export const processorWordings = {
     `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; move it without --live, which restarts it`,
   "guest-unknown": (vm: string, worker: string) =>
     `${titleOf(vm)} cannot move with its memory now: its worker ${worker} has not said which machine the guest has; see \`blixard worker list\`, and try again`,
+  "setting-needs-pc": (vm: string, setting: string) =>
+    `${titleOf(vm)} cannot have the setting ${setting}: it needs a VM that boots from a disk image or an ISO image; give one with --image`,
+  "nvram-needs-disk": (vm: string) =>
+    `${titleOf(vm)} needs a disk, because the variables of UEFI and the state of a TPM are stored with it; add --disk SIZE`,
+  "cd-needs-iso": (image: string) =>
+    `the image ${image} is no ISO image, so it does not fit into a CD drive; \`blixard image list\` shows the others`,
 
   // These texts follow the name of a worker.
   "without-machine": (version: string, machine: string) => `has QEMU ${version}, which lacks the machine ${machine}`,
@@ -23,6 +29,7 @@ export const processorWordings = {
     has === 0
       ? "has no firmware for UEFI (package ovmf)"
       : `has a firmware for UEFI of ${has / 1024} KiB, and the guest has one of ${needed / 1024} KiB`,
+  "without-swtpm": () => "has no emulator for a TPM (package swtpm)",
   "other-vendor": (has: string, needed: string) => `has a processor of ${has}, and the guest runs on one of ${needed}`,
   "without-model": (model: string) => `lacks the processor model ${model}, with which the guest was started`,
   "other-processor": (has: string, needed: string) => `has the processor ${has}, not ${needed}, and ${ofHost}`,

@@ -39,7 +39,6 @@ import { readConsole } from "../../vm/console-log.ts";
 import { endReason } from "../../vm/end-reason.ts";
 import { FollowedConsole } from "../../vm/followed-console.ts";
 import { defaultGuestImage, leastMemoryMib as builtInMemoryMib } from "../../vm/qemu/guest-image.ts";
-import type { GuestImage } from "../../vm/qemu/guest-image.ts";
 import { probeOf } from "../../vm/health-probe.ts";
 import { inspectRun } from "../../vm/inspect-run.ts";
 import { manifestDigest } from "../../vm/images/image-manifest.ts";
@@ -48,7 +47,7 @@ import { prepareSpare } from "../../vm/images/spare-disk.ts";
 import type { RunDir, VmDriver } from "../../vm/driver.ts";
 import { processDriver } from "../../vm/process-driver.ts";
 import { findProgramUser } from "../../vm/program-user.ts";
-import { qemuDriver } from "../../vm/qemu/qemu-driver.ts";
+import { qemuDriver, type QemuDriverOptions } from "../../vm/qemu/qemu-driver.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
 import { readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
@@ -190,15 +189,14 @@ export function openTrace(
   return new EpochTrace(lines, identity.epoch ?? 1);
 }
 
-/** Creates the VM drivers. `images` returns the files of an image for a VM that does not use the built-in one. */
+/** Creates the VM drivers. */
 export async function openDrivers(
   config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
-  images: (spec: VmSpec) => GuestImage | null,
-  models: (spec: VmSpec, waits: boolean) => Promise<string>,
+  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras">,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
-    ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), images, models, guestAccess: !config.isolateGuests })],
+    ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), ...sources, guestAccess: !config.isolateGuests })],
     ["process", processDriver({ user })],
     ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners") })],
   ]);

@@ -40,11 +40,7 @@ export async function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
 
 async function endVms(dataDir: string, dirs: readonly RunDir[], options: StopOptions): Promise<readonly EndedVm[]> {
   // These drivers start nothing, so they need neither images nor a model of a processor.
-  const drivers = await openDrivers(
-    { dataDir, programUser: null, isolateGuests: true },
-    () => null,
-    async () => "",
-  );
+  const drivers = await openDrivers({ dataDir, programUser: null, isolateGuests: true }, {});
   // The drivers wait with timers that do not keep a process alive.
   const alive = setInterval(() => undefined, 60_000);
   try {

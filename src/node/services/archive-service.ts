@@ -34,6 +34,7 @@ import { type SnapshotCalls, snapshotHandlers } from "./snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
+import { needsNvram } from "../../machine/model/pc-settings.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
@@ -165,6 +166,12 @@ function specOf(parts: VmServiceParts, text: string): VmSpec {
   if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${problem}`);
   const valid = spec as VmSpec;
   if (kindOf(valid.name) !== "vm") throw new UserError("INVALID_ARGUMENT", `${titleOf(valid.name)} is not a VM`);
+  // The cluster would put the NVRAM where the volume that is sent has its first disk.
+  if (needsNvram(valid) && valid.nvram === undefined)
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "the specification of the VM is refused: UEFI and a TPM need the field nvram",
+    );
   return valid;
 }
 

@@ -27,6 +27,7 @@ import { requireResources } from "./host-access.ts";
 import { readAs, requireLevel, timeoutOf } from "./service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { callOwner } from "./vm-streams.ts";
+import { needsNvram } from "../../machine/model/pc-settings.ts";
 
 /** The VM of a backup. */
 export interface SavedVm {
@@ -106,7 +107,7 @@ function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Rep
   const isOwn = originOf(saved.spec.cloudInit) === undefined && `${origin.macs}` === `${originFor(spec, vm.uuid).macs}`;
   const needsOrigin = hasSeed && !isOwn && originOf(spec.cloudInit) === undefined;
   return {
-    layout: { diskMib: larger.spec.diskMib, disks: disksOf(larger.spec) },
+    layout: { diskMib: larger.spec.diskMib, disks: disksOf(larger.spec), ...(spec.nvram && { nvram: spec.nvram }) },
     changes: {
       ...(volumes.length > 0 && { volumes }),
       ...(needsOrigin && { settings: { cloudInit: withOrigin(spec.cloudInit ?? {}, origin) } }),
@@ -119,6 +120,7 @@ function differenceOf(vm: SavedVm, saved: SavedVm, hasSeed: boolean): string | n
   const [own, other] = [vm, saved].map(({ spec }) => disksOf(spec).find(({ port }) => port === 0)?.name);
   if (vm.spec.driver !== saved.spec.driver) return `it has the driver ${saved.spec.driver}`;
   if (own !== undefined && other !== undefined && own !== other) return `it boots from a disk named ${other}`;
+  if (needsNvram(saved.spec) && vm.spec.nvram === undefined) return "it has UEFI variables or a TPM";
   if (hasSeed && instanceIdOf(vm.spec, vm.uuid) !== instanceIdOf(saved.spec, saved.uuid))
     return "cloud-init would repeat the first boot over the restored disks";
   return null;

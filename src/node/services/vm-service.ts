@@ -54,6 +54,7 @@ import { vmSpecOf } from "./requested-spec.ts";
 import { silences } from "./worker-health.ts";
 import { freshness } from "../requests/freshness.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
+import { withKeptVariables } from "./new-vm-firmware.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -274,7 +275,7 @@ async function createVm(
   // Another node may have imported the image a moment ago.
   if (takesMemoryOfImage(request) || (bindsDisk && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
-  const command = createCommand(parts, request);
+  const command = withKeptVariables(parts.replica.machine, createCommand(parts, request));
   return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
 }
 

@@ -75,9 +75,9 @@ export async function setVm(
   );
   const vm = vmNamed(parts, name);
   const { next, spec } = vm;
-  const hasOtherDisks = diskMib > 0 || patch.volumes !== undefined;
-  const only = patch.volumes === undefined ? request.disk || undefined : undefined;
-  const diskWaitsFor = hasOtherDisks ? await fitDisks(parts, vm, context, only) : "";
+  const hasOtherDisks = patch.volumes !== undefined || patch.settings?.cdrom !== undefined;
+  const only = hasOtherDisks ? undefined : request.disk || undefined;
+  const diskWaitsFor = hasOtherDisks || diskMib > 0 ? await fitDisks(parts, vm, context, only) : "";
   const size = next ?? spec;
   return {
     ...{ index, changed: value.changed, cpus: size.cpus, memoryMib: size.memoryMib, diskMib: usedMib(spec) },
@@ -187,6 +187,8 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
     const move = `blixard ${kindOf(spec.name)} migrate ${shortName(spec.name)}`;
     notes.push(`${title} stays on ${worker}, which ${textOf(misplaced, levelOf(state))}; \`${move}\` moves it`);
   }
+  if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
+    notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
   if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")
     notes.push(`${title} is bound to its worker; its second copy takes over by itself only with --failover lease`);
   return notes;

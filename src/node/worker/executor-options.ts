@@ -17,7 +17,7 @@ export interface ExecutorOptions {
   readonly group: string;
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;
-  readonly images: Pick<LocalImages, "recordOf" | "ensure">;
+  readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;
   readonly requests: Requests;

@@ -156,6 +156,8 @@ export class LocalExecutor {
     switch (request.kind) {
       case "bring-image":
         return void (await this.#images.fetch(request.vm, signal));
+      case "bring-cd":
+        return void (await this.#images.fetchCd(request.spec, signal));
       case "keep-image":
         return void (await this.#images.keep(request.image, signal));
       case "fetch-memory":

@@ -114,6 +114,18 @@ export class LocalImages {
     });
   }
 
+  /** Returns the ISO image of this name; undefined if it was removed, or replaced by another kind of image. */
+  cdOf(name: string | undefined): ImageRecord | undefined {
+    const image = name === undefined ? undefined : getImage(this.#options.machine(), name);
+    return image?.manifest.iso === undefined ? undefined : image;
+  }
+
+  /** Returns the file of the ISO image of this name, or null if it is not here. */
+  async cdPath(name: string | undefined): Promise<string | null> {
+    const iso = this.cdOf(name)?.manifest.iso;
+    return iso !== undefined && (await this.store.has(iso)) ? this.store.pathOf(iso.sha256) : null;
+  }
+
   /** Returns the files from which a VM boots, or null if the driver provides them. */
   guestImage(spec: VmSpec): GuestImage | null {
     const image = this.recordOf(spec);

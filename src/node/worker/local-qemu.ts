@@ -4,7 +4,13 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
-import { hostModel, isSameQemu, type WorkerQemu } from "../../machine/model/qemu-record.ts";
+import {
+  hostModel,
+  isSameQemu,
+  type MachineExtra,
+  machineExtras,
+  type WorkerQemu,
+} from "../../machine/model/qemu-record.ts";
 import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
@@ -14,6 +20,7 @@ import type { Clock } from "../../shell/ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
+import { pcLevel } from "../../machine/model/pc-settings.ts";
 
 export interface LocalQemuOptions {
   readonly self: NodeId;
@@ -43,7 +50,20 @@ export class LocalQemu {
   /** Returns the record for a registration; undefined if the cluster records no QEMU, or it does not answer. */
   async describe(): Promise<WorkerQemu | undefined> {
     if (levelOf(this.#options.machine()) < processorLevel) return undefined;
-    return this.#options.describe().catch((error: unknown) => void this.#warn(error));
+    return this.#record().catch((error: unknown) => void this.#warn(error));
+  }
+
+  /** Returns the description with the fields that the cluster knows. */
+  async #record(): Promise<WorkerQemu> {
+    const { lacks, ...qemu } = await this.#options.describe();
+    return lacks === undefined || levelOf(this.#options.machine()) < pcLevel ? qemu : { ...qemu, lacks };
+  }
+
+  /** Returns the extras that a process may have. One that `waits` for its memory gets those that the guest has. */
+  extrasFor(spec: VmSpec, waits: boolean): readonly MachineExtra[] {
+    const machine = this.#options.machine();
+    if (waits) return getVm(machine, spec.name)?.migration?.extras ?? [];
+    return levelOf(machine) < pcLevel ? [] : machineExtras;
   }
 
   /** Returns the processor model for a process. One that `waits` for its memory gets the model that the guest has. */
@@ -73,7 +93,7 @@ export class LocalQemu {
 
   async #report(): Promise<void> {
     const { machine, self: node, clock } = this.#options;
-    const qemu = await this.#options.describe();
+    const qemu = await this.#record();
     if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
     if (this.#refusals.isPaused(node, clock())) return;
     const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs));

@@ -21,7 +21,7 @@ const outputLimit = 4_000;
 type LocalRequest = Exclude<
   Request,
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
-  | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" }
+  | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
 >;
 
 type LocalVmsOptions = Pick<ExecutorOptions, "runs" | "drivers" | "networks" | "machine" | "log">;

@@ -1,7 +1,7 @@
 /** Fetches the image of a VM to this node before the VM starts. `vm status` shows the progress. */
 
 import type { ImageRecord } from "../../machine/model/image-record.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
+import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { ImageProgress } from "./local-images.ts";
 
@@ -23,8 +23,16 @@ export class VmImages {
     return this.#images.ensure(image, { signal, thorough: false, onProgress: () => undefined });
   }
 
+  /** Resolves when the ISO image for the second CD drive is here. */
+  async fetchCd({ cdrom }: VmSpec, signal: AbortSignal): Promise<void> {
+    const image = this.#images.cdOf(cdrom);
+    if (image !== undefined && (await this.#images.cdPath(cdrom)) === null) await this.keep(image, signal);
+  }
+
   /** Resolves when the VM can boot from its image. Rejects if the image is not available. */
   async fetch({ uuid, spec, disk }: VmRecord, signal: AbortSignal): Promise<void> {
+    // A CD must not prevent a failover. The drive stays empty until the image has arrived.
+    await this.fetchCd(spec, signal).catch(() => undefined);
     const image = this.#images.recordOf(spec);
     if (image === null) return;
     const onProgress = (progress: ImageProgress): void =>

@@ -239,15 +239,15 @@ export async function hashOf(path: string, signal?: AbortSignal): Promise<string
 }
 
 /**
- * Copies a raw disk and verifies its hash at the same time. Pieces that contain only zeros become holes. The copy is
+ * Copies a raw disk to `offset` and verifies its hash. Pieces that contain only zeros become holes. The copy is
  * written to a draft, synced and renamed, so `to` is either complete or absent, even after a power failure.
  */
-export async function copyDisk(from: string, to: string, sha256: string): Promise<void> {
+export async function copyDisk(from: string, to: string, sha256: string, offset = 0): Promise<void> {
   const draft = `${to}.new`;
   const hash = createHash("sha256");
   const [source, target] = [await open(from, "r"), await open(draft, "w", 0o600)];
   try {
-    let position = 0;
+    let position = offset;
     for await (const piece of piecesOf(source, 0)) {
       hash.update(piece);
       if (!piece.equals(zeros.subarray(0, piece.length))) await writeAll(target, piece, position);

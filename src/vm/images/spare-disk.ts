@@ -18,8 +18,9 @@ function spareOf(image: string): string {
   return join(dirname(dirname(image)), "spare", basename(image));
 }
 
-/** Creates the disk of a VM at `own` from the disk at `image`. Throws `IMAGE_DAMAGED` if that is damaged. */
-export async function provideDisk(image: string, own: string, sha256: string): Promise<void> {
+/** Creates the volume `own` with the disk `image` at `offset`. Throws `IMAGE_DAMAGED` if that is damaged. */
+export async function provideDisk(image: string, own: string, sha256: string, offset = 0): Promise<void> {
+  if (offset > 0) return copyDisk(image, own, sha256, offset);
   await making.get(image);
   const isThere = await rename(spareOf(image), own).then(
     () => true,

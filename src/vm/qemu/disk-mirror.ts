@@ -15,7 +15,7 @@ import type { OnProgress, RunDir } from "../driver.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { JoinedConnections } from "./joined-connections.ts";
-import { volumeNode, rangePrefix } from "./qemu-arguments.ts";
+import { mirroredPrefix, rangePrefix, volumeNode } from "./qemu-arguments.ts";
 import type { AskQemu } from "./qmp-client.ts";
 
 const mirrorSocket = "mirror.sock";
@@ -77,7 +77,7 @@ export class DiskMirror {
     const node = { driver: "nbd", "node-name": target, export: exportOf(device), discard: "unmap" };
     await this.#must("blockdev-add", { ...node, server: { type: "unix", path: mirrorSocket } }, connectMs);
     await this.#must("blockdev-mirror", {
-      ...{ "job-id": `${jobPrefix}${place}`, device, target },
+      ...{ "job-id": `${jobPrefix}${place}`, device, target, "filter-node-name": mirroredPrefix + exportOf(device) },
       ...{ sync: "full", "copy-mode": "background", "auto-dismiss": false },
     });
   }

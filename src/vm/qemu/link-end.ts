@@ -8,6 +8,7 @@ import { markEqual } from "../equal-mark.ts";
 import { presentBoot } from "../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../run-directory.ts";
 import { linkDirectory } from "./qemu-link.ts";
+import { endTpm } from "./tpm.ts";
 
 /**
  * A QEMU whose guest ends it completes all requests and flushes both files. It records an event if any of this fails,
@@ -17,10 +18,16 @@ export async function endLink(dir: RunDir): Promise<void> {
   const own = linkDirectory(dir);
   const { since } = (await readJson(own, "linked.json")) ?? {};
   await rm(own.path, { recursive: true, force: true });
-  if (typeof since !== "number" || (await readExit(dir))?.code !== 0) return;
+  const hasChanged = await endTpm(dir, async () => (await eventsOfOrderlyEnd(dir)) !== null);
+  if (typeof since !== "number" || hasChanged) return;
+  const events = await eventsOfOrderlyEnd(dir);
+  if (events !== null && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events)) await markEqual(dir, since);
+}
+
+/** Returns the events of a QEMU whose guest has ended it; otherwise null. */
+async function eventsOfOrderlyEnd(dir: RunDir): Promise<string | null> {
   // A power cut may have taken the last events.
-  if ((await readIdentity(dir))?.boot !== presentBoot()) return;
+  if ((await readExit(dir))?.code !== 0 || (await readIdentity(dir))?.boot !== presentBoot()) return null;
   const events = await readFile(join(dir.path, "events.out"), "utf8");
-  if (/"reason": ?"guest-(shutdown|reset)"/.test(events) && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events))
-    await markEqual(dir, since);
+  return /"reason": ?"guest-(shutdown|reset)"/.test(events) ? events : null;
 }

@@ -7,6 +7,7 @@ import { UserError } from "../../base/errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
 import { findGuestParts, findKernel, kernelPackage } from "./guest-image.ts";
+import { lackingPackages } from "./qemu-description.ts";
 
 export interface MissingPackage {
   /** Its name in Debian and Ubuntu. */
@@ -21,13 +22,15 @@ const programs = [
   { program: "qemu-img", name: "qemu-utils", purpose: "cloud images and second copies", isRequired: false },
   { program: "nft", name: "nftables", purpose: "outbound traffic of guests", isRequired: false },
   { program: "ip", name: "iproute2", purpose: "private networks and bridges", isRequired: false },
+  { program: "swtpm", name: "swtpm", purpose: "VMs with a TPM", isRequired: false },
   { program: "ssh", name: "openssh-client", purpose: "`vm ssh`", isRequired: false },
 ] as const;
 
 export async function missingSoftware() {
   const isThere = (program: string): boolean => toolPath.split(":").some((place) => existsSync(join(place, program)));
   const absent: readonly MissingPackage[] = programs.filter(({ program }) => !isThere(program));
-  return { packages: [...absent, ...(await missingGuestParts())], withoutKvm: await findKvmObstacle() };
+  const firmware = lackingPackages().includes("ovmf") ? [{ name: "ovmf", purpose: "UEFI", isRequired: false }] : [];
+  return { packages: [...absent, ...firmware, ...(await missingGuestParts())], withoutKvm: await findKvmObstacle() };
 }
 
 async function missingGuestParts(): Promise<readonly MissingPackage[]> {

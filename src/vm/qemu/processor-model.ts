@@ -29,6 +29,10 @@ export function processorOption(model: string, accelerator: Accelerator, isStric
   return [base === genericModel.name ? genericOption : base, ...features, ...(isStrict ? ["enforce"] : [])].join(",");
 }
 
+/** Follows the value of `-cpu`. QEMU's manual ("Hyper-V Enlightenments") describes them; all can migrate. */
+export const hypervOptions =
+  "hv-relaxed,hv-vapic,hv-spinlocks=0x1fff,hv-vpindex,hv-runtime,hv-time,hv-synic,hv-stimer,hv-reset,hv-tlbflush,hv-ipi";
+
 /** Returns the model of a value of `-cpu`, also of those that earlier releases wrote. */
 export function modelOf(option: string): string {
   const [base = "", ...rest] = option.replace(genericOption, genericModel.name).split(",");

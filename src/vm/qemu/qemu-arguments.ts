@@ -4,13 +4,22 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { nvramOffsets, tpmBytes, variablesBytes } from "../../base/nvram-format.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
+import type { PcSettings } from "../../machine/model/pc-settings.ts";
 import type { PublishedPort, VmDisk } from "../../machine/model/records.ts";
 import { macOf, userAddress } from "../../machine/model/nic.ts";
-import { attachedDisks, diskLimit, disksOf, rootDisk, type Volume } from "../../machine/model/volume-layout.ts";
+import {
+  attachedDisks,
+  diskLimit,
+  type Range,
+  disksOf,
+  rootDisk,
+  type Volume,
+} from "../../machine/model/volume-layout.ts";
 import type { Waits } from "../driver.ts";
 import { arrivingVolume, volumeFile } from "../volume-file.ts";
-import { hostModel, processorOption } from "./processor-model.ts";
+import { hostModel, hypervOptions, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./qemu-guest-agent.ts";
 import { seedFile } from "./seed.ts";
 import { isUuid, isVmName } from "../vm-name.ts";
@@ -37,6 +46,10 @@ interface MachineBase {
   readonly waits?: Waits;
   /** Default: one interface on the user network. */
   readonly nics?: readonly QemuNic[];
+  /** The kernel of the worker passes the packets of tap devices to the guest. */
+  readonly hasVhost?: boolean;
+  /** Only for a machine like a PC. `pc-arguments.ts` has the arguments for the other settings. */
+  readonly pc?: PcSettings;
 }
 
 export interface QemuNic {
@@ -82,19 +95,21 @@ const sandbox = "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecont
  * Returns the arguments, without the program. Throws INVALID_ARGUMENT for values that a command line cannot contain.
  */
 export function qemuArguments(machine: QemuMachine): readonly string[] {
-  const { name, uuid, accel, cpus, memoryMib, boot, volume, model = hostModel, waits = false } = machine;
+  const { name, uuid, accel, cpus, memoryMib, boot, volume, model = hostModel, waits = false, pc = {} } = machine;
   if (!isVmName(name)) throw refuse("name", name);
   if (!isUuid(uuid)) throw refuse("uuid", uuid);
   if (!/^\w[\w.-]*$/.test(model)) throw refuse("processor model", model);
   /** The devices of a machine without PCI have other names. */
   const bus = boot === undefined ? "device" : "pci";
+  const hasHyperv = pc.hyperv === true && accel === "kvm";
+  const diskBus = boot === undefined || pc.diskBus === undefined || pc.diskBus === "virtio" ? bus : pc.diskBus;
   const logged = { logfile: "console.log", logappend: "on" };
   // prettier-ignore
   return [
     "-name", option({ guest: name }),
     "-uuid", uuid,
-    ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot)),
-    "-cpu", processorOption(model, accel, waits !== false),
+    ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot, pc)),
+    "-cpu", [processorOption(model, accel, waits !== false), ...(hasHyperv ? [hypervOptions] : [])].join(","),
     "-m", `${whole("memoryMib", memoryMib)}M`,
     "-smp", String(whole("cpus", cpus)),
     "-nodefaults", "-no-user-config", "-nographic",
@@ -110,8 +125,8 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-chardev", `socket,${option({ id: "agent0", path: "agent.sock", server: "on", wait: "off" })}`,
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
-    ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, place) => nicArguments(bus, nic, place)),
-    ...(volume === undefined ? [] : volumeArguments(bus, waits === true ? arrivingVolume : volumeFile, volume)),
+    ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, place) => nicArguments(bus, nic, place, machine)),
+    ...(volume === undefined ? [] : volumeArguments(diskBus, waits === true ? arrivingVolume : volumeFile, volume)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort),
     ...(waits !== false ? ["-incoming", `unix:${memorySocket}`, "-S"] : []),
@@ -132,17 +147,17 @@ function kernelArguments(accel: string, { kernel, initrd, kernelArguments: words
   ];
 }
 
-/** Firmware for UEFI, from Debian's package `ovmf`. Its settings are not kept, so it starts `EFI/BOOT/BOOTX64.EFI`. */
+/** UEFI for VMs without the setting `firmware`. Its variables are not kept, so it starts `EFI/BOOT/BOOTX64.EFI`. */
 export const uefiFirmware = "/usr/share/ovmf/OVMF.fd";
 
 /** The guest may reboot: its upgrades and first boots do. */
-function diskBootArguments(accel: string, { firmware, machine }: DiskBoot): readonly string[] {
+function diskBootArguments(accel: string, { firmware, machine }: DiskBoot, pc: PcSettings): readonly string[] {
   // prettier-ignore
   return [
     "-M", machine,
     // By default QEMU takes up to 1 GiB for translated code.
     "-accel", accel === "tcg" ? "tcg,tb-size=256" : accel,
-    ...(firmware === "uefi" ? ["-bios", uefiFirmware] : []),
+    ...(firmware === "uefi" && pc.firmware === undefined ? ["-bios", uefiFirmware] : []),
     "-device", "VGA",
     "-vnc", `unix:${screenSocket}`,
   ];
@@ -186,14 +201,18 @@ function escapeValue(value: string): string {
   return value.replaceAll(",", ",,");
 }
 
-function nicArguments(bus: "device" | "pci", nic: QemuNic, place: number): readonly string[] {
+function nicArguments(bus: "device" | "pci", nic: QemuNic, place: number, machine: MachineBase): readonly string[] {
   const id = `n${place}`;
-  const mtu = nic.mtu === undefined ? {} : { host_mtu: String(whole("MTU", nic.mtu)) };
+  const { nicModel = "virtio" } = machine.pc ?? {};
+  const isVirtio = nicModel === "virtio";
+  const vhost = isVirtio && machine.hasVhost === true ? ",vhost=on" : "";
+  // Other models learn the MTU by DHCP.
+  const mtu = nic.mtu === undefined || !isVirtio ? {} : { host_mtu: String(whole("MTU", nic.mtu)) };
   // An empty `romfile` prevents a boot from the network.
   const device = option({ netdev: id, mac: nic.mac, ...(bus === "pci" && { romfile: "" }), ...mtu });
   return [
-    ...["-netdev", nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap)],
-    ...["-device", `virtio-net-${bus},${device}`],
+    ...["-netdev", nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap) + vhost],
+    ...["-device", `${isVirtio ? `virtio-net-${bus}` : nicModel},${device}`],
   ];
 }
 
@@ -242,9 +261,9 @@ function volumeArguments(bus: Bus, filename: string, volume: Volume): readonly s
   return [
     ...top,
     ...["-blockdev", JSON.stringify(frontOf(volumeNode))],
-    ...(bus === "pci" ? diskPorts : []),
+    ...controllers[bus],
     // A live migration also takes along disks that the guest does not have.
-    ...disksOf(volume).flatMap((disk) => ["-blockdev", JSON.stringify(rangeOf(disk))]),
+    ...nodeRanges(volume).flatMap((range) => ["-blockdev", JSON.stringify(rangeOf(range))]),
     // Each device writes only to its range, but QEMU would let only one write to the volume.
     ...attachedDisks(volume).flatMap((disk) => ["-device", option({ ...diskDevice(bus, disk), "share-rw": "on" })]),
   ];
@@ -260,11 +279,29 @@ export function frontOf(file: string): object {
   return { driver: "raw", "node-name": frontNode, discard: "unmap", file };
 }
 
-type Range = Pick<VmDisk, "offsetMib" | "diskMib">;
-
 export function rangeNode({ offsetMib }: Pick<Range, "offsetMib">): string {
   return `${rangePrefix}${offsetMib}`;
 }
+
+/** Each part of the NVRAM has its own node, because the firmware needs one of the exact size. */
+export function nvramRanges({
+  offsetMib,
+}: Pick<Range, "offsetMib">): Readonly<Record<keyof typeof nvramOffsets, Range>> {
+  const part = (offset: number, bytes: number): Range => ({
+    offsetMib: offsetMib + offset / mebibyte,
+    diskMib: bytes / mebibyte,
+  });
+  const { uefi, secure, tpm } = nvramOffsets;
+  return { uefi: part(uefi, variablesBytes), secure: part(secure, variablesBytes), tpm: part(tpm, tpmBytes) };
+}
+
+/** Returns the ranges that have block nodes. A live migration sends these. */
+export function nodeRanges(volume: Volume): readonly Range[] {
+  return [...disksOf(volume), ...(volume.nvram === undefined ? [] : Object.values(nvramRanges(volume.nvram)))];
+}
+
+/** While a live migration sends a range, its writers use a filter above it, whose name begins with this. */
+export const mirroredPrefix = "mirrored-";
 
 export function rangeOf({ offsetMib, diskMib }: Range): object {
   const range = { offset: offsetMib * mebibyte, size: diskMib * mebibyte };
@@ -278,16 +315,22 @@ const singleDisk = { id: "disk", drive: volumeNode, serial: rootDisk } as const;
 export function diskDevice(bus: Bus, disk: VmDisk): Readonly<Record<string, string>> {
   const { name, port } = disk;
   return {
-    driver: `virtio-blk-${bus}`,
+    driver: { device: "virtio-blk-device", pci: "virtio-blk-pci", scsi: "scsi-hd", sata: "ide-hd" }[bus],
     id: devicePrefix + name,
     drive: rangeNode(disk),
     serial: name,
     ...onError,
-    ...(bus === "device" ? {} : port === 0 ? { bootindex: "1" } : { bus: `${portPrefix}${port}` }),
+    ...(bus !== "device" && port === 0 && { bootindex: "1" }),
+    ...(bus === "pci" && port > 0 && { bus: `${portPrefix}${port}` }),
+    ...(bus === "scsi" && { bus: `${scsiController}.0`, "scsi-id": String(port) }),
+    ...(bus === "sata" && { bus: `sata${Math.floor(port / sataPorts)}.${port % sataPorts}` }),
   };
 }
 
-type Bus = "device" | "pci";
+/** `device` and `pci` are virtio, in a machine without and with PCI. */
+export type Bus = "device" | "pci" | "scsi" | "sata";
+export const scsiController = "scsi";
+const sataPorts = 6;
 const mebibyte = 1024 * 1024;
 
 /** Names of the devices of disks begin with this. */
@@ -307,6 +350,14 @@ const diskPorts: readonly string[] = Array.from({ length: diskLimit - 1 }, (_, p
   const number = { id: `${portPrefix}${port}`, chassis: String(port), slot: String(port) };
   return ["-device", `pcie-root-port,${option({ ...number, addr, multifunction: "on" })}`];
 }).flat();
+
+/** The controller of the chipset is for the CD drives. */
+const controllers: Readonly<Record<Bus, readonly string[]>> = {
+  device: [],
+  pci: diskPorts,
+  scsi: ["-device", `virtio-scsi-pci,id=${scsiController},addr=0x1a`],
+  sata: ["-device", "ich9-ahci,id=sata0,addr=0x1a", "-device", "ich9-ahci,id=sata1,addr=0x1b"],
+};
 
 /**
  * `-kernel` and `-initrd` use the whole argument as a path. It must be absolute, so that it cannot be mistaken for an

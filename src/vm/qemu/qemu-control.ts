@@ -8,12 +8,12 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
-import type { Volume } from "../../machine/model/volume-layout.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
-import type { RunDir, VmStatus, WaitingDisks } from "../driver.ts";
+import type { GuestDisks, RunDir, VmStatus, WaitingDisks } from "../driver.ts";
 import type { HeldVolume, WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./backup-bitmaps.ts";
+import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import { connectIn } from "../run-directory.ts";
 import { screenSocket } from "./qemu-arguments.ts";
@@ -23,6 +23,7 @@ import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
 import { type AskQemu, QmpClient } from "./qmp-client.ts";
 import { QemuLink } from "./qemu-link.ts";
+import { TpmWriter } from "./tpm.ts";
 import { UserPorts } from "./user-port.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 
@@ -48,6 +49,9 @@ interface BlockStats {
   readonly stats: { readonly rd_bytes: number; readonly wr_bytes: number };
 }
 
+/** Returns the file of the ISO image with this name, or null if this machine does not have it. */
+export type CdPaths = (name: string | undefined) => Promise<string | null>;
+
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
   readonly #hint: () => void;
@@ -55,6 +59,8 @@ export class QemuControl implements VmControl {
   readonly link: QemuLink;
   readonly #disks: QemuDisks;
   readonly #bitmaps: BackupBitmaps;
+  readonly #tpm: TpmWriter;
+  readonly #cds: CdPaths;
   readonly #userPorts: UserPorts;
   readonly #diskErrors: DiskErrors;
   /** Resolves when nothing is left of what a former daemon did with the disks. */
@@ -64,7 +70,8 @@ export class QemuControl implements VmControl {
   #guest: GuestMachine | undefined;
   #isDescribing = false;
 
-  constructor(dir: RunDir, hint: () => void, pid: number) {
+  constructor(dir: RunDir, hint: () => void, pid: number, cds: CdPaths = async () => null) {
+    this.#cds = cds;
     this.#dir = dir;
     this.#hint = hint;
     this.#userPorts = new UserPorts((command, args, deadlineMs) => this.#try(command, args, deadlineMs), pid);
@@ -78,6 +85,7 @@ export class QemuControl implements VmControl {
     this.memory = new QemuMemory(dir, ask, this.link);
     this.#bitmaps = new BackupBitmaps(dir, ask);
     this.#disks = new QemuDisks(dir, ask, this.link, () => this.#bitmaps.forget());
+    this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
     this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending || this.link.holdsGuest);
     this.memory.isVolumeHeld = true; // until the opposite is known
     this.#released = this.#connect(firstConnectMs)
@@ -163,6 +171,7 @@ export class QemuControl implements VmControl {
 
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
+    await this.#tpm.flush();
     const ask: AskQemu = (command, args, deadlineMs) => this.#try(command, args, deadlineMs);
     return this.memory.holdVolume(() => holdRunningVolume(this.#dir, ask, atPoint));
   }
@@ -172,9 +181,16 @@ export class QemuControl implements VmControl {
     return this.#bitmaps.track(tracking, hold);
   }
 
-  async fitDisks(volume: Volume): Promise<WaitingDisks | null> {
+  async fitDisks(volume: GuestDisks): Promise<WaitingDisks | null> {
     await this.#released;
-    return this.#bitmaps.alone(() => this.memory.changeDisks(() => this.#disks.fit(volume)));
+    return this.#bitmaps.alone(() => this.memory.changeDisks(() => this.#fit(volume)));
+  }
+
+  async #fit(volume: GuestDisks): Promise<WaitingDisks | null> {
+    const waiting = volume.diskMib === 0 ? null : await this.#disks.fit(volume);
+    const hasDrive = await changeCd((...call) => this.#try(...call), await this.#cds(volume.cdrom));
+    if (waiting !== null || hasDrive || volume.cdrom === undefined) return waiting;
+    return { names: [volume.cdrom], reason: "it has no second CD drive yet" };
   }
 
   /** These are the requests of the guest, without those of backups, moves and the second copy. */
@@ -200,6 +216,7 @@ export class QemuControl implements VmControl {
 
   close(): void {
     this.#closed = true;
+    this.#tpm.close();
     this.#diskErrors.close();
     void this.#client?.then(
       (client) => client.close(),

@@ -1,15 +1,19 @@
 /** Finds out what the QEMU of this machine can run, and what a running one runs. */
 
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { UserError } from "../../base/errors.ts";
-import type { Accelerator, GuestMachine, WorkerQemu } from "../../machine/model/qemu-record.ts";
+import type { Accelerator, GuestMachine, PcPackage, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { RunDir } from "../driver.ts";
+import { firmwareFiles } from "../uefi-variables.ts";
+import { extrasIn } from "./pc-arguments.ts";
 import { genericModel, modelOf } from "./processor-model.ts";
 import { uefiFirmware } from "./qemu-arguments.ts";
+import { findSwtpm } from "./tpm.ts";
 
 const answerMs = 30_000;
 
@@ -54,6 +58,7 @@ export async function describeQemu(program: string, accelerator: Accelerator): P
 async function readDescription(query: Query, accelerator: Accelerator, cpuinfo: string): Promise<WorkerQemu> {
   const machines = (await query("query-machines")) as readonly { readonly name: string }[];
   const features = await featuresOf(query, accelerator === "kvm" ? "host" : "max");
+  const lacks = lackingPackages();
   const field = (name: string): string => {
     const value = new RegExp(`^${name}\\s*:(.*)$`, "m").exec(cpuinfo)?.[1] ?? "";
     return (
@@ -72,6 +77,7 @@ async function readDescription(query: Query, accelerator: Accelerator, cpuinfo: 
     processor: field("model name"),
     models: await usableModels(query, features),
     features,
+    ...(lacks.length === 0 ? {} : { lacks }),
   };
 }
 
@@ -98,6 +104,11 @@ async function featuresOf(query: Query, name: string): Promise<readonly string[]
   return Object.keys(model.props).filter((feature) => model.props[feature] === true);
 }
 
+export function lackingPackages(): readonly PcPackage[] {
+  const hasFirmware = Object.values(firmwareFiles).every((files) => Object.values(files).every((it) => existsSync(it)));
+  return [...(hasFirmware ? [] : ["ovmf" as const]), ...(findSwtpm() === undefined ? ["swtpm" as const] : [])];
+}
+
 async function uefiBytes(): Promise<number> {
   return (await stat(uefiFirmware).catch(() => null))?.size ?? 0;
 }
@@ -114,6 +125,7 @@ export async function describeProcess(dir: RunDir, query: Query): Promise<GuestM
   const pid = Number(await readFile(join(dir.path, "pid"), "utf8"));
   const argv = (await readFile(`/proc/${pid}/cmdline`, "utf8")).split("\0");
   const valueOf = (option: string): string => argv[argv.indexOf(option) + 1] ?? "";
+  const extras = extrasIn(argv);
   const [machine = ""] = valueOf("-M").split(",");
   return {
     version,
@@ -121,5 +133,6 @@ export async function describeProcess(dir: RunDir, query: Query): Promise<GuestM
     machine,
     model: modelOf(valueOf("-cpu")),
     uefiBytes: argv.includes("-bios") ? await uefiBytes() : 0,
+    ...(extras.length === 0 ? {} : { extras }),
   };
 }

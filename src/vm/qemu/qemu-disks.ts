@@ -16,14 +16,17 @@ import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import {
+  type Bus,
   devicePrefix,
   diskDevice,
   frontNode,
   frontOf,
+  nodeRanges,
   portPrefix,
   rangeNode,
   rangeOf,
   rangePrefix,
+  scsiController,
   volumeBlockdev,
   volumeNode,
 } from "./qemu-arguments.ts";
@@ -46,9 +49,15 @@ export const bypassNodes = [growingNode, nextNode];
 /** Why the guest gets its disks later. The text follows "at the next start". */
 const reasons = {
   noPorts: "microVMs get and lose disks when they start",
+  sata: "disks on SATA are added and removed when the VM starts",
+  scsi: "QEMU would remove a disk on SCSI without asking the guest",
   linked: "a disk with a second copy grows when the VM starts, until the cluster is at level 6",
   noRoom: "another disk is behind it, so its content is copied to a larger place",
 } as const;
+
+function withoutPorts(devices: ReadonlySet<string>): string {
+  return devices.has(scsiController) ? reasons.scsi : devices.has("sata0") ? reasons.sata : reasons.noPorts;
+}
 
 export class QemuDisks {
   readonly #dir: RunDir;
@@ -79,8 +88,9 @@ export class QemuDisks {
     const small = await this.#tooSmall(volume);
     if (unwanted.length + small.length === 0) await this.#removeNodes(volume);
     const missing = attachedDisks(volume).filter((disk) => !devices.has(deviceOf(disk)));
-    const ready = hasPorts ? missing.filter(({ name }) => !small.includes(name)) : [];
-    for (const disk of ready) await this.#must("device_add", { ...diskDevice("pci", disk), "share-rw": true });
+    const bus = hasPorts ? "pci" : devices.has(scsiController) ? "scsi" : null;
+    const ready = bus === null ? [] : missing.filter(({ name }) => !small.includes(name));
+    for (const disk of ready) await this.#plug(bus ?? "pci", disk);
     const names = new Set([
       ...unwanted,
       ...small,
@@ -89,8 +99,14 @@ export class QemuDisks {
     if (names.size === 0) return null;
     return {
       names: [...names],
-      reason: small.length === 0 ? reasons.noPorts : isFree ? reasons.noRoom : reasons.linked,
+      reason: small.length === 0 ? withoutPorts(devices) : isFree ? reasons.noRoom : reasons.linked,
     };
+  }
+
+  /** Later releases of QEMU take numbers only as numbers. */
+  async #plug(bus: Bus, disk: VmDisk): Promise<void> {
+    const address = bus === "scsi" ? { "scsi-id": disk.port } : {};
+    await this.#must("device_add", { ...diskDevice(bus, disk), ...address, "share-rw": true });
   }
 
   /** Finishes what a former daemon has begun, so that all disks are above `front`. */
@@ -151,8 +167,9 @@ export class QemuDisks {
   }
 
   async #isLargeEnough(volume: Volume): Promise<boolean> {
-    const bytes = (await blockNodes(this.#ask)).get(frontNode) ?? 0;
-    return bytes >= volume.diskMib * mebibyte && (await this.#tooSmall(volume)).length === 0;
+    const nodes = await blockNodes(this.#ask);
+    const hasAll = nodeRanges(volume).every((range) => (nodes.get(rangeNode(range)) ?? 0) >= range.diskMib * mebibyte);
+    return hasAll && (nodes.get(frontNode) ?? 0) >= volume.diskMib * mebibyte;
   }
 
   async #tooSmall(volume: Volume): Promise<readonly string[]> {
@@ -174,8 +191,8 @@ export class QemuDisks {
     const bytes = volume.diskMib * mebibyte;
     if ((await this.#size()) < bytes) await truncate(volumePath(this.#dir), bytes);
     if (((await blockNodes(this.#ask)).get(frontNode) ?? 0) < bytes) await this.#openAgain();
-    for (const disk of disksOf(volume))
-      if (!nodes.has(rangeNode(disk))) await this.#must("blockdev-add", rangeOf(disk));
+    for (const range of nodeRanges(volume))
+      if (!nodes.has(rangeNode(range))) await this.#must("blockdev-add", rangeOf(range));
   }
 
   /**
@@ -216,7 +233,7 @@ export class QemuDisks {
 
   /** Removes the nodes of disks that were deleted, and frees their room. */
   async #removeNodes(volume: Volume): Promise<void> {
-    const kept = new Set(disksOf(volume).map(rangeNode));
+    const kept = new Set(nodeRanges(volume).map(rangeNode));
     for (const node of rangesIn(await blockNodes(this.#ask)) ?? [])
       if (!kept.has(node)) await this.#must("blockdev-del", { "node-name": node });
     await freeGaps(volumePath(this.#dir), volume, this.#beforeBypass);

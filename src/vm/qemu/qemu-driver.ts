@@ -2,13 +2,13 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { access, readFile, stat, writeFile } from "node:fs/promises";
+import { access, open, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
-import type { WorkerQemu } from "../../machine/model/qemu-record.ts";
+import type { MachineExtra, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import {
@@ -34,8 +34,8 @@ import type { VmCommand } from "../mechanism.ts";
 import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
 import { endLink } from "./link-end.ts";
 import { awaitingLink } from "./qemu-link.ts";
-import { QemuControl } from "./qemu-control.ts";
-import { describeQemu } from "./qemu-description.ts";
+import { type CdPaths, QemuControl } from "./qemu-control.ts";
+import { describeQemu, lackingPackages } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
 import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
 import { seedFile, seedImage } from "./seed.ts";
@@ -45,6 +45,10 @@ import { UserNetwork } from "./user-network.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
+import { imageOffsetMib } from "../../machine/model/volume-layout.ts";
+import { firmwareFiles } from "../uefi-variables.ts";
+import { pcArguments } from "./pc-arguments.ts";
+import { withTpm } from "./tpm.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */
@@ -56,6 +60,9 @@ export interface QemuDriverOptions {
   readonly images?: (spec: VmSpec) => GuestImage | null;
   /** Returns the processor model of a guest, or of one that `waits` for its memory. Default: `host`. */
   readonly models?: (spec: VmSpec, waits: boolean) => Promise<string>;
+  /** Returns the extras that a guest may get, or must get if it `waits` for its memory. Default: none. */
+  readonly extras?: (spec: VmSpec, waits: boolean) => readonly MachineExtra[];
+  readonly cds?: CdPaths;
   /** Where to find the parts of the image `default`. */
   readonly parts?: GuestParts;
   readonly qemu?: string;
@@ -82,7 +89,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     },
     control({ pid }, dir, hint) {
       userNetwork.guard(dir.path, pid);
-      return new QemuControl(dir, hint, pid);
+      return new QemuControl(dir, hint, pid, options.cds);
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
@@ -125,7 +132,7 @@ export function qemuDescriber(options: Pick<QemuDriverOptions, "qemu"> = {}): ()
   return async () => {
     const file = program(options);
     const found = await Promise.all([file, uefiFirmware].map((path) => stat(path).catch(() => null)));
-    const files = found.map((one) => `${one?.ino} ${one?.ctimeMs}`).join();
+    const files = [...found.map((one) => `${one?.ino} ${one?.ctimeMs}`), ...lackingPackages()].join();
     if (last?.files !== files) {
       last = { files, description: detectAccelerator().then((accel) => describeQemu(file, accel)) };
       last.description.catch(() => (last = null));
@@ -157,7 +164,9 @@ async function prepare(
   const volume = spec.diskMib > 0 ? spec : undefined;
   const { group, nics } = await prepareNetwork(options, spec, uuid, dir);
   const model = await options.models?.(spec, waits !== false);
-  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, waits, nics };
+  const extras = options.extras?.(spec, waits !== false) ?? [];
+  const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
+  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, waits, nics, hasVhost };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
@@ -165,11 +174,17 @@ async function prepare(
     await describeGuest(spec, spec.boot !== undefined || iso !== undefined, dir);
     const { folders = [], devices = [] } = spec;
     requireResources(spec);
+    const cd = (await options.cds?.(spec.cdrom)) ?? null;
     const argv = [
-      ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, image) }),
+      ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, image), pc: spec }),
+      // The memory of a guest with a PCI device is pinned.
+      ...pcArguments(spec, devices.length === 0 ? extras : extras.filter((extra) => extra !== "balloon"), cd),
       ...resourceArguments(folders, devices, memoryMib),
     ];
-    return sharingFolders({ ...command, argv }, folders);
+    const shared = sharingFolders({ ...command, argv }, folders);
+    return spec.tpm === true && spec.nvram !== undefined
+      ? withTpm(shared, dir, spec.nvram.offsetMib, waits !== false)
+      : shared;
   }
   const { kernel, initrd } = image;
   const kernelArguments = [
@@ -186,6 +201,15 @@ async function prepare(
     ...(options.guestArguments ?? []),
   ];
   return { ...command, argv: qemuArguments({ ...machine, kernel, initrd, kernelArguments }) };
+}
+
+const vhostDevice = "/dev/vhost-net";
+
+function canOpen(path: string): Promise<boolean> {
+  return open(path, "r+").then(
+    (file) => file.close().then(() => true),
+    () => false,
+  );
 }
 
 /**
@@ -218,8 +242,10 @@ async function prepareNetwork(
 
 /** Writes the settings for the first boot. They stay attached, because cloud-init reads them at every boot. */
 async function prepareDiskBoot(spec: VmSpec, uuid: string, { firmware }: DiskBoot, dir: RunDir): Promise<void> {
-  if (firmware === "uefi" && !existsSync(uefiFirmware))
-    throw new UserError("DRIVER_UNAVAILABLE", `VM ${spec.name}: its image needs the firmware ${uefiFirmware}`, {
+  const own = spec.firmware === "uefi" || spec.firmware === "secure" ? firmwareFiles[spec.firmware].code : undefined;
+  const path = spec.firmware === undefined && firmware === "uefi" ? uefiFirmware : own;
+  if (path !== undefined && !existsSync(path))
+    throw new UserError("DRIVER_UNAVAILABLE", `VM ${spec.name}: its image needs the firmware ${path}`, {
       next: "Run on this worker: apt-get install -y ovmf",
     });
   const { name, cloudInit } = spec;
@@ -273,11 +299,8 @@ function nameWords(spec: VmSpec): readonly string[] {
 /**
  * Copies the disk of the image for this VM, unless it has its disk already: data that the guest has written is kept.
  */
-async function ownDisk(
-  { name, image }: VmSpec,
-  { path, sha256 }: NonNullable<GuestImage["disk"]>,
-  dir: RunDir,
-): Promise<void> {
+async function ownDisk(spec: VmSpec, { path, sha256 }: NonNullable<GuestImage["disk"]>, dir: RunDir): Promise<void> {
+  const { name, image } = spec;
   const own = join(dir.path, "disk.raw");
   if (
     await access(own).then(
@@ -287,7 +310,7 @@ async function ownDisk(
   )
     return;
   try {
-    await provideDisk(path, own, sha256);
+    await provideDisk(path, own, sha256, imageOffsetMib(spec) * 1024 * 1024);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     throw new UserError(

@@ -21,6 +21,7 @@ import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../dr
 import type { VmCommand } from "../mechanism.ts";
 import { readJson, writeJson } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
+import { hasCopyFailed } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { rangePrefix } from "./qemu-arguments.ts";
@@ -124,7 +125,8 @@ export class QemuLink implements VmLink {
     // A former daemon has ended while it held the guest, which only `detach` continues.
     if (existsSync(this.#stillMark) || existsSync(join(this.#own.path, awaitedFile))) return null;
     const link = await this.storedName();
-    return link !== null && (await this.#nodes.belowTop()) === nodes.both ? link : null;
+    if (link === null || (await this.#nodes.belowTop()) !== nodes.both) return null;
+    return (await hasCopyFailed(this.#dir, this.#own)) ? null : link;
   }
 
   async storedName(): Promise<string | null> {
@@ -297,6 +299,15 @@ export class QemuLink implements VmLink {
       if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
         throw failure("the link to its second copy was interrupted");
       begin();
+    });
+  }
+
+  /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
+  asGuest(write: (run: LinkNodes["run"]) => Promise<void>): Promise<boolean> {
+    return this.#inTurn(async () => {
+      if (this.holdsGuest || this.#qemu.isMoving?.() === true || (await this.#status()) !== "running") return false;
+      await write(this.#nodes.run);
+      return true;
     });
   }
 

@@ -78,6 +78,8 @@ export type Request =
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
+  /** Fetches the ISO image for the second CD drive. */
+  | { readonly kind: "bring-cd"; readonly spec: VmSpec }
   /** Fetch all of an image, and enter this worker as one of its holders. */
   | { readonly kind: "keep-image"; readonly image: ImageRecord }
   /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */

@@ -4,24 +4,26 @@
  */
 
 import { runsAsDesired } from "../../machine/model/health.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { disksOf } from "../../machine/model/volume-layout.ts";
+import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
+import { rangesOf } from "../../machine/model/volume-layout.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { DiskWatch, Steps, Worker } from "./worker.ts";
+import { bootOf } from "../../machine/decisions/pc.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { pcLevel } from "../../machine/model/pc-settings.ts";
 
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 
 export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
-  const { processes, diskWatches: watches } = worker;
+  const { machine, processes, diskWatches: watches } = worker;
   const current = new Set<string>();
   for (const vm of own) {
     const running = processes.get(vm.uuid);
-    // A single disk can always grow at once, unless its second copy is being filled.
-    if ((vm.spec.disks === undefined && !wantsSecondCopy(vm.spec)) || running === undefined || !runsAsDesired(vm))
-      continue;
+    if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(machine, vm.spec)) continue;
     current.add(vm.uuid);
-    const disks = JSON.stringify(disksOf(vm.spec));
+    const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.digest]);
     const watch = watches.get(vm.uuid);
     if (watch?.running === running && watch.disks === disks) continue;
     const next = { running, disks };
@@ -31,12 +33,22 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
   for (const uuid of watches.keys()) if (!current.has(uuid)) watches.delete(uuid);
 }
 
+/** A single disk can always grow at once, unless its second copy is being filled. A PC also has a CD drive. */
+function mayLackDisks(machine: MachineState, spec: VmSpec): boolean {
+  if (spec.disks !== undefined || wantsSecondCopy(spec)) return true;
+  return levelOf(machine) >= pcLevel && bootOf(machine, spec) !== undefined;
+}
+
 /** Tries until the guest has its disks, or can get them only at its next start. */
 function* fitDisks(worker: Worker, { uuid, spec }: VmRecord, watch: DiskWatch): Steps {
   const isOver = (): boolean => worker.diskWatches.get(uuid) !== watch;
   for (let pauseMs = pause.firstMs; !isOver(); pauseMs = Math.min(pauseMs * 2, pause.lastMs)) {
     try {
-      return void (yield* request(worker, { kind: "fit-disks", uuid, spec }));
+      yield* request(worker, { kind: "fit-disks", uuid, spec });
+      if (spec.cdrom === undefined) return;
+      yield* request(worker, { kind: "bring-cd", spec }, isOver);
+      // After a long download, `spec` may be outdated.
+      return isOver() ? undefined : void (yield* request(worker, { kind: "fit-disks", uuid, spec }));
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       log(worker, "info", "a VM does not have all its disks yet", { vm: spec.name, error: error.message });

@@ -48,7 +48,9 @@ test("a VM of libvirt comes with CPUs, memory, firmware, disks and networks, and
       { network: "default", isBridge: false, mac: "52:54:00:aa:bb:02" },
     ],
   });
-  expect(omittedLines(vm)).toEqual([10, 19, 30, 35, 40, 42, 53, 71, 72, 90, 102, 106, 107]);
+  expect(vm.pc).toEqual({ firmware: "uefi", tpm: true, diskBus: "sata", hyperv: true, clock: "local" });
+  expect(vm.nvram.variables?.source).toBe("/var/lib/libvirt/qemu/nvram/Shop_DB_VARS.fd");
+  expect(omittedLines(vm)).toEqual([10, 19, 40, 53, 63, 71, 72, 90, 106, 107]);
 });
 
 test("a VM of Proxmox VE comes with its present settings, not with those of snapshots", async () => {
@@ -84,16 +86,16 @@ test("a VM in an OVA comes with its disk, for which no file of the machine is re
     withUnpackedVm(join(scratch, "wiki.ova"), async (description) => {
       const vm = await readForeignVm(description!);
       await withForeign(vm!, description!, options, async ({ spec, omitted }, disks) => {
-        found.push(spec, omitted, readFileSync(disks[0]!.path!).equals(readFileSync(disk)));
+        found.push(spec, omitted, readFileSync(disks.at(-1)!.path!).equals(readFileSync(disk)));
       });
     });
   await importOva();
   expect(found).toMatchObject([
-    { name: "wiki", description: "Documents of the team", cpus: 2, memoryMib: 2_048, diskMib: 3, nics: [{}] },
+    { name: "wiki", description: "Documents of the team", cpus: 2, memoryMib: 2_048, diskMib: 7, nics: [{}] },
     [{ what: "name Wiki" }, { what: "network VM Network" }, { what: "Sound card" }],
     true,
   ]);
-  expect(found[0]).toMatchObject({ boot: { firmware: "uefi" } });
+  expect(found[0]).toMatchObject({ boot: { firmware: "uefi" }, firmware: "uefi", nvram: { offsetMib: 0 } });
   rmSync(join(scratch, "wiki-disk1.vmdk"));
   symlinkSync("/etc/hostname", join(scratch, "wiki-disk1.vmdk"));
   pack();
@@ -184,10 +186,10 @@ describe("the disks of a VM", () => {
     const networks = new Map([["br-lan", "br0"]]);
     const { spec, omitted } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, { networks });
     expect(spec).toMatchObject({
-      ...{ name: "shop-db", diskMib: 13, image: "default", boot, restart: { when: "on-failure" } },
+      ...{ name: "shop-db", diskMib: 17, image: "default", boot, restart: { when: "on-failure" } },
       disks: [
-        { name: "root", offsetMib: 0, diskMib: 10 },
-        { name: "orders", offsetMib: 10, diskMib: 3 },
+        { name: "root", offsetMib: 4, diskMib: 10 },
+        { name: "orders", offsetMib: 14, diskMib: 3 },
       ],
       nics: [{ bridge: "br0", vlan: 42, mac: "52:54:00:aa:bb:01" }, { mac: "52:54:00:aa:bb:02" }],
     });
@@ -195,6 +197,15 @@ describe("the disks of a VM", () => {
     networks.set("default", "user");
     const { omitted: fewer } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, { networks });
     expect(fewer).toEqual(omitted.filter(({ what }) => what !== "network default"));
+  });
+
+  test("begin at the start of the volume below level 6, where the settings of a PC are listed", async () => {
+    const boot = { firmware: "uefi", machine: "pc-q35-7.2" } as const;
+    const mapping = { networks: new Map(), level: 5 };
+    const { spec, omitted } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, mapping);
+    expect(spec).toMatchObject({ diskMib: 13, disks: [{ offsetMib: 0 }, { offsetMib: 10 }] });
+    expect(Object.keys(spec).filter((field) => ["nvram", "firmware", "tpm", "diskBus"].includes(field))).toEqual([]);
+    expect(omitted.filter(({ why }) => why.includes("level 6")).map(({ what }) => what)).toContain("disk-bus sata");
   });
 });
 

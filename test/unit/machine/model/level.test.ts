@@ -95,7 +95,7 @@ test("every field of a command has a level: it is of the first release, or a lat
   // A later field has the level of all that it contains.
   const isOwn = (field: string): boolean =>
     !field.endsWith(".kind") && !later.some((one) => field.startsWith(`${one}.`));
-  expect(present.filter(isOwn).sort()).toEqual([...known].sort());
+  expect(present.filter((field) => isOwn(field) || later.includes(field)).sort()).toEqual([...known].sort());
 });
 
 test("a field of a later level is refused as unknown before it, as by an older program", () => {

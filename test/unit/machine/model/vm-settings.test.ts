@@ -23,8 +23,9 @@ import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/crea
 import VmSet from "../../../../src/commands/vm/set.ts";
 import { specShape } from "../../../../src/machine/decisions/vm-spec.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
-import type { VmRecord } from "../../../../src/machine/model/records.ts";
+import type { VmRecord, VmSpec } from "../../../../src/machine/model/records.ts";
 import { withNewDisk } from "../../../../src/machine/model/vm-disks.ts";
+import { withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
 import { withNextSettings } from "../../../../src/machine/model/vm-size.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { vmSpecOf } from "../../../../src/node/services/requested-spec.ts";
@@ -112,7 +113,7 @@ class Stage {
     this.log.accept({ kind: "project-create", name: name("shop"), limits: {} });
     // It has room for a second copy, but not for the VM.
     this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
-    for (const [at, image] of ["first", "second"].entries()) {
+    for (const [at, image] of ["first", "second", "shop"].entries()) {
       const manifest = {
         iso: { sha256: "1".repeat(64), bytes: 1 },
         boot: { firmware: "bios", machine: "pc-q35-7.2" },
@@ -180,6 +181,12 @@ async function parsed(...words: readonly string[]): Promise<unknown> {
   return (await Parser.parse([...base, ...words], { flags: VmCreate.flags })).flags;
 }
 
+/** A new VM has its NVRAM before its disks, and a VM that gets one later has it behind them. */
+function withoutOffsets(spec: VmSpec): object {
+  const { nvram, disks } = spec;
+  return nvram === undefined ? spec : { ...spec, nvram: true, disks: disks?.map((it) => ({ ...it, offsetMib: 0 })) };
+}
+
 test.each(changeableSettings)("%s is created, compared, changed, shown and exported", async (setting) => {
   const { needs, isSecret, isKept } = vmSettings[setting];
   const [without, flags] = [await parsed(), await parsed(sampleOf(setting))];
@@ -190,7 +197,7 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
 
   expect(stage.differences(flags)).toEqual([setting]);
   stage.set(setting, flags);
-  expect(withNextSettings(stage.vm).spec).toEqual(created.vm.spec);
+  expect(withoutOffsets(withNextSettings(stage.vm).spec)).toEqual(withoutOffsets(created.vm.spec));
   const isAtOnce = needs === "nothing" || setting === "failover"; // its sample binds the VM
   expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
   if (!isAtOnce && isSecret !== true) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
@@ -206,7 +213,8 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   if (setting === "disk" || setting === "volume") return;
   expect(stage.differences(without)).toEqual(isKept === true ? [] : [setting]);
   stage.set(setting, without);
-  expect(stage.vm.spec).toEqual(before);
+  // The NVRAM stays, with its content.
+  expect(stage.vm.spec).toEqual(created.vm.spec.nvram === undefined ? before : withNvramBehind(before));
   expect(stage.vm.next).toBeUndefined();
 });
 
@@ -245,10 +253,11 @@ test("every field of a specification and every flag of `vm create` belongs to a 
     "name",
     "timeoutMs",
     "boot",
+    "nvram",
   ]);
   const ofVms = settingNames.filter((setting) => vmSettings[setting].isOfServices !== true).flatMap(flagsOf);
   expect(Object.keys(settingFlags).sort()).toEqual([...ofVms].sort());
-  expect(Object.keys(VmCreate.flags).filter((flag) => !ofVms.includes(flag))).toEqual(["node", "start", "wait"]);
+  expect(Object.keys(VmCreate.flags).filter((flag) => !ofVms.includes(flag))).toEqual(["os", "node", "start", "wait"]);
   expect(ofVms.filter((flag) => !(flag in VmSet.flags))).toEqual(["driver"]);
 });
 

@@ -1,0 +1,161 @@
+/**
+ * The TPM of a guest. `swtpm` emulates it, and keeps its state in a directory of this run. The daemon copies each
+ * change into the NVRAM through QEMU, so that a second copy, a migration and a backup get it like a write of the guest.
+ *
+ *     QEMU ── swtpm ── tpm/tpm2-00.permall ── daemon ── QEMU: range ── front
+ */
+
+import { existsSync, type FSWatcher, watch } from "node:fs";
+import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import { UserError } from "../../base/errors.ts";
+import { writeAll } from "../../system/write-all.ts";
+import type { RunDir } from "../driver.ts";
+import { guardSupport, vmEnvironment } from "../guard.ts";
+import type { VmCommand } from "../mechanism.ts";
+import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
+import { readJson, writeJson } from "../run-directory.ts";
+import { volumePath } from "../volume-file.ts";
+import { blockNodes } from "./block-nodes.ts";
+import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
+import type { QmpArguments } from "./qmp-client.ts";
+
+/** Name of its directory in the run directory. */
+const tpmName = "tpm";
+export const tpmSocket = `${tpmName}/control.sock`;
+const files = { state: `${tpmName}/tpm2-00.permall`, record: `${tpmName}/record`, place: `${tpmName}/place.json` };
+const retryMs = 500;
+
+export function findSwtpm(): string | undefined {
+  const paths = vmEnvironment.PATH.split(":").map((directory) => join(directory, "swtpm"));
+  return paths.find((path) => existsSync(path));
+}
+
+/** Starts `swtpm`, waits until it listens, and becomes the VM. `$0` lets `swtpm` end with the VM. */
+const script = `
+$0 "$1" socket --tpm2 --tpmstate dir=${tpmName},mode=0600 --ctrl type=unixio,path=${tpmSocket} --terminate &
+tries=0
+while [ ! -S ${tpmSocket} ] && [ $tries -lt 1000 ]; do sleep 0.02; tries=$((tries + 1)); done
+shift
+exec "$@"`;
+
+/** Returns the command of a VM with a TPM. A guest that `arrives` by live migration brings the state along. */
+export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number, arrives: boolean): Promise<VmCommand> {
+  const program = findSwtpm();
+  if (program === undefined)
+    throw new UserError("DRIVER_UNAVAILABLE", "a TPM needs the program swtpm", {
+      next: "Run on this worker: apt-get install -y swtpm",
+    });
+  const position = nvramMib * 1024 * 1024 + nvramOffsets.tpm;
+  const stored = arrives ? null : await storedRecord(dir, position);
+  await mkdir(join(dir.path, tpmName), { mode: 0o700 });
+  if (stored !== null) await writeFile(join(dir.path, files.state), stored.state, { mode: 0o600 });
+  await writeJson(dir, files.place, { position });
+  const { link } = await guardSupport();
+  return { ...command, file: "/bin/sh", argv: ["-c", script, link, program, command.file, ...command.argv] };
+}
+
+async function storedRecord(dir: RunDir, position: number): Promise<ReturnType<typeof latestTpmRecord>> {
+  const file = await open(volumePath(dir), "r").catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+  });
+  const part = Buffer.alloc(tpmBytes);
+  await file?.read(part, 0, tpmBytes, position).finally(() => file.close());
+  return latestTpmRecord(part);
+}
+
+/** Returns the record that the volume lacks, or null. `position` is that of the TPM's part in the volume. */
+async function missingRecord(dir: RunDir) {
+  const { position } = (await readJson(dir, files.place)) ?? {};
+  if (typeof position !== "number" || !existsSync(join(dir.path, files.state))) return null;
+  // swtpm replaces the file by a rename.
+  const state = await readFile(join(dir.path, files.state));
+  const stored = await storedRecord(dir, position);
+  if (stored?.state.equals(state) === true) return null;
+  return { position, ...encodeTpmRecord({ sequence: (stored?.sequence ?? -1) + 1, state }) };
+}
+
+/** Runs `write` at a moment in which the guest could write, too. Returns false if there is none now. */
+type AsGuest = (
+  write: (run: (command: string, args: QmpArguments) => Promise<unknown>) => Promise<void>,
+) => Promise<boolean>;
+
+/** Copies the changes of the TPM of a running VM into its volume. */
+export class TpmWriter {
+  readonly #dir: RunDir;
+  readonly #asGuest: AsGuest;
+  readonly #watcher: FSWatcher | undefined;
+  readonly #timer: NodeJS.Timeout | undefined;
+  #writing: Promise<void> = Promise.resolve();
+  #isDue = false;
+  #isQueued = false;
+
+  constructor(dir: RunDir, asGuest: AsGuest) {
+    this.#dir = dir;
+    this.#asGuest = asGuest;
+    if (!existsSync(join(dir.path, files.place))) return;
+    this.#isDue = true;
+    this.#timer = setInterval(() => void ((this.#isDue || !this.#watcher) && this.flush()), retryMs).unref();
+    try {
+      this.#watcher = watch(join(dir.path, tpmName), { persistent: false }, (_, name) => {
+        if (`${tpmName}/${name}` === files.state) void this.flush();
+      }).on("error", () => undefined);
+    } catch {
+      // The kernel has no more watches, so the timer checks each time.
+    }
+  }
+
+  /** Resolves when the present state is in the volume, or cannot be written now. Then it is tried again. */
+  flush(): Promise<void> {
+    if (this.#timer === undefined || this.#isQueued) return this.#writing;
+    this.#isQueued = true;
+    this.#writing = this.#writing.then(async () => {
+      this.#isQueued = false;
+      this.#isDue = !(await this.#write().catch(() => false));
+    });
+    return this.#writing;
+  }
+
+  /** QEMU does not say whether the write has succeeded, so the result is read back. */
+  async #write(): Promise<boolean> {
+    const hasTried = await this.#asGuest(async (run) => {
+      const missing = await missingRecord(this.#dir);
+      if (missing === null) return;
+      await writeFile(join(this.#dir.path, files.record), missing.data, { mode: 0o600 });
+      const range = rangeNode({ offsetMib: missing.position / 2 ** 20 });
+      const isMirrored = (await blockNodes(run)).has(mirroredPrefix + range);
+      const write = `write -q -f -s ${files.record} ${missing.offset} ${missing.data.length}`;
+      await run("human-monitor-command", {
+        "command-line": `qemu-io ${isMirrored ? mirroredPrefix : ""}${range} "${write}"`,
+      });
+    });
+    return hasTried && (await missingRecord(this.#dir)) === null;
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#watcher?.close();
+  }
+}
+
+/**
+ * Ends the TPM of a QEMU that has ended. If `isOwn`, the guest has ended here in order, so the volume is still its own,
+ * and gets the last change. Returns whether the volume may have changed. Only the first call can change it.
+ */
+export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promise<boolean> {
+  if (!existsSync(join(dir.path, tpmName))) return false;
+  try {
+    const missing = (await isOwn()) ? await missingRecord(dir) : null;
+    if (missing === null) return false;
+    const file = await open(volumePath(dir), "r+");
+    await writeAll(file, missing.data, missing.position + missing.offset)
+      .then(() => file.sync())
+      .finally(() => file.close());
+    return true;
+  } catch {
+    return true; // the volume has the former state, or a part of the new record
+  } finally {
+    await rm(join(dir.path, tpmName), { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,51 @@
+/** What the volume gets of a TPM whose QEMU has ended (row X9). */
+
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
+import { presentBoot } from "../../../../src/vm/present-boot.ts";
+import { endLink } from "../../../../src/vm/qemu/link-end.ts";
+
+/** A linked VM has ended, and its TPM has a state that the volume lacks. */
+function ended(reason: string, hasTpm = true) {
+  const path = mkdtempSync(join(tmpdir(), "blixard-tpm-"));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const identity = {
+    driver: "qemu",
+    name: "pc",
+    uuid: "u",
+    generation: 1,
+    pid: 5,
+    startTime: "1",
+    boot: presentBoot(),
+  };
+  const files = {
+    "disk.raw": Buffer.alloc(tpmBytes),
+    "events.out": `{"event": "SHUTDOWN", "data": {"reason": "${reason}"}}\n`,
+    "exit.json": JSON.stringify({ how: "guest-shutdown", code: 0, signal: null }),
+    "identity.json": JSON.stringify(identity),
+    "link/linked.json": '{"since":7}',
+    ...(hasTpm && { "tpm/place.json": '{"position":0}', "tpm/tpm2-00.permall": "the last state" }),
+  };
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(join(path, name, ".."), { recursive: true });
+    writeFileSync(join(path, name), content);
+  }
+  const outcome = () => ({
+    state: latestTpmRecord(readFileSync(join(path, "disk.raw")))?.state.toString(),
+    isEqual: existsSync(join(path, "equal.json")),
+    hasDirectory: existsSync(join(path, "tpm")),
+  });
+  return endLink({ path }).then(outcome);
+}
+
+test("a guest that has powered off keeps its last change, and its copy is compared at the next start", async () => {
+  expect(await ended("guest-shutdown")).toEqual({ state: "the last state", isEqual: false, hasDirectory: false });
+  expect(await ended("guest-shutdown", false)).toMatchObject({ isEqual: true });
+});
+
+test("the source of a live migration writes nothing, because its file may be the second copy", async () => {
+  expect(await ended("host-qmp-quit")).toEqual({ state: undefined, isEqual: false, hasDirectory: false });
+});
