@@ -245,7 +245,7 @@ class VmReader {
     );
     // The image has another name if there is a newer version.
     const found = images.find((image) =>
-      imageDigest === undefined ? image.name === name : image.digest === imageDigest,
+      imageDigest === undefined ? image.name === name : image.digest === imageDigest && isVersionOf(name, image),
     );
     if (found !== undefined)
       return { name, digest: found.digest, manifest: JSON.parse(found.manifest) as ImageManifest };
@@ -272,4 +272,9 @@ function imageFiles(image: ArchivedImage | null): readonly ArchivedFile[] {
 
 function brokenOff(vm: string): UserError {
   return new UserError("UNREACHABLE", `the daemon sent only a part of VM ${vm}`, { next: "Try again." });
+}
+
+/** Release 0.2.0 gave different ISO images one digest, so the name counts, too. */
+function isVersionOf(name: string, image: { readonly name: string; readonly digest: string }): boolean {
+  return image.name === name || image.name.endsWith(`-${image.digest.slice(0, 12)}`);
 }

@@ -114,10 +114,13 @@ async function provideImage(
   progress: Progress,
 ): Promise<Pick<VmSpec, "image" | "imageDigest">> {
   const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
-  const same = images.find((image) => image.digest === digest);
-  if (same !== undefined) return { image: same.name as VmSpec["image"], imageDigest: digest };
+  // Release 0.2.0 gave different ISO images one digest, so their manifests decide.
+  const same = images.find((image) =>
+    manifest.iso === undefined ? image.digest === digest : image.manifest === JSON.stringify(manifest),
+  );
+  if (same !== undefined) return { image: same.name as VmSpec["image"], imageDigest: same.digest };
   const isTaken = images.some((image) => image.name === name);
-  const chosen = isTaken ? `${name.slice(0, 50)}-${digest.slice(0, 8)}` : name;
+  const chosen = isTaken ? `${name.slice(0, 50)}-${(manifest.iso?.sha256 ?? digest).slice(0, 8)}` : name;
   for (const { part } of archive.head.files.filter((file) => file.part !== "disk")) {
     const blob = manifest[part.slice("image-".length) as "kernel" | "initrd" | "disk" | "iso"];
     if (blob === undefined) continue;
@@ -131,10 +134,10 @@ async function provideImage(
   }
   progress.end();
   const bytes = archive.head.files.reduce((sum, file) => sum + (file.part === "disk" ? 0 : file.bytes), 0);
-  await daemon.write(
+  const added = await daemon.write(
     (asked, request, options) =>
       asked.image.add({ request, name: chosen, manifest: JSON.stringify(manifest) }, options),
     { defaultMs: checkMs(bytes) },
   );
-  return { image: chosen as VmSpec["image"], imageDigest: digest };
+  return { image: chosen as VmSpec["image"], imageDigest: added.digest };
 }

@@ -81,7 +81,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
         {
           kind: "image-add",
           name,
-          digest: manifestDigest(manifest),
+          digest: digestFor(parts.replica.machine.images.get(name), manifest),
           manifest,
           node: parts.self,
           ...(request.newVersion ? { isNewVersion: true } : {}),
@@ -202,6 +202,12 @@ function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonl
       holders.filter((node) => !replica.machine.former.has(node)),
     ),
   };
+}
+
+/** An image keeps its digest. That of an ISO image from release 0.2.0 does not depend on its content. */
+function digestFor(present: ImageRecord | undefined, manifest: ImageManifest): string {
+  const digest = manifestDigest(manifest);
+  return present !== undefined && manifestDigest(present.manifest) === digest ? present.digest : digest;
 }
 
 /** Describes the built-in image. Every worker with QEMU builds it itself, so digest and size are those of this node. */

@@ -8,11 +8,11 @@ import type { ImageManifest } from "../../machine/model/image-record.ts";
  * `ImageManifest`; absent fields are omitted.
  */
 export function manifestDigest(manifest: ImageManifest): string {
-  const { kernel, initrd, disk, cmdline, memoryMib, ready, boot } = manifest;
+  const { kernel, initrd, disk, iso, cmdline, memoryMib, ready, boot } = manifest;
   const blob = (it: ImageManifest["kernel"] | undefined): object | undefined =>
     it && { sha256: it.sha256, bytes: it.bytes };
   const canonical = {
-    ...{ kernel: blob(kernel), initrd: blob(initrd), disk: blob(disk), cmdline, memoryMib, ready },
+    ...{ kernel: blob(kernel), initrd: blob(initrd), disk: blob(disk), iso: blob(iso), cmdline, memoryMib, ready },
     boot: boot && { firmware: boot.firmware, machine: boot.machine },
   };
   return createHash("sha256").update(JSON.stringify(canonical)).digest("hex");

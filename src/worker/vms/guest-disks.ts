@@ -23,7 +23,7 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
     const running = processes.get(vm.uuid);
     if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(machine, vm.spec)) continue;
     current.add(vm.uuid);
-    const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.digest]);
+    const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.manifest.iso]);
     const watch = watches.get(vm.uuid);
     if (watch?.running === running && watch.disks === disks) continue;
     const next = { running, disks };

@@ -16,6 +16,7 @@ import { UserError } from "../../../../src/base/errors.ts";
 import type { ImageBlob } from "../../../../src/machine/model/image-record.ts";
 import { manifestDigest } from "../../../../src/vm/images/image-manifest.ts";
 import { copyDisk, ImageStore, pieceBytes } from "../../../../src/vm/images/image-store.ts";
+import { imageParts } from "../../../../src/machine/model/image-record.ts";
 
 let root: string;
 let store: ImageStore;
@@ -280,4 +281,9 @@ test("the digest of a manifest does not depend on the order of its fields", () =
       .digest("hex"),
   );
   expect(manifestDigest({ ...one, ready: "x" })).not.toBe(manifestDigest(one));
+});
+
+test.each(imageParts)("the digest of a manifest depends on its %s", (part) => {
+  const [one, other] = ["1", "2"].map((sha256) => manifestDigest({ [part]: { sha256, bytes: 1 } }));
+  expect(one).not.toBe(other);
 });
