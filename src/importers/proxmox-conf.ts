@@ -152,7 +152,7 @@ class Configuration {
       key.startsWith("scsi") && !hasVirtioScsi ? "" : key.replace(/\d+$/, "");
     const [efi, tpm] = ["efidisk0", "tpmstate0"].map((key) => optionsIn(this.#value(key), "file"));
     const [isUefi, hasTpm] = [this.#value("bios") === "ovmf", this.#value("tpmstate0") !== ""];
-    const isWindows = /^w/.test(this.#value("ostype"));
+    const isWindows = this.#value("ostype").startsWith("w");
     const tpmSetting = this.#present.settings.find(({ key }) => key === "tpmstate0");
     const isTpm2 = tpm?.get("version") === "v2.0";
     if (tpmSetting !== undefined && !isTpm2) this.#omit(tpmSetting, reasons.oldTpm);

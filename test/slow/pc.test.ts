@@ -94,7 +94,11 @@ step("after a failover", async () => {
   const owner = cluster.node((await cluster.vm("pc")).ownerName);
   await owner.kill9();
   await endProcessesIn(owner.dataDir);
-  await eventually(() => blixard("worker", "drain", owner.name, "--dead", "--assert", "it is off"), waitMs, "a drain");
+  await eventually(
+    () => blixard("worker", "drain", owner.name, "--dead", "--yes", "--assert", "it is off"),
+    waitMs,
+    "a drain",
+  );
   await blixard("vm", "wait", "pc");
   await expectWhole();
   await blixard("vm", "stop", "pc", "--force", "--wait");

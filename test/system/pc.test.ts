@@ -164,7 +164,7 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await cluster.any.json(["vm", "backup", "pc", join(run.directory, "pc.vmbackup")]);
     await owner.kill9();
     await endProcessesIn(owner.dataDir);
-    await keeper.json(["worker", "drain", owner.name, "--dead", "--assert", "it is off", "--timeout", "5m"]);
+    await keeper.json(["worker", "drain", owner.name, "--dead", "--yes", "--assert", "it is off", "--timeout", "5m"]);
     await keeper.json(["vm", "wait", "pc", "--timeout", "10m"]);
     await booted(keeper);
     await expectVariables(keeper, "first", "second", "third", "fourth");

@@ -155,8 +155,6 @@ export class Host {
       case "bring-image":
         this.#images.add(request.vm.uuid);
         return done();
-      case "bring-cd":
-        return done();
       case "check-volume": {
         const isMissing = request.spec.diskMib > 0 && request.hasRun && !this.volumes.has(request.uuid);
         return isMissing ? failed("its disk is missing") : done();
