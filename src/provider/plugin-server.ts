@@ -66,12 +66,12 @@ function addProvider(server: Server): void {
   server.addService(service, Object.fromEntries(handlers));
 }
 
-/** Resolves when the client has asked the process to end. Both messages of this call are empty. */
+/** Resolves when the client has asked the process to end. It kills a provider that takes more than 2 s for that. */
 function shutdownOf(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const handle: handleUnaryCall<null, null> = (call, done) => {
-      call.once("cancelled", resolve);
+    const handle: handleUnaryCall<null, null> = (_, done) => {
       done(null, null);
+      server.tryShutdown(() => resolve());
     };
     const path = "/plugin.GRPCController/Shutdown";
     server.register(

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect } from "vitest";
 import { steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
 import type { Json } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -168,4 +169,14 @@ step("destroy deletes the VMs of the state, and no other VM that has one of thei
   expect(await project.do("destroy", "-auto-approve", "-refresh=false")).toContain(`VM data is destroyed: ${lost}`);
   expect(Object.keys(await exported())).toEqual(["other", "web"]);
   expect(project.state).toEqual({});
+});
+
+step("the provider ends when it is asked to, and removes its socket", async () => {
+  // On a busy machine, it may not get the processor within the 2 s that it has.
+  const endsCleanly = async (): Promise<boolean> => {
+    const before = project.socketDirectories;
+    await project.do("providers", "schema", "-json");
+    return project.socketDirectories.length === before.length;
+  };
+  await eventually(endsCleanly, 60_000, "the provider leaves no directory");
 });

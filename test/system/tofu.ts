@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -46,7 +46,13 @@ export class TofuUser {
     mkdirSync(mirror, { recursive: true });
     writeFileSync(configuration, `provider_installation {\n  filesystem_mirror {\n    path = "${mirror}"\n  }\n}\n`);
     this.environment = {
-      ...{ PATH: process.env["PATH"] ?? "", HOME: this.home, BLIXARD_FIND_DAEMON: "no", ...variables },
+      ...{
+        PATH: process.env["PATH"] ?? "",
+        HOME: this.home,
+        TMPDIR: this.home,
+        BLIXARD_FIND_DAEMON: "no",
+        ...variables,
+      },
       ...{ CHECKPOINT_DISABLE: "1", TF_CLI_CONFIG_FILE: configuration, TF_INPUT: "0", TF_CLI_ARGS: "-no-color" },
     };
   }
@@ -123,6 +129,11 @@ export class TofuProject {
 
   async expectEmptyPlan(): Promise<void> {
     expect(await this.do("plan", "-detailed-exitcode")).toContain("No changes.");
+  }
+
+  /** The directories of the sockets of providers. One that does not end by itself is killed, and leaves its own. */
+  get socketDirectories(): readonly string[] {
+    return readdirSync(this.#environment["TMPDIR"]!).filter((name) => name.startsWith("blixard-provider-"));
   }
 
   /** The instances in the state file by their addresses, such as `blixard_vm.web` or `blixard_vm.many[3]`. */
