@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { exitStatus, UserError } from "../base/errors.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import { requirePcLevel } from "../cli/work/cluster-level.ts";
 import { sendSettings } from "../cli/work/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../cli/work/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
@@ -40,6 +41,7 @@ const computedOf = (view: VmView): Values => ({ ...statusOf(view), if_destroyed:
 async function create(operation: Operation, planned: Values): Promise<Values> {
   const wanted = await wantedIn(planned);
   const name = textIn(planned, "name");
+  await requirePcLevel(operation.daemon, [wanted.request]);
   const spec = await withImage(operation, wanted);
   // The id of the request becomes the uuid of the VM. So the state can name a VM whose creation has no answer.
   const client = randomUUID();
