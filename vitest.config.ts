@@ -14,6 +14,7 @@ const isolated = [
   "test/unit/vm/qemu/disk-errors.test.ts",
   "test/unit/vm/qemu/qemu-hold.test.ts",
   "test/unit/node/host/v8-flags.test.ts",
+  "test/unit/node/notifier.test.ts",
 ];
 
 /** The slowest files run first, in this order, so that all processors are busy until the end. */

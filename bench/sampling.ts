@@ -16,13 +16,13 @@ import { guestNics } from "../src/machine/model/guest-identity.ts";
 import type { Name } from "../src/machine/model/records.ts";
 import type { MachineState } from "../src/machine/state/state.ts";
 import { usageEveryMs } from "../src/node/worker/usage-keeper.ts";
-import { UsageSampler } from "../src/node/worker/usage-sampler.ts";
+import { guestsInRound, UsageSampler } from "../src/node/worker/usage-sampler.ts";
 import { HistoryFiles } from "../src/usage/history-files.ts";
 import type { VmHandle } from "../src/vm/driver.ts";
 import { bootMs, Fixture, start } from "../test/conformance/vm/fixture.ts";
 
 const { values } = parseArgs({
-  options: { vms: { type: "string", default: "100" }, rounds: { type: "string", default: "30" } },
+  options: { vms: { type: "string", default: "100" }, rounds: { type: "string", default: "21" } },
 });
 const [vmCount, rounds, guestCount] = [Number(values.vms), Number(values.rounds), 4];
 const periodMs = 1_200;
@@ -70,10 +70,15 @@ async function costOf(handles: readonly VmHandle[], work: Work, other: Work) {
 
 async function costOfSampling() {
   const vms: Awaited<ReturnType<typeof startVm>>[] = [];
-  for (let at = 0; at < vmCount; at++) {
-    vms.push(await startVm(`vm-${at}`));
-    await vms[at]?.handle.pause(bootMs);
-  }
+  const names = Array.from({ length: vmCount }, (_, at) => `vm-${at}`).values();
+  const startPaused = async (): Promise<void> => {
+    for (const name of names) {
+      const vm = await startVm(name);
+      await vm.handle.pause(bootMs);
+      vms.push(vm);
+    }
+  };
+  await Promise.all([startPaused(), startPaused(), startPaused()]);
   const handles = new Map(vms.map(({ uuid, handle }) => [uuid, handle]));
   const machine = {
     vmUuids: new Map(vms.map(({ uuid, spec }) => [uuid, spec.name])),
@@ -112,10 +117,14 @@ async function costOfAgents() {
   answers = 0;
   const handles = guests.map(({ handle }) => handle);
   const { daemon, qemu } = await costOf(handles, ask(true), ask(false));
+  // Of 100 guests, only some are asked in each round.
+  const share = guestsInRound / 100 / guestCount;
   if (answers < 0.9 * guestCount * rounds) throw new Error(`the agents have answered only ${answers} times`);
-  return { daemon: daemon / guestCount, qemu: qemu / guestCount };
+  return { daemon: daemon * share, qemu: qemu * share };
 }
 
+// The connections to QEMU do not keep this process alive.
+const alive = setInterval(() => undefined, 60_000);
 try {
   const { accel } = await driver.probe();
   const costs = { [`${vmCount} QEMUs`]: await costOfSampling(), [`guest agents (${accel})`]: await costOfAgents() };
@@ -130,5 +139,6 @@ try {
   if (total >= 1) process.exitCode = 1;
 } finally {
   await fixture.end();
+  clearInterval(alive);
   rmSync(directory, { recursive: true });
 }

@@ -121,5 +121,10 @@ function certificateEnds(members: readonly SurveyedMember[]): readonly Certifica
     return all.length === 0 ? null : Math.max(...all.map(({ expiresMs }) => expiresMs));
   };
   const nodes = members.map((member) => ({ of: member.name, expiresMs: endOf("node", [member]) }));
-  return [{ of: "authority", expiresMs: endOf("authority", members) }, ...nodes];
+  // A member that answers without this certificate does not serve the console, which ends its incident.
+  const consoles = members.flatMap((member) => {
+    const expiresMs = endOf("console", [member]);
+    return expiresMs === null && member.status !== null ? [] : [{ of: `the console on ${member.name}`, expiresMs }];
+  });
+  return [{ of: "authority", expiresMs: endOf("authority", members) }, ...nodes, ...consoles];
 }

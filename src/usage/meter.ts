@@ -20,6 +20,13 @@ export interface Reading {
   /** The devices that have answered. A late answer precedes the present one of its device. */
   readonly disks: readonly DeviceCount[];
   readonly interfaces: readonly DeviceCount[];
+  /** Devices that were left out to save time. They keep their last rates. */
+  readonly notAsked?: readonly string[];
+}
+
+interface Device {
+  readonly count: DeviceCount;
+  readonly rates?: readonly [input: number, output: number];
 }
 
 /** After a longer pause, such as a suspended machine, nothing is known about the time in between. */
@@ -28,8 +35,8 @@ const longestPauseMs = 180_000;
 /** One meter serves one process, because a new process counts from zero. */
 export class Meter {
   #last: Reading | null = null;
-  readonly #disks = new Map<string, DeviceCount>();
-  readonly #interfaces = new Map<string, DeviceCount>();
+  readonly #disks = new Map<string, Device>();
+  readonly #interfaces = new Map<string, Device>();
   /** Bytes since the first reading; under `cpuPercent`, seconds of a processor. Absent: never measured. */
   readonly totals: { [Name in SeriesName]?: number } = {};
   latest: Sample | null = null;
@@ -54,24 +61,25 @@ export class Meter {
    * Returns the bytes per second of all devices, in and out. A device that is new, or whose counters have begun again,
    * counts from its next reading on. One that has missed readings is compared with its last one.
    */
-  #rates(known: Map<string, DeviceCount>, counts: readonly DeviceCount[], ...names: [SeriesName, SeriesName]) {
-    let rates: [number, number] | null = null;
-    for (const count of counts) if (!known.has(count.device)) known.set(count.device, count);
-    for (const count of new Map(counts.map((one) => [one.device, one])).values()) {
-      const before = known.get(count.device) ?? count;
-      known.set(count.device, count);
+  #rates(known: Map<string, Device>, counts: readonly DeviceCount[], ...names: [SeriesName, SeriesName]) {
+    const { timeMs: nowMs = 0, notAsked = [] } = this.#last ?? {};
+    for (const count of counts) if (!known.has(count.device)) known.set(count.device, { count });
+    const answers = new Map(counts.map((count) => [count.device, count]));
+    for (const [name, { count: before }] of known) {
+      if (notAsked.includes(name)) continue;
+      const count = answers.get(name) ?? before;
       const [input, output] = [count.input - before.input, count.output - before.output];
       const seconds = (count.timeMs - before.timeMs) / 1000;
-      if (input < 0 || output < 0 || seconds <= 0) continue;
-      rates ??= [0, 0];
-      rates[0] += input / seconds;
-      rates[1] += output / seconds;
+      const isValid = input >= 0 && output >= 0 && seconds > 0;
+      known.set(name, isValid ? { count, rates: [input / seconds, output / seconds] } : { count });
+      if (!answers.has(name) && nowMs - count.timeMs > longestPauseMs) known.delete(name);
+      if (!isValid) continue;
       this.#count(names[0], input);
       this.#count(names[1], output);
     }
-    const nowMs = this.#last?.timeMs ?? 0;
-    for (const [device, { timeMs }] of known) if (nowMs - timeMs > longestPauseMs) known.delete(device);
-    return rates ?? [null, null];
+    const all = [...known.values()].flatMap(({ rates }) => (rates === undefined ? [] : [rates]));
+    const sum = (place: 0 | 1) => (all.length === 0 ? null : all.reduce((total, rates) => total + rates[place], 0));
+    return [sum(0), sum(1)] as const;
   }
 
   #count(name: SeriesName, amount: number): void {

@@ -33,7 +33,7 @@ export interface Agent {
   whileFrozen?(hold: () => Promise<void>): Promise<Freeze>;
   /** Returns the network interfaces of the guest; none if it does not answer. */
   interfaces?(): Promise<readonly GuestInterface[]>;
-  /** Returns the traffic of each interface by its MAC address. Without an agent, it returns none after up to a minute. */
+  /** Returns the traffic of each interface by its MAC address. Without an agent: none, within a minute. */
   traffic(): Promise<readonly DeviceCount[]>;
   /** Called when a daemon adopts the VM, whose file systems may be frozen. */
   thaw?(): Promise<void>;

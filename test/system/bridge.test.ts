@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, patientLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
+import { expectSentInGraph } from "./guest-traffic.ts";
 import { killIfThere } from "./own-processes.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
@@ -165,6 +166,13 @@ test.skipIf(reason !== null)(
       "printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc 10.9.0.11 80 | tail -n 1",
     ]);
     expect(asked.stdout, asked.stderr).toBe("hello from one\n");
+    succeeded(
+      await n1!.cli(["vm", "exec", "one", "--", "sh", "-c", "dd if=/dev/zero of=/tmp/www/zeros bs=1M count=1"]),
+    );
+    await expectSentInGraph(
+      () => n1!.json(["vm", "top", "one"]),
+      () => inSpace(process.execPath, "-e", "fetch('http://10.9.0.11/zeros').then((r) => r.arrayBuffer())"),
+    );
 
     // One VM is stopped normally. The other one is killed together with its daemon and watchdog, so nothing cleans up
     // after it.

@@ -346,6 +346,8 @@ test("the certificate is from an authority of its own, or from files that are re
   await shows(first);
   const second = renew();
   await shows(second);
+  const { certificates } = await node.ask((client) => client.cluster.nodeStatus({}));
+  expect(certificates).toContainEqual({ kind: "console", expiresMs: Date.parse((await shownCertificate()).validTo) });
   writeFileSync(keyFile, createKeyPair().privateKey.export({ type: "pkcs8", format: "pem" }));
   const warns = async () => (await node.process(["cluster", "web"])).stderr.includes("n1 keeps its former certificate");
   await eventually(warns, patienceMs, "a warning");

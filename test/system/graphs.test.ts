@@ -8,6 +8,7 @@ import { exitStatus } from "../../src/base/errors.ts";
 import { History } from "../../src/usage/history.ts";
 import { launchBrowser, patienceMs, startWebCommand, Tab } from "./browser.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
+import { ConsoleSite } from "./console-cluster.ts";
 import { eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";
 import { killIfThere } from "./own-processes.ts";
@@ -159,39 +160,48 @@ function pastDays(untilMs: number): History {
   return history;
 }
 
-step("the page draws an hour, a day and a week, and loads its library only for that", async () => {
-  const { uuid } = await cluster.vm("shop");
-  mkdirSync(join(n3.dataDir, "samples"), { recursive: true });
-  writeFileSync(fileOf(n3, uuid), pastDays((await top("shop")).points[0].timeMs).encode());
-  await topWith("shop", "n3 has sent the past days", ({ points }) => points.length > 100);
-  expect((await top("shop", "day")).points).toHaveLength(288);
-  expect((await top("shop", "week")).points.length).toBeGreaterThan(6 * 48);
-  if (!hasBrowser) return;
-  const web = await startWebCommand(run.directory, ["--addr", n3.address]);
-  for (const look of [wide, narrow]) {
-    const tab = await Tab.open((browser ??= await launchBrowser()), web.url, look);
-    await tab.sees("shop");
-    expect(await tab.page.evaluate("performance.getEntries().filter(({ name }) => /charts/.test(name)).length")).toBe(
-      0,
-    );
-    await tab.page.goto(new URL("/vms/shop", web.url).href);
-    await seeGraphs(tab);
-    await tab.page.context().close();
-  }
-  await web.stop();
-});
+step(
+  "`blixard web` and, for a viewer, the console draw an hour, a day and a week, and only then load uPlot",
+  async () => {
+    const { uuid } = await cluster.vm("shop");
+    mkdirSync(join(n3.dataDir, "samples"), { recursive: true });
+    writeFileSync(fileOf(n3, uuid), pastDays((await top("shop")).points[0].timeMs).encode());
+    await topWith("shop", "n3 has sent the past days", ({ points }) => points.length > 100);
+    expect((await top("shop", "day")).points).toHaveLength(288);
+    expect((await top("shop", "week")).points.length).toBeGreaterThan(6 * 48);
+    if (!hasBrowser) return;
+    const site = new ConsoleSite(cluster);
+    const [web] = await Promise.all([
+      startWebCommand(run.directory, ["--addr", n3.address]),
+      site.web("--on", "--port", "0"),
+    ]);
+    browser = await launchBrowser();
+    await seeGraphs(await Tab.open(browser, web.url, wide));
+    await web.stop();
 
-/** Returns for each graph which share of its columns of pixels has the colour of the first curve. */
+    const [name = "", value = ""] = (await site.addUser("vera", "viewer")).cookie.split("=");
+    const cookie = { name, value, domain: "127.0.0.1", path: "/", expires: -1, httpOnly: true, secure: true };
+    const storageState = { cookies: [{ ...cookie, sameSite: "Strict" as const }], origins: [] };
+    await seeGraphs(await Tab.open(browser, site.urlOf(n3), narrow, { ignoreHTTPSErrors: true, storageState }));
+  },
+);
+
+/** Returns for each graph which share of its columns of pixels has the colour of a curve. */
 const drawnShares = `[...document.querySelectorAll(".plot canvas")].map((canvas) => {
-  const [ink] = getComputedStyle(document.body).color.match(/\\d+/).map(Number), columns = new Set();
+  const colourOf = (key) => getComputedStyle(document.querySelector(key), "::before").borderTopColor.match(/\\d+/g);
+  const colours = [".series-0", ".series-1"].map(colourOf), columns = new Set();
   const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
   for (let at = 0; at < data.length; at += 4)
-    if (data[at + 3] > 100 && Math.abs(data[at] - ink) < 30) columns.add((at / 4) % canvas.width);
+    if (data[at + 3] > 100 && colours.some((rgb) => rgb.every((part, of) => Math.abs(data[at + of] - part) < 20)))
+      columns.add((at / 4) % canvas.width);
   return columns.size / canvas.width;
 })`;
 
 async function seeGraphs(tab: Tab): Promise<void> {
   const { page } = tab;
+  await tab.sees("shop");
+  expect(await page.evaluate("performance.getEntries().filter(({ name }) => /charts/.test(name)).length")).toBe(0);
+  await page.goto(new URL("/vms/shop", page.url()).href);
   await tab.sees("Move from n1 to n2", ".moves .move");
   await tab.sees("Failover from <img src=x onerror=alert(1)> to n1", ".moves .failover");
   for (const [range, disk] of [
@@ -212,6 +222,7 @@ async function seeGraphs(tab: Tab): Promise<void> {
   await tab.sees("Move of web from n1 to n2", ".moves");
   await page.getByRole("img", { name: /^Memory in the last hour: at most \d/ }).waitFor();
   expect([tab.errors, await tab.overflow()]).toEqual([[], 0]);
+  await page.context().close();
 }
 
 step("a live migration leaves no step empty, and the guest reports to its new worker", async () => {

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, inject } from "vitest";
 import { missingProgram } from "../optional-programs.ts";
 import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
+import { expectSentInGraph } from "./guest-traffic.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
@@ -180,6 +181,13 @@ describe.skipIf(reason !== null)("a private network", () => {
     expect(await inGuest("web", pages.join(";"))).toBe([dbPage, dbPage, dbPage].join("\n"));
     expect(await inGuest("db", `${page("web")}; cat /sys/class/net/eth0/mtu`)).toBe(`${webPage}\n1380`);
     expect(await inGuest("db", "nc -w 30 example.test 7001 </dev/null")).toBe("world");
+    await expectSentInGraph(
+      () => n1.json("vm", "top", "web"),
+      () =>
+        inGuest("web", "dd if=/dev/zero of=/tmp/www/zeros bs=1M count=1").then(() =>
+          inGuest("db", `${page("web")}zeros >/dev/null`),
+        ),
+    );
     const many = "dd if=/dev/zero bs=64k count=8 2>/dev/null | nc db 7 | busybox wc -c";
     expect(await inGuest("web", many)).toBe("524288");
     const dhcp = `printf '#!/bin/sh\\necho $ip/$mask $dns $domain $mtu $hostname $router' >/tmp/lease; busybox chmod +x /tmp/lease

@@ -4,6 +4,8 @@ import type { ReachedNode } from "./node-survey.ts";
 
 const dayMs = 86_400_000;
 const warnedBeforeMs = 30 * dayMs;
+/** Public authorities issue certificates for weeks, and their clients renew them late. */
+const consoleWarnedBeforeMs = 14 * dayMs;
 
 /** The certificate of the user who runs the command. */
 export interface OwnCertificate {
@@ -31,6 +33,11 @@ export function expiryWarnings(
     ...certificates("node").flatMap(({ name, expiresMs }) =>
       warn(`the certificate of ${name}`, expiresMs, "the node renews it with the help of the leader; see its log"),
     ),
+    ...certificates("console")
+      .filter(({ expiresMs }) => expiresMs - nowMs <= consoleWarnedBeforeMs)
+      .flatMap(({ name, expiresMs }) =>
+        warn(`the certificate of the console on ${name}`, expiresMs, "renew its files; see `blixard cluster web`"),
+      ),
     ...(authority === -Infinity
       ? []
       : warn("the certificate authority", authority, "replace it with `blixard cluster rotate-ca`")),

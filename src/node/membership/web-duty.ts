@@ -1,5 +1,6 @@
 /** On each voter: runs the process of the web console while that is switched on, and gives it its certificate. */
 
+import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { type WebRecord, webKey } from "../../machine/model/web-record.ts";
@@ -50,6 +51,7 @@ export class WebDuty {
   /** Why the last look has failed. The process may serve on with its former certificate. */
   #problem = "";
   #self: Member | undefined;
+  #certificate = "";
   #settingsIndex = 0;
   #look: Promise<void> | null = null;
   #lookAtMs = 0;
@@ -69,6 +71,11 @@ export class WebDuty {
     if ("problem" in report) return { ...known, state: "failed", problem: report.problem };
     const host = restriction === "" ? parseAddress(self.address).host : "127.0.0.1";
     return { ...known, state: "serving", url: `https://${isIP(host) === 6 ? `[${host}]` : host}:${report.port}` };
+  }
+
+  /** When the certificate that the console shows expires; null if this node does not serve it. */
+  get expiresMs(): number | null {
+    return this.#started === null ? null : Date.parse(new X509Certificate(this.#certificate).validTo);
   }
 
   start(network: DaemonNetwork): void {
@@ -116,6 +123,7 @@ export class WebDuty {
     const keys: TlsKeys | null =
       settings.files === undefined ? this.#keys.issued(this.#self, settings) : await this.#keys.read(settings.files);
     if (keys === null) return;
+    this.#certificate = keys.cert;
     if (this.#started === null) await this.#begin(settings.port, network);
     const { urls = [], proxies = [], oidc } = settings;
     this.#started?.process.order({ ...keys, urls, proxies, provider: oidc ? new URL(oidc.issuer).host : "" });

@@ -35,7 +35,7 @@ export interface StatusParts {
   readonly storage: Storage;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly checkDuty: Pick<CheckDuty, "status">;
-  readonly webDuty: Pick<WebDuty, "status">;
+  readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
   readonly maintenance: { readonly status: Pick<NodeStatusResponse, "stopping" | "mayRun" | "mayReboot"> };
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly certificates: Pick<Certificates, "canSign">;
@@ -68,7 +68,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     writeP50Ms,
     writeP99Ms,
     traceCheck: parts.checkDuty.status,
-    certificates: certificatesOf(parts.keys),
+    certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     ...parts.maintenance.status,
@@ -90,10 +90,14 @@ function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<Seco
   });
 }
 
-function certificatesOf({ own, authorities }: StatusParts["keys"]): readonly Init<CertificateStatus>[] {
+function certificatesOf(
+  { own, authorities }: StatusParts["keys"],
+  consoleMs: number | null,
+): readonly Init<CertificateStatus>[] {
   const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
   return [
     ...(own === null ? [] : [{ kind: "node", expiresMs: expiryOf(own.certificate) }]),
     ...authorities.map((authority) => ({ kind: "authority", expiresMs: expiryOf(authority) })),
+    ...(consoleMs === null ? [] : [{ kind: "console", expiresMs: consoleMs }]),
   ];
 }

@@ -28,6 +28,8 @@ export interface Measured {
   /** When the last reading began, by `performance.now`. */
   readMs: number;
   reading: Promise<void>;
+  /** When the guest was last asked for its traffic. */
+  askedMs: number;
   /** Whether the guest has an interface on QEMU's user network, and has never reported its traffic. */
   lacksNat?: boolean;
 }
@@ -35,6 +37,8 @@ export interface Measured {
 /** Those who watch a graph get a new sample at most this often. */
 const shortestMs = 1_000;
 const vmsAtOnce = 20;
+/** The answer of a guest costs several times as much as the rest of a sample. So more guests than these take turns. */
+export const guestsInRound = 10;
 
 export class UsageSampler {
   readonly #parts: SamplerParts;
@@ -64,7 +68,13 @@ export class UsageSampler {
 
   /** Samples the worker and all its VMs. */
   async sampleAll(): Promise<void> {
-    await Promise.all([this.sample(workerId), this.#sampleVms([...this.#parts.executor.handles().values()])]);
+    const waiting = this.running()
+      .filter(({ vm }) => natMacsOf(vm).length > 0)
+      .map(({ measured }) => measured)
+      .sort((a, b) => a.askedMs - b.askedMs)
+      .slice(guestsInRound);
+    const handles = [...this.#parts.executor.handles().values()];
+    await Promise.all([this.sample(workerId), this.#sampleVms(handles, new Set(waiting))]);
   }
 
   /** Takes the first reading of new processes, so that their curves begin at their start. */
@@ -85,7 +95,7 @@ export class UsageSampler {
     await this.#record(workerId, this.worker.meter, reading);
   }
 
-  async #sampleVms(handles: readonly VmHandle[]): Promise<void> {
+  async #sampleVms(handles: readonly VmHandle[], waiting: ReadonlySet<Measured> = new Set()): Promise<void> {
     let taps: ReadonlyMap<string, DeviceCount> | undefined;
     const allTaps = () =>
       (taps ??= new Map(
@@ -99,24 +109,33 @@ export class UsageSampler {
       if (vm === undefined || kindOf(vm.spec.name) !== "vm") continue;
       const measured = this.#vms.get(handle) ?? newMeasured();
       this.#vms.set(handle, measured);
-      const reading = unlessRecent(measured, () => this.#sampleVm(vm, handle, measured, allTaps));
+      const reading = unlessRecent(measured, () =>
+        this.#sampleVm(vm, handle, measured, allTaps, !waiting.has(measured)),
+      );
       readings.push(reading);
       reading.catch(() => undefined); // thrown below
     }
     await Promise.all(readings);
   }
 
-  async #sampleVm(vm: VmRecord, handle: VmHandle, measured: Measured, taps: () => ReadonlyMap<string, DeviceCount>) {
+  async #sampleVm(
+    vm: VmRecord,
+    handle: VmHandle,
+    measured: Measured,
+    taps: () => ReadonlyMap<string, DeviceCount>,
+    asksGuest: boolean,
+  ) {
     const { spec, uuid, owner } = vm;
-    const macs = guestNics(spec, uuid).flatMap((nic) => (isOnUserNetwork(nic) ? nic.mac : []));
+    const [macs, notAsked] = asksGuest ? [natMacsOf(vm), []] : [[], natMacsOf(vm)];
+    if (asksGuest) measured.askedMs = performance.now();
     const counts = await handle.counts(macs);
     if (counts === null) return;
     // What a tap device receives, the guest has sent.
     const onTaps = counts.taps
       .flatMap((name) => taps().get(name) ?? [])
       .map((tap) => ({ ...tap, input: tap.output, output: tap.input }));
-    const reading = { ...counts, cpus: spec.cpus, interfaces: [...counts.interfaces, ...onTaps] };
-    measured.lacksNat = measured.lacksNat !== false && counts.interfaces.length < macs.length;
+    const reading = { ...counts, cpus: spec.cpus, notAsked, interfaces: [...counts.interfaces, ...onTaps] };
+    if (asksGuest) measured.lacksNat = measured.lacksNat !== false && counts.interfaces.length < macs.length;
     // The target of a live migration has a process before it has the VM.
     if (owner === this.#parts.self) await this.#record(uuid, measured.meter, reading);
     else measured.meter.take(reading, Date.now());
@@ -128,8 +147,12 @@ export class UsageSampler {
   }
 }
 
+function natMacsOf({ spec, uuid }: VmRecord): readonly string[] {
+  return guestNics(spec, uuid).flatMap((nic) => (isOnUserNetwork(nic) ? nic.mac : []));
+}
+
 function newMeasured(): Measured {
-  return { meter: new Meter(), readMs: -Infinity, reading: Promise.resolve() };
+  return { meter: new Meter(), readMs: -Infinity, askedMs: 0, reading: Promise.resolve() };
 }
 
 function unlessRecent(measured: Measured, read: () => Promise<void>): Promise<void> {

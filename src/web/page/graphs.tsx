@@ -1,4 +1,4 @@
-/** The section with the graphs of a VM or a worker. `charts.ts` draws them, and is loaded when the first one is shown. */
+/** The graphs of a VM or a worker. `charts.ts` draws them, and is loaded when the first one is shown. */
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";

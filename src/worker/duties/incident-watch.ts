@@ -19,7 +19,7 @@ const copyGraceMs = 60_000;
 const expiryWarningMs = 14 * 86_400_000;
 
 export interface CertificateEnd {
-  /** The name of a node, or `authority`. */
+  /** The name of a node, `authority`, or `the console on NODE`. */
   readonly of: string;
   /** Null if the node has not answered. */
   readonly expiresMs: number | null;

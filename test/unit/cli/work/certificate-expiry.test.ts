@@ -31,6 +31,14 @@ test("warnings begin 30 days before a certificate expires, and go on after that"
   ]);
 });
 
+test("the certificate of the console causes a warning in its last 14 days", () => {
+  const warnings = [15, 13].map((days) => {
+    const status = { certificates: [{ kind: "console", expiresMs: inDays(days) }] };
+    return expiryWarnings([{ name: "n1", status } as unknown as ReachedNode], null, nowMs);
+  });
+  expect(warnings).toEqual([[], [expect.stringContaining("the certificate of the console on n1 expires in 13 days")]]);
+});
+
 test("an authority that was replaced causes no warning", () => {
   expect(expiryWarnings([node("n1", 300, -5, 7_000)], null, nowMs)).toEqual([]);
 });

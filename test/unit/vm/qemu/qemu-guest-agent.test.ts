@@ -61,6 +61,14 @@ async function run(argv: readonly string[], signal = new AbortController().signa
   return output;
 }
 
+test("the traffic of a guest is that of the interfaces with statistics, and a silent agent is left alone", async () => {
+  const statistics = { "rx-bytes": 5, "tx-bytes": 7 };
+  const answers = [{ return: [{ name: "lo" }, { "hardware-address": "52:54:00:AB:00:01", statistics }] }];
+  const { requests } = serve({ "guest-network-get-interfaces": () => answers.shift() ?? null });
+  expect(await agent.traffic()).toMatchObject([{ device: "52:54:00:ab:00:01", input: 5, output: 7 }]);
+  expect([await agent.traffic(), await agent.traffic(), requests.length]).toEqual([[], [], 2]);
+});
+
 describe("a command in a guest with QEMU's agent", () => {
   test("returns its output and its exit code when it has ended", async () => {
     let polls = 0;

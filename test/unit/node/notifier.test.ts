@@ -1,0 +1,182 @@
+/** The notifier of a leader with the real delivery, and a webhook on loopback. Only its clock is virtual (row X7). */
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { json } from "node:stream/consumers";
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Command, Envelope } from "../../../src/machine/model/commands.ts";
+import { notifyLevel } from "../../../src/machine/model/level.ts";
+import { getVm, secondCopyOf } from "../../../src/machine/state/query.ts";
+import { Notifier, type NotifierParts } from "../../../src/node/notifier.ts";
+import { type Delivery, deliver } from "../../../src/notify/delivery.ts";
+import type { Message } from "../../../src/notify/message.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../machine/machine-log.ts";
+
+// `test/system/notifications.test.ts` has the process around it.
+vi.mock("../../../src/node/host/notify-process.ts", () => ({
+  deliverBy: (_command: unknown, delivery: Delivery) => track(deliver(delivery)),
+}));
+
+const deliveries: Promise<unknown>[] = [];
+const track = <T>(delivery: Promise<T>): Promise<T> => (deliveries.push(delivery), delivery);
+const dayMs = 86_400_000;
+
+class Site {
+  log = MachineLog.started(notifyLevel);
+  readonly messages: Message[] = [];
+  /** Days until the certificates of n1 end, by kind. */
+  days: Record<string, number> = { node: 300, authority: 300 };
+  /** Whether the leader dies between a delivery and the entry that confirms it. */
+  losesResults = false;
+  #nowMs = 0;
+  #notifier = this.#newNotifier();
+
+  static async open(): Promise<Site> {
+    const site = new Site();
+    const receiver = createServer(async (request, response) => {
+      site.messages.push((await json(request)) as Message);
+      response.end();
+    });
+    await once(receiver.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => receiver.close().closeAllConnections());
+    const webhook = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+    for (const node of ["n1", "n2"])
+      site.log.accept(worker(node, { drivers: ["qemu", "process"], cpus: 64, memoryMib: 65_536 }));
+    site.log.accept({ kind: "notify-set", name: name("ops"), settings: { webhook, everyMs: 60_000 } });
+    site.toggleLease("n1");
+    return site;
+  }
+
+  /** The next leader has nothing but the replicated state. */
+  elect(): void {
+    [this.log, this.#notifier, this.losesResults] = [MachineLog.restarted(this.log), this.#newNotifier(), false];
+  }
+
+  toggleLease(node: string): void {
+    const { epoch = 0, held = false } = this.log.state.leases.get(node) ?? {};
+    const terms = { leaseMs: 1, killBudgetMs: 1 };
+    this.log.accept(held ? { kind: "lease-expire", node, epoch } : { kind: "lease-acquire", node, epoch, ...terms });
+  }
+
+  reassign(vm: string): void {
+    this.log.accept({ kind: "vm-reassign", name: name(vm), uuid: uuidFor(vm), from: "n1", generation: 1 });
+  }
+
+  async pass(seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      this.#nowMs += 1_000;
+      this.#notifier.maintain();
+      await Promise.all(deliveries.splice(0));
+      await new Promise(setImmediate);
+    }
+  }
+
+  #newNotifier(): Notifier {
+    const machine = () => this.log.state;
+    const execute = async ({ command }: Envelope) => {
+      if (command.kind !== "notify-result" || !this.losesResults) this.log.accept(command);
+    };
+    const nodeStatus = async () => ({
+      certificates: Object.entries(this.days).map(([kind, days]) => ({ kind, expiresMs: days * dayMs })),
+    });
+    const configuration = { voters: [{ id: "n1", name: "n1" }], learners: [] };
+    const raft = { role: "Leader", currentTerm: 1, configurations: [{ configuration }] };
+    return new Notifier({
+      replica: {
+        raft,
+        get machine() {
+          return machine();
+        },
+      },
+      ...{ config: {}, identity: { clusterId: "c", epoch: 1 }, requests: { execute }, log: console },
+      ...{ clock: () => this.#nowMs, wallClock: () => 0 },
+      dialNode: () => ({ cluster: { nodeStatus }, close: () => undefined }),
+    } as unknown as NotifierParts);
+  }
+}
+
+const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
+
+function backUp({ log }: Site, outcome: object): void {
+  log.timeMs += dayMs;
+  log.accept({ kind: "backup-advance" });
+  const [row = ""] = log.state.backups.keys();
+  log.accept({ kind: "backup-report", row, turn: log.state.backups.get(row)!.turn!.index, ...outcome });
+}
+
+type Change = (site: Site) => void;
+const certificate = (kind: string): [Change, Change] => [
+  (site) => (site.days[kind] = 13),
+  (site) => (site.days[kind] = 90),
+];
+
+/** The headline of each incident, with what begins it and what ends it. */
+const incidents: Readonly<Record<string, [Change, Change]>> = {
+  "worker n1 has failed": [(site) => site.toggleLease("n1"), (site) => site.toggleLease("n1")],
+  "db fails over": [
+    (site) => (site.log.accept(create("db", { node: "n1" })), site.toggleLease("n1"), site.reassign("db")),
+    ({ log }) => log.accept({ ...report("db", "running", getVm(log.state, "db")!.generation), node: "n2" } as Command),
+  ],
+  "VM db has no second copy that could take over": [
+    ({ log }) => {
+      log.accept(create("db", { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 }));
+      log.accept({ kind: "volume-made", ...db, made: true });
+      log.accept(report("db", "running", 1));
+    },
+    ({ log }) => log.accept({ kind: "volume-in-sync", ...db, since: secondCopyOf(log.state, db.uuid)!.sinceIndex }),
+  ],
+  "the backup of db has failed": [
+    (site) => {
+      const settings = { all: true, cluster: false, minutes: [120], zone: "UTC", to: "/mnt/b", local: false, keep: {} };
+      site.log.accept(create("db", { node: "n1", diskMib: 1 }));
+      site.log.accept({ kind: "backup-schedule", name: name("nightly"), id: "id", settings });
+      site.log.accept({ kind: "backup-run", name: name("nightly") });
+      backUp(site, { failure: "no room" });
+    },
+    (site) => backUp(site, { good: { file: "f", takenMs: 1, bytes: 1 } }),
+  ],
+  "the trace of n1 violates the specification": [
+    ({ log }) => log.accept({ kind: "trace-violation", node: "n1", seq: 7, law: "OneLeaderPerTerm", detail: "" }),
+    ({ log }) => log.accept({ kind: "trace-acknowledge", by: "anna", text: "known" }),
+  ],
+  "the certificate of n1 expires soon": certificate("node"),
+  "the certificate authority expires soon": certificate("authority"),
+  "the certificate of the console on n1 expires soon": certificate("console"),
+};
+
+test.each(Object.entries(incidents))(
+  "%s: is repeated by the next leader, and ends with its id",
+  async (headline, [begin, end]) => {
+    const site = await Site.open();
+    const taken = () => site.messages.splice(0).flatMap(({ notices }) => notices);
+    site.losesResults = true;
+    begin(site);
+    await site.pass(70);
+    const firing = taken().find(({ text }) => text.startsWith(headline));
+    expect(firing).toMatchObject({ state: "firing", id: expect.stringMatching(/^1-\d+-\d+$/) });
+    const own = () => taken().filter(({ id }) => id === firing?.id);
+    site.elect();
+    await site.pass(130);
+    expect(own()).toEqual([firing]);
+    end(site);
+    site.elect();
+    await site.pass(130);
+    expect(own()).toMatchObject([{ state: "resolved", kind: firing?.kind }]);
+  },
+);
+
+test("a failed worker whose 40 VMs fail over within 20 s is one message", async () => {
+  const site = await Site.open();
+  const vms = Array.from({ length: 40 }, (_, at) => `vm-${at}`);
+  for (const vm of vms) site.log.accept(create(vm, { node: "n1" }));
+  site.toggleLease("n1");
+  for (const [at, vm] of vms.entries()) {
+    site.reassign(vm);
+    await site.pass(at % 2);
+  }
+  await site.pass(300);
+  expect(site.messages.map(({ text, notices }) => [text, notices.length])).toEqual([
+    ["blixard: worker n1 has failed, and 40 more", 41],
+  ]);
+});
