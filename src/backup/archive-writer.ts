@@ -4,7 +4,7 @@
  */
 
 import { promisify } from "node:util";
-import { deflateRaw } from "node:zlib";
+import { deflateRaw, deflateRawSync } from "node:zlib";
 import {
   type ArchivedFile,
   type ArchiveHead,
@@ -22,6 +22,17 @@ import type { Draft, FileStore } from "./file-store.ts";
 import { VmArchive } from "./vm-archive.ts";
 
 const deflate = promisify(deflateRaw);
+
+const [samples, sampleBytes] = [32, 256];
+
+/** Random data, as on an encrypted disk, takes the most time to compress, and gains nothing. */
+function mayShrink(content: Buffer): boolean {
+  const step = Math.floor(content.length / samples);
+  const sample = Buffer.concat(
+    Array.from({ length: samples }, (_, at) => content.subarray(at * step, at * step + sampleBytes)),
+  );
+  return deflateRawSync(sample, { level: 1 }).length < sample.length;
+}
 
 export class ArchiveWriter {
   readonly #file: Draft;
@@ -59,7 +70,7 @@ export class ArchiveWriter {
   async add(part: ArchivedFile["part"], place: number, sha256: Buffer, content: Buffer): Promise<void> {
     const known = this.#shared.get(sha256.toString("latin1"));
     if (known !== undefined) return this.#setEntry(part, place, known);
-    const compressed = await deflate(content, { level: 1 });
+    const compressed = mayShrink(content) ? await deflate(content, { level: 1 }) : content;
     const isCompressed = compressed.length < content.length;
     const stored = isCompressed ? compressed : content;
     const offset = await this.#append(stored);

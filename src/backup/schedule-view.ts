@@ -28,7 +28,7 @@ function timeIn(zone: string, timeMs: number): string {
   return formatBackupTime(timeMs, known);
 }
 
-export function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
+function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
   return {
     ...{ name, vms: all ? "all" : vms, cluster, at: formatDayTimes(minutes), zone, to, local },
     ...{ endpoint: rest.endpoint || null, region: rest.region || null },

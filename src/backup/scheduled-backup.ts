@@ -12,7 +12,7 @@ import { createInterface } from "node:readline";
 import { type BackupJob, type BackupOutcome, reportable } from "../schedule/job.ts";
 import { expiredBeforeNewest, expiredFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
-import { isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
+import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
@@ -29,8 +29,6 @@ import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { writeArchive } from "./vm-backup.ts";
 
-/** A longer chain would keep `--keep` from deleting its files. */
-const longestChain = 7;
 /** An election must not waste a backup that has taken hours. */
 const confirmMs = 60_000;
 
@@ -198,13 +196,8 @@ class Turn {
 
   async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {
     const { daemon, job, clusterId, store, progress, meter } = this.#parts;
-    const base = latest === undefined ? null : await this.#openBase(latest);
-    const readsBases = readsWholeChain(
-      uuid,
-      base && { file: base.path, bytes: base.chainBytes },
-      job.lastGood,
-      Date.now(),
-    );
+    const base = latest === undefined ? null : await this.#openBase(latest, uuid);
+    const readsBases = readsWholeChain(uuid, base?.chain ?? null, job.lastGood, Date.now());
     const source = { vm, base, series: job.schedule, meter };
     const backup = await writeArchive(daemon, source, progress, (held, takenMs) => {
       if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
@@ -219,9 +212,9 @@ class Turn {
     return { good: { file, takenMs, bytes, verifiedMs }, ...(warning !== "" && { note: warning }) };
   }
 
-  async #openBase(name: string): Promise<VmArchive | null> {
+  async #openBase(name: string, uuid: string): Promise<VmArchive | null> {
     const base = await VmArchive.open(this.#files.pathOf(name), this.#parts.store);
-    if (base.length < longestChain) return base;
+    if (continuesChain(uuid, base.chain, Date.now())) return base;
     await base.close();
     return null;
   }

@@ -7,6 +7,7 @@ import { inflateRaw } from "node:zlib";
 import { UserError } from "../base/errors.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { type Progress, shareDone } from "../cli/terminal/progress.ts";
+import type { Chain } from "../schedule/weekly-work.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import {
   type ArchivedFile,
@@ -71,9 +72,10 @@ export class VmArchive {
     return 1 + (this.#base?.length ?? 0);
   }
 
-  /** Size of the archives that are needed to restore this one. */
-  get chainBytes(): number {
-    return this.#file.bytes + (this.#base?.chainBytes ?? 0);
+  /** Describes the archives that are needed to restore this one. */
+  get chain(): Chain {
+    const { bytes = 0, beganMs = this.head.takenMs } = this.#base?.chain ?? {};
+    return { file: this.path, bytes: bytes + this.#file.bytes, length: this.length, beganMs };
   }
 
   fileOf(part: ArchivedFile["part"]): ArchivedFile | undefined {

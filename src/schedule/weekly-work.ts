@@ -21,6 +21,19 @@ export interface Chain {
   readonly file: string;
   /** Size of this file and of all on which it builds. */
   readonly bytes: number;
+  /** Number of these files. */
+  readonly length: number;
+  /** Time of the full backup among them. */
+  readonly beganMs: number;
+}
+
+/**
+ * Returns whether a new backup builds on this chain. A longer chain would keep `--keep` from deleting its files. A
+ * large one also ends half a week after the time of its verification, so that the full backups are spread, too.
+ */
+export function continuesChain(subject: string, chain: Chain, nowMs: number, longest = 7): boolean {
+  if (chain.length >= longest) return false;
+  return chain.bytes <= smallChainBytes || !isWeeklyDue(subject, chain.beganMs + weekMs / 2, nowMs + weekMs / 2);
 }
 
 /**
@@ -29,7 +42,7 @@ export interface Chain {
  */
 export function readsWholeChain(
   subject: string,
-  base: Chain | null,
+  base: Pick<Chain, "file" | "bytes"> | null,
   last: BackupFile | undefined,
   nowMs: number,
 ): boolean {

@@ -39,7 +39,8 @@ export class BackupKey {
   /** The file has a recovery key and nothing else, or any random bytes. */
   static ofFile(content: Buffer, path: string): BackupKey {
     const text = content.toString();
-    if (text.toLowerCase().includes(prefix)) return BackupKey.parse(text, `the recovery key in ${path}`);
+    if (text.replace(/\s/g, "").toLowerCase().includes(prefix))
+      return BackupKey.parse(text, `the recovery key in ${path}`);
     if (content.length < keyBytes)
       throw new UserError("INVALID_ARGUMENT", `the key file ${path} has fewer than ${keyBytes} bytes`, {
         next: "Give a file with a recovery key, or make a new key with `head -c 32 /dev/urandom > NEW-FILE`.",

@@ -8,6 +8,8 @@ import { readForeignVm, sendForeign, withForeign } from "../../importers/foreign
 import type { ForeignVm } from "../../importers/foreign-vm.ts";
 import { withUnpackedVm } from "../../importers/disk-image.ts";
 import { copyAnswer } from "../../backup/copy-view.ts";
+import { keyedDirectory } from "../../backup/encrypted-store.ts";
+import { decryptFlags } from "../../cli/flags/backup-flags.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
@@ -27,6 +29,7 @@ export default class VmImport extends DaemonCommand {
   };
   static override flags = {
     ...restoreFlags,
+    ...decryptFlags,
     disk: pairFlag({
       description:
         "File with the content of a disk, which has the name of its device or of its storage. Can be repeated.",
@@ -59,7 +62,13 @@ export default class VmImport extends DaemonCommand {
     if (superfluous !== undefined)
       throw new UserError("INVALID_ARGUMENT", `--${superfluous} is for files of other programs`);
     const waiting = () => this.waitingDaemon(flags, startWaitMs());
-    const copied = await createFromArchive(this.daemon(flags), waiting, args.file, flags);
+    const copied = await createFromArchive(
+      this.daemon(flags),
+      waiting,
+      args.file,
+      flags,
+      keyedDirectory(flags["key-file"]),
+    );
     await this.print(flags, copyAnswer(copied, "imported"));
   }
 

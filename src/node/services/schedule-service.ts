@@ -59,7 +59,12 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const schedule = scheduleView(name, { settings: command.settings, ...(encryption && { encryption }) });
       return { ...answer, schedule, recoveryKey: isMade ? (encryption.key ?? "") : "" };
     },
-    removeSchedule: async (asked, context) => execute(asked, { kind: "backup-remove", name: nameOf(asked) }, context),
+    async removeSchedule(asked, context) {
+      const name = nameOf(asked);
+      const before = replica.machine.schedules.get(name);
+      const answer = await execute(asked, { kind: "backup-remove", name }, context);
+      return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
+    },
     async runSchedule(asked, context) {
       if (asked.vm !== "") requireLevel(parts, singleBackupLevel, "a schedule can back up one VM alone");
       const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };

@@ -9,7 +9,7 @@ import type { Replica } from "../../replica/replica.ts";
 import { type BackupJob, type BackupOutcome, reportable } from "../../schedule/job.ts";
 import { expiredFiles } from "../../schedule/retention.ts";
 import { TimeZone } from "../../schedule/time-zone.ts";
-import { readsWholeChain } from "../../schedule/weekly-work.ts";
+import { continuesChain, readsWholeChain } from "../../schedule/weekly-work.ts";
 import { BackupLoop, type RunningBackup } from "../../shell/backup-loop.ts";
 import type { LogRequests } from "../../shell/log-requests.ts";
 import { run, type Task, wait } from "../../shell/task.ts";
@@ -85,13 +85,13 @@ class VirtualTurn implements RunningBackup {
     const written = own.find((file) => file.runMs === runMs && target.chainLength(key, file.name) > 0);
     if (written !== undefined) return { file: written, isVerified: true };
     const latest = own[0]?.name ?? "";
-    const length = yield* this.#access(() => target.chainLength(key, latest));
-    const base = length > 0 && length < longestChain ? latest : null;
-    const file = { name: `${turn}.${node.incarnation}`, takenMs: node.clock.wallMs(), base, isOwn: true, runMs };
+    const found = yield* this.#access(() => target.chainOf(key, latest));
+    const [subject, takenMs] = [vm?.uuid ?? "", node.clock.wallMs()];
+    const base = found !== null && continuesChain(subject, found, takenMs, longestChain) ? found : null;
+    const file = { name: `${turn}.${node.incarnation}`, takenMs, base: base?.file ?? null, isOwn: true, runMs };
     yield* this.#confirm();
     yield* this.#access(() => target.publish(key, file));
-    const chain = base === null ? null : { file: base, bytes: length * target.fileBytes };
-    return { file, isVerified: readsWholeChain(vm?.uuid ?? "", chain, lastGood, file.takenMs) };
+    return { file, isVerified: readsWholeChain(subject, base, lastGood, takenMs) };
   }
 
   *#confirm(): Task<void> {

@@ -1,6 +1,7 @@
 /** The share to which all simulated workers write their backups. It notices when a kept backup loses a file. */
 
 import type { KnownFile } from "../../schedule/retention.ts";
+import type { Chain } from "../../schedule/weekly-work.ts";
 import type { Chance } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -42,6 +43,14 @@ export class BackupTarget {
     if (base == null) return base === null ? 1 : 0;
     const below = this.chainLength(key, base);
     return below === 0 ? 0 : below + 1;
+  }
+
+  /** Returns null if a file of the chain is missing. */
+  chainOf(key: string, name: string): Chain | null {
+    const [file, length] = [this.#folderOf(key).get(name), this.chainLength(key, name)];
+    if (file === undefined || length === 0) return null;
+    const { beganMs = file.takenMs } = this.chainOf(key, file.base ?? "") ?? {};
+    return { file: name, bytes: length * this.fileBytes, length, beganMs };
   }
 
   publish(key: string, file: TargetFile): void {

@@ -201,6 +201,38 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
   });
 });
 
+test("a large chain is read once a week; only then do files expire, and damage leads to a full backup", async () => {
+  const target = targetIn("a directory", "large");
+  fs.writeFileSync(diskPath(), Buffer.alloc(mib));
+  const expired = await target.backUp();
+  fs.writeFileSync(diskPath(), randomBytes(65 * mib));
+  const keep = { ...target.job.settings, keep: {} };
+  const night = async (more: Partial<BackupJob>) => {
+    const meter = { diskReadBytes: 0, targetReadBytes: 0 };
+    const outcome = await runJob(session, { ...target.job, runMs: (runMs += 1), ...more }, quiet, meter);
+    return { ...outcome, good: outcome.good!, readMib: meter.targetReadBytes / mib };
+  };
+  // The first file is damaged, so the second one is a full backup, and the first has expired.
+  fs.truncateSync(join(target.folder, expired), fs.statSync(join(target.folder, expired)).size - 1);
+  const full = await night({ settings: keep });
+  expect(full.good.verifiedMs).toBe(full.good.takenMs);
+  overwrite(full.good.file, 30 * mib, Buffer.from("rot"));
+  const unread = await night({ lastGood: { ...full.good, verifiedMs: Date.now() } });
+  expect(unread.readMib).toBeLessThan(1);
+  expect(target.files()).toContain(expired);
+  const weekly = await night({ lastGood: { ...unread.good, verifiedMs: Date.now() - 7 * 86_400_000 } });
+  expect([weekly.note, weekly.readMib > 65]).toEqual([expect.stringMatching(/a full backup, .* is damaged/), true]);
+  expect(target.files()).toEqual([basename(weekly.good.file)]);
+  fs.truncateSync(diskPath(), 0);
+  fs.truncateSync(diskPath(), 12 * mib);
+});
+
+test("an encrypted schedule without its key writes nothing", async () => {
+  const target = targetIn("a directory", "keyless");
+  await expect(target.run({ encryption: { keyId: "1", sinceMs: 0 } })).rejects.toThrow("the cluster lacks its key");
+  expect(fs.existsSync(target.folder)).toBe(false);
+});
+
 test("a file of `vm backup` keeps the scheduled one on which it builds", async () => {
   const target = targetIn("a directory", "mixed");
   const base = await target.backUp();

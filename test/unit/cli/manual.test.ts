@@ -34,7 +34,9 @@ async function checkBlixard(words: readonly string[]): Promise<void> {
   const { id, rest } = findCommand(words);
   expect(id, `blixard ${words.join(" ")}`).not.toBeNull();
   const { args, flags, baseFlags, strict } = (await registry[id!]!()).default;
-  await Parser.parse([...rest], { args, flags: { ...baseFlags, ...flags }, strict, "--": true });
+  // The parser reads a key file, and any file of some size is a key.
+  const typed = rest.map((word, at) => (rest[at - 1] === "--key-file" ? join(root, "package.json") : word));
+  await Parser.parse(typed, { args, flags: { ...baseFlags, ...flags }, strict, "--": true });
 }
 
 function checkNpm([verb = "", script = ""]: readonly string[]): void {

@@ -19,9 +19,10 @@ const scheduling = (schedule: string, more: Partial<ScheduleSettings> = {}): Com
 });
 
 class Stage {
-  log = MachineLog.started(5);
+  log: MachineLog;
 
-  constructor() {
+  constructor(level = 5) {
+    this.log = MachineLog.started(level);
     for (const node of nodes) this.log.accept(worker(node));
     for (const node of nodes) this.toggleLease(node);
     for (const [at, vm] of vms.entries())
@@ -220,4 +221,74 @@ test("a schedule backs up alone only its own VMs, and only from level 6 on", () 
   stage.log.accept(scheduling("other", { all: false, vms: ["a", "gone"] }));
   for (const vm of ["b", "gone"]) expect(stage.log.refuse(alone(vm, "other"))).toMatch(/^NOT_FOUND.*has no VM/);
   expect([5, 6].map((level) => commandProblem(alone("a"), level) === null)).toEqual([false, true]);
+});
+
+test("at level 6 each worker has its own turns, within the limit of the schedule", () => {
+  const turnsWith = (parallel: number | undefined, ...more: readonly string[]): readonly string[] => {
+    const stage = new Stage(6);
+    stage.log.accept(scheduling("nightly", { cluster: false, ...(parallel && { parallel }) }));
+    for (const other of more) stage.log.accept(scheduling(other, { cluster: false }));
+    for (const schedule of ["nightly", ...more]) stage.log.accept(stage.due(schedule));
+    for (const _ of [1, 2]) stage.log.accept({ kind: "backup-advance" });
+    const turns = stage.running.map(({ turn }) => turn!.node).toSorted();
+    stage.finish();
+    expect(stage.events("written")).toHaveLength(vms.length * (1 + more.length));
+    return turns;
+  };
+  expect(turnsWith(undefined)).toEqual(nodes);
+  expect([turnsWith(1).length, turnsWith(2).length]).toEqual([1, 2]);
+  expect(turnsWith(undefined, "second", "third")).toEqual(["n1", "n1", "n2", "n2", "n3"]);
+});
+
+test("a worker writes at most two backups at a time, for all schedules together", () => {
+  const stage = new Stage(6);
+  stage.log.accept({ ...create("f", { diskMib: 1 }), start: false, node: "n1" } as Command);
+  for (const vm of ["a", "d", "f"]) {
+    stage.log.accept(scheduling(vm, { all: false, cluster: false, vms: [vm] }));
+    stage.log.accept(stage.due(vm));
+  }
+  stage.log.accept({ kind: "backup-advance" });
+  expect(stage.running.map(({ turn }) => turn!.node)).toEqual(["n1", "n1"]);
+});
+
+const offer = (keyId: string, isChosen = false) => ({ keyId, key: `key-${keyId}`, ...(isChosen && { isChosen }) });
+const encrypting = (...key: Parameters<typeof offer>) =>
+  ({ ...scheduling("nightly"), encryption: offer(...key) }) as Command;
+
+test(`no change of a schedule drops or replaces its key (seed ${seed})`, () => {
+  const settings = fc.record({ to: fc.constantFrom("/mnt/b", "/mnt/c"), cluster: fc.boolean(), local: fc.boolean() });
+  const changes = fc.array(fc.tuple(settings, fc.constantFrom(null, offer("2"), offer("2", true), offer("1", true))));
+  const property = fc.property(changes, (drawn) => {
+    const { log } = new Stage(6);
+    expect(log.accept(encrypting("1"))).toEqual({ changed: true, newKeyId: "1" });
+    const { encryption } = log.state.schedules.get("nightly")!;
+    expect(encryption).toEqual({ keyId: "1", key: "key-1", sinceMs: expect.any(Number) });
+    expect(log.accept(scheduling("nightly"))).toEqual({ changed: false });
+    for (const [more, key] of drawn) {
+      const command = { ...scheduling("nightly", more), ...(key && { encryption: key }) } as Command;
+      if (key?.keyId === "2" && key.isChosen) expect(log.refuse(command)).toMatch(/^CONFLICT.* with the key 1, not/);
+      else expect(log.accept(command)).not.toHaveProperty("newKeyId");
+      expect(MachineLog.restarted(log).state.schedules.get("nightly")!.encryption).toEqual(encryption);
+    }
+  });
+  fc.assert(property, { seed, numRuns: 15 });
+});
+
+test("backups that are being written in clear lose their turns when the schedule gets a key", () => {
+  const stage = new Stage(6);
+  stage.log.accept(stage.due());
+  stage.log.accept({ kind: "backup-advance" });
+  const [{ key, turn }] = stage.running as [Stage["running"][0]];
+  stage.log.accept(encrypting("1"));
+  expect(stage.log.refuse({ kind: "backup-report", row: key, turn: turn!.index, good })).toMatch(/^CONFLICT/);
+  stage.finish();
+  expect(stage.events("written")).toHaveLength(6);
+});
+
+test("a cluster at level 5 refuses keys, limits and tests", () => {
+  const settings = [{ parallel: 3 }, { bandwidthMib: 3 }, { test: "weekly" }] as const;
+  for (const command of [encrypting("1"), ...settings.map((more) => scheduling("nightly", more))]) {
+    expect(MachineLog.started(5).refuse(command)).toMatch(/^INVALID_ARGUMENT.*is unknown/);
+    expect(MachineLog.started(6).accept(command)).toMatchObject({ changed: true });
+  }
 });

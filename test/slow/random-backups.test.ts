@@ -1,0 +1,34 @@
+/** 100 random runs of writes, kills, moves and failed backups (row D10). `BLIXARD_SEED` repeats them. */
+
+import { beforeAll, describe, expect, test } from "vitest";
+import type { Cluster } from "../system/cluster.ts";
+import { missingForQemu } from "../system/qemu-here.ts";
+import { BackupRuns } from "../system/random-backups.ts";
+import { useRun } from "../system/run.ts";
+import { importLoader, waitMs, withTestMonitor } from "../system/written-vm.ts";
+
+const run = useRun();
+const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
+const runsOfVm = 10;
+/** The last two VMs have a second copy. */
+const vms = Array.from({ length: 10 }, (_, at) => ({ at, replicas: at < 8 ? 1 : 2 }));
+
+describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (seed ${seed})`, () => {
+  let cluster: Cluster;
+
+  beforeAll(async () => {
+    cluster = await run.cluster(2, withTestMonitor(run.directory));
+    await cluster.work();
+    await importLoader(cluster.any, run.directory);
+  }, 2 * waitMs);
+
+  test.for(vms)("VM $at, replicas $replicas", { timeout: 10 * waitMs }, async ({ at, replicas }) => {
+    const runs = await BackupRuns.create(cluster, run.directory, `db${at}`, "--replicas", String(replicas));
+    for (let step = 0; step < runsOfVm; step += 1) await runs.run(seed + at * runsOfVm + step);
+    await runs.end();
+    const { restored, byBitmap } = runs.counts;
+    process.stdout.write(`VM ${at}: ${restored} backups restored, ${byBitmap} of them by changed blocks\n`);
+    expect(byBitmap).toBeGreaterThan(0);
+    expect(restored - byBitmap).toBeGreaterThan(1);
+  });
+});

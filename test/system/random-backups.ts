@@ -1,0 +1,231 @@
+/**
+ * Random runs of writes, kills, moves and failed backups around one VM. Each backup is restored, and must equal the
+ * file of the disk as it was when the backup held it. Each run continues with the disk and the chains of the former one.
+ */
+
+import { createHash } from "node:crypto";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { directoryStore, type FileStore } from "../../src/backup/file-store.ts";
+import { latestArchive } from "../../src/backup/vm-archive.ts";
+import { writeArchive } from "../../src/backup/vm-backup.ts";
+import { DaemonSession } from "../../src/cli/session/daemon-session.ts";
+import { Progress } from "../../src/cli/terminal/progress.ts";
+import { Chance } from "../../src/sim/world/chance.ts";
+import type { Cluster } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { killIfThere } from "./own-processes.ts";
+import { succeeded } from "./program.ts";
+import type { TestNode } from "./test-node.ts";
+import { mib, waitMs, WrittenVm } from "./written-vm.ts";
+
+const diskMib = 24;
+const hashOf = (path: string): string => createHash("sha256").update(fs.readFileSync(path)).digest("hex");
+
+/** The names of what may happen between two backups. */
+export const faults = [
+  ...(["nothing", "failed backup", "lost file", "other series", "snapshot", "kill QEMU", "kill daemon"] as const),
+  ...(["kill daemon in backup", "live move", "cold move", "write while stopped", "change disks"] as const),
+];
+export type Fault = (typeof faults)[number];
+
+export class BackupRuns {
+  /** Number of backups that were restored, and of those that have read less than half of the disk. */
+  readonly counts = { restored: 0, byBitmap: 0 };
+  readonly #cluster: Cluster;
+  readonly #vm: WrittenVm;
+  readonly #folder: string;
+  #chance = new Chance(0);
+  #files = 0;
+  #taken: { readonly file: string; readonly hash: string }[] = [];
+
+  private constructor(cluster: Cluster, vm: WrittenVm, folder: string) {
+    [this.#cluster, this.#vm, this.#folder] = [cluster, vm, folder];
+  }
+
+  static async create(cluster: Cluster, directory: string, name: string, ...flags: string[]): Promise<BackupRuns> {
+    const vm = await WrittenVm.create(cluster, name, diskMib, "--restart", "always", ...flags);
+    const folder = join(directory, name);
+    for (const series of ["main", "other"]) fs.mkdirSync(join(folder, series), { recursive: true });
+    await vm.io([`write -P 1 ${mib} ${(diskMib - 1) * mib}`]);
+    const runs = new BackupRuns(cluster, vm, folder);
+    await runs.#backUp();
+    return runs;
+  }
+
+  get #node(): TestNode {
+    return this.#cluster.any;
+  }
+
+  /** Returns for each fault the bytes that the backup after it has read of the disk. */
+  async run(seed: number, chosen?: readonly Fault[]): Promise<readonly number[]> {
+    this.#chance = new Chance(seed);
+    const read: number[] = [];
+    const plan = chosen ?? Array.from({ length: 3 }, () => this.#chance.pick(faults));
+    for (const fault of plan) {
+      await this.#write();
+      await this.#inject(fault);
+      await this.#write();
+      read.push(await this.#backUp());
+      await this.#check(`seed ${seed}, after ${fault} in ${plan.join(", ")}`);
+    }
+    return read;
+  }
+
+  async end(): Promise<void> {
+    await this.#node.json(["vm", "delete", this.#vm.name, "--wait"]);
+  }
+
+  /** Writes data or zeros, or discards; often across the border of two MiB. The boot loader stays. */
+  async #write(): Promise<void> {
+    const chance = this.#chance;
+    const sectors = chance.pick([1, 8, 1 + chance.below(2_048)]);
+    const position = (2 + chance.below(diskMib - 3)) * mib - 512 * chance.pick([0, 1, sectors, chance.below(2_048)]);
+    const byte = 2 + chance.below(254);
+    const verb = chance.pick([`write -P ${byte}`, `write -P ${byte}`, `write -P ${byte}`, "write -z -u", "discard"]);
+    await this.#vm.io([`${verb} ${position} ${512 * sectors}`]);
+    // The monitor does not report a command that has failed. A discard need not change anything.
+    const written = fs.readFileSync(await this.#vm.diskPath())[position];
+    if (verb !== "discard") expect(written, verb).toBe(verb.includes("-P") ? byte : 0);
+  }
+
+  /** The VM is written, and `meanwhile` runs, while the disk is held and nothing of it is read yet. */
+  async #backUp(series = "main", meanwhile = async (): Promise<void> => {}): Promise<number> {
+    const path = join(this.#folder, series, `${(this.#files += 1)}.vmbackup`);
+    const hash = hashOf(await this.#vm.diskPath());
+    const store: FileStore = {
+      ...directoryStore(),
+      create: async (...file) => {
+        await this.#write();
+        await meanwhile();
+        return directoryStore().create(...file);
+      },
+    };
+    const meter = { diskReadBytes: 0, targetReadBytes: 0 };
+    const source = { vm: this.#vm.name, base: await latestArchive(path, this.#vm.uuid), series, meter };
+    const daemon = new DaemonSession({ address: this.#node.address, timeoutMs: null, notify: () => {} });
+    const quiet = new Progress({ write: () => true });
+    await writeArchive(daemon, source, quiet, () => ({ store, path })).finally(() => daemon.close());
+    this.#taken.push({ file: path, hash });
+    this.counts.byBitmap += Number(meter.diskReadBytes < (diskMib * mib) / 2);
+    return meter.diskReadBytes;
+  }
+
+  async #check(what: string): Promise<void> {
+    for (const { file, hash } of this.#taken.splice(0)) {
+      const { vm } = await this.#node.json(["vm", "restore", file, "--name", "restored"]);
+      const { dataDir } = this.#cluster.node(vm.ownerName);
+      expect(hashOf(join(dataDir, "vms", vm.uuid, "disk.raw")), `${file}: ${what}`).toBe(hash);
+      await this.#node.json(["vm", "delete", "restored", "--wait"]);
+      this.counts.restored += 1;
+    }
+  }
+
+  /** The worker learns a moment later that a backup has ended, and refuses other work with the disk until then. */
+  async #give(...words: string[]): Promise<unknown> {
+    const attempt = async () => {
+      const outcome = await this.#node.cli(words);
+      return !/code +(?:CONFLICT|NO_LEADER)/.test(outcome.stderr) && outcome;
+    };
+    return succeeded(await eventually(attempt, waitMs, words.join(" ")));
+  }
+
+  async #inject(fault: Fault): Promise<unknown> {
+    const { name } = this.#vm;
+    const owner = await this.#vm.owner();
+    const other = this.#cluster.nodes.find((node) => node !== owner)?.name ?? "";
+    switch (fault) {
+      case "nothing":
+        return;
+      case "failed backup":
+        return expect(this.#backUp("main", () => Promise.reject(new Error("no target")))).rejects.toThrow("no target");
+      case "lost file":
+        await this.#backUp();
+        await this.#check(fault);
+        return fs.rmSync(join(this.#folder, "main", `${this.#files}.vmbackup`));
+      case "other series":
+        return this.#backUp("other");
+      case "snapshot":
+        await this.#give("snapshot", "create", name, `s${this.#files}`);
+        await this.#write();
+        await this.#backUp();
+        return this.#whileStopped(() => this.#give("snapshot", "restore", name, `s${this.#files - 1}`));
+      case "kill QEMU":
+        return this.#killQemu();
+      case "kill daemon":
+        return this.#killDaemon(owner);
+      case "kill daemon in backup":
+        return expect(this.#backUp("main", () => this.#killDaemon(owner))).rejects.toThrow();
+      case "live move":
+      case "cold move":
+        await this.#settled();
+        return this.#give("vm", "migrate", name, "--to", other, "--wait", ...(fault === "live move" ? ["--live"] : []));
+      case "write while stopped":
+        return this.#whileStopped(async () => {
+          const file = fs.openSync(await this.#vm.diskPath(), "r+");
+          fs.writeSync(file, `outside ${this.#files}`, (1 + this.#chance.below(diskMib - 1)) * mib);
+          fs.closeSync(file);
+        });
+      case "change disks":
+        return this.#changeDisks();
+    }
+  }
+
+  async #whileStopped(work: () => Promise<unknown>): Promise<void> {
+    await this.#give("vm", "stop", this.#vm.name, "--force", "--wait");
+    await work();
+    await this.#give("vm", "start", this.#vm.name, "--wait");
+  }
+
+  async #killQemu(): Promise<void> {
+    const pid = (await this.#vm.qemuPid())!;
+    killIfThere(pid, "SIGKILL");
+    await eventually(async () => ![undefined, pid].includes(await this.#vm.qemuPid()), waitMs, "QEMU starts again");
+    await this.#settled();
+  }
+
+  async #killDaemon(owner: TestNode): Promise<void> {
+    await owner.kill9();
+    await this.#cluster.revive();
+    await this.#cluster.workersAreHealthy();
+    // The daemon has found its QEMU again when it can hold the disk.
+    await this.#give("snapshot", "create", this.#vm.name, "found");
+    await this.#give("snapshot", "delete", this.#vm.name, "found", "--yes");
+  }
+
+  async #settled(): Promise<void> {
+    const isSettled = async (): Promise<boolean> => {
+      const { observed, secondCopy } = await this.#cluster.vm(this.#vm.name);
+      return observed === "running" && (secondCopy?.state ?? "in-sync") === "in-sync";
+    };
+    await eventually(isSettled, waitMs, "the VM runs");
+  }
+
+  /** A disk grows past the node with the bitmaps, and the daemon itself frees the room of a deleted one. */
+  async #changeDisks(): Promise<void> {
+    const { name } = this.#vm;
+    const offsetMib = fs.statSync(await this.#vm.diskPath()).size / mib;
+    await this.#give("volume", "create", name, "extra", "--size", "1");
+    await this.#backUp();
+    await this.#give("vm", "resize", name, "--volume", "extra", "--disk", "2");
+    await this.#backUp();
+    // A boot loader releases no disk.
+    await this.#whileStopped(() => this.#give("volume", "detach", name, "extra"));
+    await this.#vm.io([`write -P 9 0 ${2 * mib}`], offsetMib);
+    await this.#backUp();
+    expect(await this.#knowsChanges()).toBe(true);
+    await this.#give("volume", "delete", name, "extra", "--yes");
+    await eventually(async () => !(await this.#knowsChanges()), waitMs, "QEMU has forgotten its bitmaps");
+  }
+
+  async #knowsChanges(): Promise<boolean> {
+    const base = (await latestArchive(join(this.#folder, "main", "next"), this.#vm.uuid))!;
+    await base.close();
+    const request = { name: this.#vm.name, series: "main", since: base.head.id };
+    return this.#node.ask(async (client) => {
+      for await (const { since } of client.vm.holdDisk(request)) return since === base.head.id;
+      throw new Error("the disk was not held");
+    });
+  }
+}
