@@ -86,6 +86,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     ]);
     await tab.sees(/1 of 1 \(full\).*1 of 4.*256 MiB of 1 GiB/, rowOf("Projects", "shop"));
     expect(await tab.overflow()).toBe(0);
+    // On a narrow screen, each value has the width of its card.
+    expect((await tab.page.locator(".gauge").first().boundingBox())?.width).toBeGreaterThan(200);
     await tab.press("Change shop");
     await tab.fill("Disk", "10");
     await tab.reach(tab.page.getByRole("textbox", { name: "CPUs" }));

@@ -156,7 +156,7 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
   return { ...pageOf(files, asked.after, hasMore), failures };
 }
 
-/** The process has the rights of the daemon, so the rights of the caller are checked here, before it changes anything. */
+/** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
 async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: RestoreBackupRequest, context: CallContext) {
   const { caller } = context;
   const { request, file, inPlace, start } = asked;

@@ -26,6 +26,7 @@ const scheduleColumns = [
   { title: "Backs up", cell: ({ covers }: ScheduleRow) => covers },
   {
     title: "Daily at",
+    class: "times",
     cell: ({ times, nextRunMs }: ScheduleRow) => (
       <>
         {times} <span class="why">next: {timeText(nextRunMs).slice(0, -3)}, your time</span>
@@ -84,7 +85,7 @@ export function Backups() {
       <div class="head">
         <div>
           <h1>Backups</h1>
-          <p class="lead">A schedule backs up VMs every day, while they run. To restore a VM, open its backups.</p>
+          <p class="lead">Schedules back up running VMs daily. To restore a VM, open its backups.</p>
         </div>
         <Opener
           text="Create schedule"

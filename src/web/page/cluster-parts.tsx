@@ -163,7 +163,7 @@ export function ClusterHead({
 }) {
   return (
     <>
-      <nav class="choice sections" aria-label="Cluster">
+      <nav class="choice subpages" aria-label="Cluster">
         {Object.entries(sections).map(([name, title]) => (
           <a href={`/${name}`} aria-current={name === section ? "page" : undefined}>
             {title}

@@ -30,10 +30,7 @@ export function Maintenance() {
   const read = useRead<RoundData>("Maintenance.Get", {}, 1_000);
   return (
     <>
-      <ClusterHead
-        section="maintenance"
-        lead="A round reboots one machine at a time. Its VMs move away live, and come back afterwards."
-      >
+      <ClusterHead section="maintenance" lead="A round reboots one machine at a time, while its VMs run elsewhere.">
         {read.value?.isRunning ? (
           <Opener text="Stop round" dialog={<StopDialog />} />
         ) : (

@@ -52,7 +52,7 @@ export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
       onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog {...{ name, recoveryKey }} />)}
     >
       <div class="fields">
-        {isNew && <Field label="Name" placeholder="nightly" {...field("name")} />}
+        {isNew && <Field label="Name" {...field("name")} />}
         <Field label="Daily at" {...field("at")} />
         <Field label="Time zone" {...field("zone")} />
       </div>

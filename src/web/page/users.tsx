@@ -115,7 +115,8 @@ function InvitationDialog({
   return (
     <Dialog title={`Invitation for ${name}`}>
       <p>
-        Send this to {name} in private. It works once, until {timeText(expiresAtMs)}, and cannot be shown again.
+        Send one of these to {name} in private. The invitation works once, until {timeText(expiresAtMs)}, and cannot be
+        shown again.
       </p>
       {link !== "" && <Secret label="Link that sets a password" text={link} />}
       <Secret label="Token for blixard login" text={token} />

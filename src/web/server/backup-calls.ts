@@ -1,4 +1,4 @@
-/** The calls of the pages about backups. Workers read the targets: this process has neither their shares nor their keys. */
+/** The calls of the pages about backups. Workers read the targets: this process has neither shares nor keys. */
 
 import { listBackups } from "../../backup/backup-search.ts";
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";

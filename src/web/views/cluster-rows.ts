@@ -12,7 +12,10 @@ const mostNotes = 8;
 export function networkRow(network: NetworkView): NetworkRow {
   const { name, settings, vms, addresses, absent } = network;
   const { range = "", project = "", bridge = "" } = settings ?? {};
-  const notes = absent.slice(0, mostNotes).map((worker) => `${worker.name} ${worker.reason}`);
+  const notes = absent
+    .map((worker) => `${worker.name} ${worker.reason}`)
+    .sort()
+    .slice(0, mostNotes);
   if (absent.length > mostNotes) notes.push(`${counted(absent.length - mostNotes, "further worker")} cannot take part`);
   return { name, kind: networkKind(network), range, vms, addresses, project, isPool: bridge !== "", notes };
 }
