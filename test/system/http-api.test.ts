@@ -9,8 +9,6 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv } from "ajv";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { hashOfSecret } from "../../src/node/host/concrete.ts";
-import { prepareSocketPath } from "../../src/transport/admin-socket.ts";
-import { connectClient } from "../../src/transport/client.ts";
 import { blocksIn, commandsIn, root } from "../manual.ts";
 import { skipWithout } from "../optional-programs.ts";
 import { type Asked, type ConsoleSite, useConsole } from "./console-cluster.ts";
@@ -18,6 +16,7 @@ import { eventually } from "./eventually.ts";
 import { type Json, expectRefusal, parseJson, programFile } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import { connectAsWeb } from "./web-socket.ts";
 
 const run = useRun();
 const { start } = useConsole(run);
@@ -221,9 +220,7 @@ test("not even the token of an admin starts a program on a worker, or makes a cr
 });
 
 test("the daemon keeps a token within these limits, whatever the web process lets through", async () => {
-  const { address } = site.cluster.any;
-  const socket = prepareSocketPath(address).replace(/sock$/, "web");
-  const { cluster, vm, close } = connectClient(address, { timeoutMs: 60_000, socket, web: { secret: admin } });
+  const { cluster, vm, close } = connectAsWeb(site.cluster.any, admin);
   onTestFinished(close);
   const request = { client: "limits", sequence: 1, acknowledged: 1 };
   expect(await cluster.nodeStatus({})).toMatchObject({ caller: { name: "automation", role: "admin" } });

@@ -89,3 +89,12 @@ test("a token lasts a year at most, and needs its level", () => {
   expect(started().refuse(create(1, { ttlMs: 366 * 86_400_000 }))).toMatch(/^INVALID_ARGUMENT/);
   expect(started(apiTokenLevel - 1).run(create(1)).ok).toBe(false);
 });
+
+test("a user of a provider of OpenID Connect gets no token, which would keep the role that the provider withdraws", () => {
+  const log = started();
+  const oidc = { issuer: "https://id.example.org", clientId: "blixard", groupsClaim: "groups", roles: [] };
+  log.accept({ kind: "web-set", settings: { isOn: true, port: 8443, loginMs: 60_000, oidc } });
+  const [olga, { issuer }] = [name("olga"), oidc];
+  log.accept({ kind: "web-oidc-login", issuer, subject: "s", names: [olga], role: "admin", login: hash(50) });
+  expect(log.refuse(create(1, { name: olga }))).toMatch(/^WRONG_STATE user olga logs in by OpenID Connect/);
+});
