@@ -138,7 +138,7 @@ test.skipIf(!hasBrowser)("the overview shows a failed backup, and the command fo
   expect(warnings).toContainEqual(expect.stringMatching(/^the backup of VM git by schedule nightly has failed/));
   const tab = await open(wide, "/");
   await tab.sees(/a backup needs you$/, "h1");
-  for (const warning of warnings) await tab.sees(warning.split(/; |`|\.$/)[0], ".needs li");
+  for (const warning of warnings) await tab.sees(warning.split(/[;.] |`|\.$/)[0], ".needs li");
   expect(await tab.page.locator("main").innerText()).not.toContain("`");
   await n2.json(["backup", "remove", "nightly"]);
   await n2.json(["vm", "delete", "git", "--yes", ...wait]);

@@ -36,7 +36,7 @@ class Job extends Progress {
 
   constructor({ title, mayCancel = false }: JobOrder) {
     super();
-    this.data = { id: randomUUID(), title, state: "running", text: "", notes: [], mayCancel };
+    this.data = { id: randomUUID(), title, state: "running", text: "It begins.", notes: [], mayCancel };
   }
 
   override show(step: string, state: string): void {

@@ -19,12 +19,12 @@ export function healthNeeds(state: ClusterState, shownVms: readonly string[]): r
     .filter(({ text }) => !shownVms.some((vm) => text.startsWith(`VM ${vm} cannot fail over`)))
     .toSorted((a, b) => Number(b.topic === "backups") - Number(a.topic === "backups"))
     .map(({ topic, text }): Need => {
-      const [problem = "", ...advice] = text.split("; ");
+      const [, problem = text, advice = ""] = /^(.*?)[;.] (.*)$/s.exec(text) ?? [];
       const link = links[topic];
       return {
         tone: topic === "backups" ? "bad" : "wait",
         text: say`${asSentence(problem, names).replace(/\.$/, "")}`,
-        advice: asSentence(advice.join("; ")),
+        advice: asSentence(advice),
         ...(link && { link }),
       };
     });

@@ -68,6 +68,15 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     priority: {},
     preempt: { label: "Stop VMs of lower priority if there is no room" },
   },
+  "Firmware and devices": {
+    firmware: {},
+    "disk-bus": {},
+    "nic-model": { label: "Network card" },
+    cdrom: { label: "Second CD", placeholder: "name of an ISO image" },
+    clock: {},
+    tpm: { label: "TPM 2.0" },
+    hyperv: { label: "Hyper-V enlightenments" },
+  },
   "cloud-init": {
     "user-data": { placeholder: "#cloud-config", file: "user-data.yaml" },
     "meta-data": { label: "Metadata", file: "meta-data.yaml" },
