@@ -69,8 +69,8 @@ function addProvider(server: Server): void {
 /** Resolves when the client has asked the process to end. It kills a provider that takes more than 2 s for that. */
 function shutdownOf(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const handle: handleUnaryCall<null, null> = (_, done) => {
-      done(null, null);
+    const handle: handleUnaryCall<object, object> = (_, done) => {
+      done(null, {});
       server.tryShutdown(() => resolve());
     };
     const path = "/plugin.GRPCController/Shutdown";
@@ -78,7 +78,7 @@ function shutdownOf(server: Server): Promise<void> {
       path,
       handle,
       () => Buffer.alloc(0),
-      () => null,
+      () => ({}),
       "unary",
     );
   });
