@@ -299,8 +299,8 @@ test.skipIf(!hasBrowser)("an action on several VMs goes on at another node after
   expect(vms.filter(({ name }: Json) => /^(app-|other)/.test(name))).toMatchObject([
     { name: "other", desired: "running" },
   ]);
-  const { events } = await n2.json(["events", "--kind", "vm"]);
-  expect(events).toContainEqual(expect.objectContaining({ subject: "app-3", what: "delete-asked", by: "anna" }));
+  await tab.press("Timeline", "link");
+  await tab.sees(/app-3 is to be deleted.*by anna/, "[role=option]");
   expect(tab.errors.splice(0).filter((error) => !error.includes("net::ERR_"))).toEqual([]);
   await n2.json(["vm", "delete", "other", "--yes", ...wait]);
   await n1.start();
