@@ -92,7 +92,8 @@ test("a token lasts a year at most, and needs its level", () => {
 
 test("a user of a provider of OpenID Connect gets no token, which would keep the role that the provider withdraws", () => {
   const log = started();
-  const oidc = { issuer: "https://id.example.org", clientId: "blixard", groupsClaim: "groups", roles: [] };
+  const roles = [{ group: "ops", role: "admin" }] as const;
+  const oidc = { issuer: "https://id.example.org", clientId: "blixard", groupsClaim: "groups", roles };
   log.accept({ kind: "web-set", settings: { isOn: true, port: 8443, loginMs: 60_000, oidc } });
   const [olga, { issuer }] = [name("olga"), oidc];
   log.accept({ kind: "web-oidc-login", issuer, subject: "s", names: [olga], role: "admin", login: hash(50) });
