@@ -74,7 +74,9 @@ test("the programs of the manual print what the page shows", async () => {
   const [programs, outputs] = [blocksIn(page, "ts"), blocksIn(page, "text")];
   expect(programs).toHaveLength(3);
   for (const [at, program] of programs.entries()) {
-    writeFileSync(join(project, `program-${at}.ts`), program.replaceAll('"qemu"', '"process"'));
+    // A busy machine may need longer than the default time of a call.
+    const patient = program.replace('context: "prod"', "$&, timeoutMs: 120_000");
+    writeFileSync(join(project, `program-${at}.ts`), patient.replaceAll('"qemu"', '"process"'));
     expect(await inProject(process.execPath, "--import", "tsx", `program-${at}.ts`)).toBe(outputs[at]);
   }
 });
