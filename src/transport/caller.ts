@@ -12,7 +12,7 @@ export type Caller =
   | { readonly kind: "node"; readonly id: NodeId }
   /** A node that the cluster has removed. It may connect to learn that. */
   | { readonly kind: "former"; readonly id: NodeId }
-  /** `number` distinguishes the user from a former one of the same name. `byWeb`: the web process passes on the call. */
+  /** `number` distinguishes the user from a former one of the same name. `byWeb`: the call is from the web process. */
   | {
       readonly kind: "user";
       readonly name: string;

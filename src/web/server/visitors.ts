@@ -1,4 +1,4 @@
-/** The users of the HTTPS console. Each login has a connection and a mirror of its own, so none sees more than it may. */
+/** The users of the HTTPS console. Each login has its own connection and mirror, so none sees more than it may. */
 
 import { UserError } from "../../base/errors.ts";
 import { userErrorOf } from "../../cli/session/failure.ts";
