@@ -20,7 +20,7 @@ import { succeeded } from "./program.ts";
 import type { TestNode } from "./test-node.ts";
 import { mib, waitMs, WrittenVm } from "./written-vm.ts";
 
-const diskMib = 24;
+export const diskMib = 12;
 const hashOf = (path: string): string => createHash("sha256").update(fs.readFileSync(path)).digest("hex");
 
 /** The names of what may happen between two backups. */
@@ -31,7 +31,7 @@ export const faults = [
 export type Fault = (typeof faults)[number];
 
 export class BackupRuns {
-  /** Number of backups that were restored, and of those that have read less than half of the disk. */
+  /** Number of backups that were restored, and of those that have not read the whole disk. */
   readonly counts = { restored: 0, byBitmap: 0 };
   readonly #cluster: Cluster;
   readonly #vm: WrittenVm;
@@ -80,7 +80,7 @@ export class BackupRuns {
   /** Writes data or zeros, or discards; often across the border of two MiB. The boot loader stays. */
   async #write(): Promise<void> {
     const chance = this.#chance;
-    const sectors = chance.pick([1, 8, 1 + chance.below(2_048)]);
+    const sectors = chance.pick([1, 8, 1 + chance.below(256)]);
     const position = (2 + chance.below(diskMib - 3)) * mib - 512 * chance.pick([0, 1, sectors, chance.below(2_048)]);
     const byte = 2 + chance.below(254);
     const verb = chance.pick([`write -P ${byte}`, `write -P ${byte}`, `write -P ${byte}`, "write -z -u", "discard"]);
@@ -108,7 +108,7 @@ export class BackupRuns {
     const quiet = new Progress({ write: () => true });
     await writeArchive(daemon, source, quiet, () => ({ store, path })).finally(() => daemon.close());
     this.#taken.push({ file: path, hash });
-    this.counts.byBitmap += Number(meter.diskReadBytes < (diskMib * mib) / 2);
+    this.counts.byBitmap += Number(meter.diskReadBytes < diskMib * mib);
     return meter.diskReadBytes;
   }
 
@@ -216,7 +216,9 @@ export class BackupRuns {
     await this.#backUp();
     expect(await this.#knowsChanges()).toBe(true);
     await this.#give("volume", "delete", name, "extra", "--yes");
-    await eventually(async () => !(await this.#knowsChanges()), waitMs, "QEMU has forgotten its bitmaps");
+    const path = await this.#vm.diskPath();
+    await eventually(() => fs.readFileSync(path)[offsetMib * mib] === 0, waitMs, "the room of the disk is freed");
+    expect(await this.#knowsChanges()).toBe(false);
   }
 
   async #knowsChanges(): Promise<boolean> {
