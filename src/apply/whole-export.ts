@@ -42,14 +42,13 @@ export function wholeWorkloads(
   vms: readonly VmView[],
   services: readonly VmView[],
 ): Pick<WholeExport["cluster"], "vms" | "services"> {
-  const plain = exportCluster(vms, services);
+  const plain = exportCluster(vms, services, (spec) => (wouldBeBound(spec) ? { ...spec, failover: "lease" } : spec));
   return {
     vms: byNames(vms, (view) => {
       const { wanted, hidden } = settingsIn(view);
       const keys = wanted.cloudInit?.sshKeys;
       return {
         ...plain.vms[view.name],
-        ...(wouldBeBound(wanted) && { failover: "lease" }),
         ...(keys && { [authorizedKeys]: keys }),
         ...secretWords("vms", view.name, hidden),
       };

@@ -2,6 +2,7 @@
 
 import { Document, isScalar, type YAMLMap } from "yaml";
 
+import type { VmSpec } from "../../machine/model/records.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { comesFromFile, type Words, wordsOf } from "../flags/setting-forms.ts";
@@ -12,10 +13,17 @@ export interface ExportedCluster {
   readonly services: Readonly<Record<string, Words>>;
 }
 
-export function exportCluster(vms: readonly VmView[], services: readonly VmView[]): ExportedCluster {
+type Complete = (spec: VmSpec) => VmSpec;
+
+/** `complete` adds settings that the file must name although a VM has them by default. */
+export function exportCluster(
+  vms: readonly VmView[],
+  services: readonly VmView[],
+  complete?: Complete,
+): ExportedCluster {
   const all = (views: readonly VmView[], read: (view: VmView) => Words): Readonly<Record<string, Words>> =>
     Object.fromEntries(views.map((view) => [view.name, read(view)]));
-  return { vms: all(vms, vmWords), services: all(services, serviceWords) };
+  return { vms: all(vms, (view) => vmWords(view, complete)), services: all(services, serviceWords) };
 }
 
 /**
@@ -51,9 +59,9 @@ export function clusterYaml(
 /** Values that a file need not name. */
 const defaults: Words = { driver: "qemu", image: "default", network: ["user"] };
 
-function vmWords(view: VmView): Words {
+function vmWords(view: VmView, complete?: Complete): Words {
   const { start = view.desired === "stopped" ? false : null } = settingsIn(view);
-  return { ...wordsBut(defaults, view), ...(start === null ? {} : { start }) };
+  return { ...wordsBut(defaults, view, complete), ...(start === null ? {} : { start }) };
 }
 
 function serviceWords(view: VmView): Words {
@@ -61,8 +69,8 @@ function serviceWords(view: VmView): Words {
   return { ...words, restart: words["restart"] ?? "never" };
 }
 
-function wordsBut(omitted: Words, view: VmView): Words {
-  const { wanted } = settingsIn(view);
+function wordsBut(omitted: Words, view: VmView, complete: Complete = (spec) => spec): Words {
+  const wanted = complete(settingsIn(view).wanted);
   const words = settingNames.flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))));
   return Object.fromEntries(words.filter(([flag, word]) => JSON.stringify(word) !== JSON.stringify(omitted[flag])));
 }

@@ -243,6 +243,7 @@ test.each(changeableSettings)("%s is in the file of `export --all`", async (sett
   // With all secrets at hand, the cluster is not asked.
   const [wanted] = await wantedWorkloads(null as never, await readItems(path), requestOf);
   const copy = new Stage().create(wanted!.request);
+  expect(clusterYaml(wholeWorkloads([copy.view], []), omissionsOf([copy.view], true))).toBe(yaml);
   if (setting === "password-file") expect(copy.view.hiddenSettings).toEqual([setting]);
   else expect({ failover: "lease", ...copy.vm.spec }).toEqual({ failover: "lease", ...created.vm.spec });
 });
