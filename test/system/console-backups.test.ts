@@ -83,7 +83,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tick(tab, "Start it afterwards");
     const command = await commandIn(tab);
     await submit(tab, "Restore");
-    await tab.sees(/restored.*by root-admin/, rowOf("Restores", "db-restored"));
+    await tab.sees("restored", `${rowOf("Restores", "db-restored")} .state`);
+    await tab.sees("by root-admin", rowOf("Restores", "db-restored"));
     expect(await textOf("db-restored")).toBe("precious");
     await node.json(command.replace("db-restored", "db-typed").split(" ").slice(1));
     expect(await textOf("db-typed")).toBe("precious");

@@ -126,11 +126,12 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await anna.sees(/viewer.*password/, rowOf("Users", "anna"));
     expect(await anna.page.locator("main button:enabled").count()).toBe(0);
 
+    // A change of the role ends the open requests of the user, which a browser logs as an error.
+    await anna.page.close();
     await tab.press("Change role anna");
     await tick(tab, /^operator/, "radio");
     await submit(tab, "Change");
     expect(await listed("user", "anna")).toMatchObject({ role: "operator" });
-    await anna.page.close();
     await remove(tab, "Remove", "anna");
     await tab.closed();
     expect(await listed("user", "anna")).toBeUndefined();
