@@ -57,7 +57,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [`node ${users}`]: "Logs Inspect Usage ListSnapshots",
     [`node ${operators}`]:
       "Exec Ssh Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ReplaceDisk ChangeSnapshot",
-    [users]: "List Get Plan ListVolumes",
+    [users]: "List Get Plan PlanMigrate ListVolumes",
     [operators]:
       "Create Start Stop Delete Pause Resume Restart Migrate ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",
   },
