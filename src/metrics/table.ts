@@ -30,7 +30,7 @@ const delays = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1] as const;
 const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
-const methods = 125;
+const methods = 110;
 const streams = 25;
 
 export const sections = {
@@ -316,7 +316,7 @@ export const sections = {
       from: "node",
       labels: { method: methods },
       buckets: calls,
-      help: "Duration of calls. Streams have none, because their end means nothing. Calls about rounds of maintenance, plans of moves and the failover time share the method `maintenance`.",
+      help: "Duration of calls. Streams have none, because their end means nothing. Calls about rounds of maintenance, plans of moves and the failover time share the method `maintenance`; those of the web console and its API tokens `console`; those for graphs `usage`.",
     },
     blixard_rpc_total: {
       type: "counter",

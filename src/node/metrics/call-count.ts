@@ -16,10 +16,17 @@ const results: Readonly<Record<number, Result>> = {
   ...{ 9: "refused", 10: "refused", 11: "refused", 16: "refused" },
 };
 
-/** Each value of the label costs 13 series, so these rare calls share one. */
+/** Each value of the label costs 13 series, so related calls share one. */
+const shared = {
+  maintenance: /(Maintenance|Failover|PlanDrain|PlanBalance|PlanMigrate|Readdress|NotifyTargets?)$/i,
+  console:
+    /(ApiToken|[GS]etWeb|(Check|Password|Oidc|Move)Login|SetPassword|LoginTicket|Logout|BackupFiles|RestoreBackup|ListRestores)$/i,
+  usage: /(Usage|HandOverSamples)$/i,
+};
+
 export function methodLabel(name: string): string {
   if (name.endsWith("AcknowledgeViolation")) return name.replace("Acknowledge", "Report");
-  return /(Maintenance|Failover|PlanDrain|PlanBalance|Readdress|NotifyTargets?)$/i.test(name) ? "maintenance" : name;
+  return Object.entries(shared).find(([, calls]) => calls.test(name))?.[0] ?? name;
 }
 
 /** Returns the function that the server calls for each method, when it is first called. */
