@@ -146,7 +146,15 @@ step.skipIf(missingForTofu() !== null)("OpenTofu uses the provider of the packag
   writeFileSync(machine.path("/root/mirror.tfrc"), configuration);
   const key = 'resource "blixard_key" "one" {\n key = "/one"\n value = "of tofu"\n}';
   writeFileSync(machine.path("/root/main.tf"), `${requiredProviders}\n${key}`);
-  const env = ["env", "-C", "/root", "HOME=/root", "CHECKPOINT_DISABLE=1", "TF_CLI_CONFIG_FILE=/root/mirror.tfrc"];
+  const env = [
+    "env",
+    "-C",
+    "/root",
+    "HOME=/root",
+    "PATH=/usr/local/bin:/usr/bin:/bin",
+    "CHECKPOINT_DISABLE=1",
+    "TF_CLI_CONFIG_FILE=/root/mirror.tfrc",
+  ];
   machine.do(...env, "blixard", "provider", "install");
   // The directory of this version goes with the next upgrade.
   expect(machine.do("readlink", "/root/.config/blixard/provider-program")).toMatch(/^(\/usr)?\/bin\/blixard$/);
