@@ -25,6 +25,8 @@ export const providerAttributes: readonly Attribute[] = [
 export type ClusterLink = (timeoutMs?: number) => DaemonSession;
 
 const updateMs = 2_000;
+/** A busy node may not accept a connection in time, and a failed apply costs more than the wait. */
+const mostAttempts = 8;
 
 export async function linkFor(config: Values): Promise<ClusterLink> {
   if (!isKnown(config))
@@ -60,10 +62,15 @@ function roaming(destination: Destination, timeoutMs: number): Connection {
       {},
       {
         get: (_, method: string) => (request: unknown, options?: CallOptions) => {
-          const send = (): Promise<unknown> =>
-            nodes.lend(async (node) => (node[service] as Calls)[method]?.(request, { ...options, mayMove: true }));
-          // Such a request has changed nothing, and the session would take the error as final.
-          return send().catch((error) => (userErrorOf(error)?.code === "UNREACHABLE" ? send() : Promise.reject(error)));
+          const send = (attempt: number): Promise<unknown> =>
+            nodes
+              .lend(async (node) => (node[service] as Calls)[method]?.(request, { ...options, mayMove: true }))
+              // Such a request has changed nothing, and the session would take the error as final.
+              .catch((error: unknown) => {
+                if (userErrorOf(error)?.code !== "UNREACHABLE" || attempt === mostAttempts) throw error;
+                return send(attempt + 1);
+              });
+          return send(1);
         },
       },
     );
