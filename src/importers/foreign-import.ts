@@ -32,8 +32,8 @@ export interface ForeignOptions {
   readonly networks: ReadonlyMap<string, string>;
   /** Keep the MAC addresses. */
   readonly address: boolean;
-  /** The level of the cluster. Default: the newest one. */
-  readonly level?: number | undefined;
+  /** Asks for the level of the cluster. Default: the newest one. */
+  readonly askLevel?: (() => Promise<number>) | undefined;
   /** Ends the conversion of the disks. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -182,7 +182,7 @@ export async function withForeign(
       );
     // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
-    const { spec, omitted } = specFrom(vm, { sizesMib, boot }, options);
+    const { spec, omitted } = specFrom(vm, { sizesMib, boot }, { ...options, level: await options.askLevel?.() });
     const nvram = spec.nvram === undefined ? null : await readNvram(vm, spec, description, options);
     const mapped = {
       spec: options.address ? spec : withoutAddresses(spec),

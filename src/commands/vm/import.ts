@@ -80,7 +80,7 @@ export default class VmImport extends DaemonCommand {
       address,
       directory,
       signal,
-      level: flags["dry-run"] ? undefined : await clusterLevel(this.daemon(flags)),
+      askLevel: flags["dry-run"] ? undefined : () => clusterLevel(this.daemon(flags)),
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),
     };

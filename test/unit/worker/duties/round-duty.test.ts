@@ -8,6 +8,7 @@ import { roundKey, type RoundSettings } from "../../../../src/machine/model/roun
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { secondCopyOf } from "../../../../src/machine/state/query.ts";
 import { calls } from "../../../../src/web/server/calls.ts";
+import { Fields } from "../../../../src/web/server/fields.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
 import { RoundDuty } from "../../../../src/worker/duties/round-duty.ts";
 import { turnEffect, type TurnView } from "../../../../src/worker/round-turn.ts";
@@ -170,6 +171,12 @@ test("a second round is refused, and so is any round below level 6", () => {
   expect(begin).toThrow(/unknown kind/);
 });
 
-test("the web page has no call for rounds", () => {
-  expect([...calls.keys()].filter((call) => /maint/i.test(call))).toEqual([]);
+test("the web page gives a round no command", async () => {
+  const sent: object[] = [];
+  const daemon = { cluster: { startMaintenance: async (request: object) => void sent.push(request) } };
+  const { run } = calls.get("Maintenance.Start") as { run: (parts: object) => Promise<unknown> };
+  const fields = new Fields({ reboot: true, ifNotLive: "stop", run: "touch /var/patched" });
+  await run({ fields, write: (send: (to: object) => unknown) => send(daemon) });
+  expect(sent).toMatchObject([{ reboot: true }]);
+  expect(JSON.stringify(sent)).not.toContain("touch");
 });
