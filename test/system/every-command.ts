@@ -15,7 +15,11 @@ import { kernelOf } from "./kernel-file.ts";
 import { type Json, type Outcome, blixard, expectRefusal, succeeded } from "./program.ts";
 
 /** Returns the commands in an order in which each can succeed, with the expected properties of their JSON. */
-async function successes(cluster: Cluster, directory: string): Promise<readonly (readonly [string, Json])[]> {
+async function successes(
+  cluster: Cluster,
+  directory: string,
+  without: readonly string[],
+): Promise<readonly (readonly [string, Json])[]> {
   const [n1, n2] = cluster.nodes;
   const { token } = await n1!.json(["cluster", "token", "n3"]);
   const { token: another } = await n1!.json(["cluster", "token", "n4"]);
@@ -24,7 +28,8 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
   await Promise.all([n3.start(), n4.start()]);
   const isNew = !isOfFirstRelease(cluster);
   const userToken = isNew ? (await n1!.json(["user", "add", "ci", "--role", "viewer"])).token : "";
-  const apiTokenId = isNew ? (await n1!.json(["user", "token", "ci", "--api"])).id : "";
+  const hasApi = isNew && !without.includes("user:revoke");
+  const apiTokenId = hasApi ? (await n1!.json(["user", "token", "ci", "--api"])).id : "";
   const backup = join(directory, "backup");
   const batch = join(directory, "batch.jsonl");
   writeFileSync(batch, '{"op":"put","key":"/c","value":"1"}\n{"op":"delete","key":"/c"}\n');
@@ -270,7 +275,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
     "remove daily",
   ].map((it) => [`backup ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ["user list", 1, "NOT_IMPLEMENTED"],
-  ["user tokens", 1, "NOT_IMPLEMENTED"],
+  ...["user tokens", "vm top web", "worker top n1"].map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
   ["snapshot list web", 1, "NOT_IMPLEMENTED"],
   ...snapshotChanges.map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
   [`vm backup web ${join(directory, "web.vmbackup")}`, 1, "NOT_IMPLEMENTED"],
@@ -377,7 +382,7 @@ export async function runEveryCommand(cluster: Cluster, options: EveryCommandOpt
         .slice(0, wordsOfVerb(command.split(" ")))
         .join(":"),
     );
-  for (const [command, expected] of (await successes(cluster, directory)).filter(isGiven)) {
+  for (const [command, expected] of (await successes(cluster, directory, without)).filter(isGiven)) {
     let outcome = await give(command);
     while (outcome.status === noLeader) {
       await cluster.leader();
