@@ -310,7 +310,7 @@ test("a port that is taken is reported, and bad settings are refused", async () 
   const port = String((other.address() as AddressInfo).port);
   const { status, stderr } = await node.process(["cluster", "web", "--port", port]);
   expect([status, stderr]).toEqual([1, expect.stringMatching(/n1 does not serve .* another program uses this port/)]);
-  expect((await node.cli(["cluster", "health"])).stderr).toContain("n1 does not serve the web console");
+  expect(JSON.stringify(await node.json(["cluster", "health"]))).toContain("n1 does not serve the web console");
   const taken = await node.process(["vm", "create", "shop", "--driver", "process", "--publish", `${port}:80`]);
   expectRefusal(taken, 6, "ALREADY_EXISTS", /the web console listens on this port/);
   await site.web("--port", "0");

@@ -57,6 +57,7 @@ export class WebProcess {
   /** Null while it starts. */
   report: WebReport | null = null;
   hasEnded = false;
+  hasServed = false;
   readonly ended: Promise<void>;
   readonly #child: ChildProcessWithoutNullStreams;
   #orders = "";
@@ -68,6 +69,7 @@ export class WebProcess {
       if (this.report !== null || printed.length > mostPrinted) return;
       printed += text;
       if (printed.includes("\n")) this.report = reportIn(printed);
+      this.hasServed = this.report !== null && "port" in this.report;
     });
     child.stderr.setEncoding("utf8").on("data", (text: string) => {
       if (said.length > mostPrinted) return;

@@ -14,7 +14,7 @@ import type { TlsKeys } from "../../transport/security.ts";
 import type { RunningServer } from "../../transport/server.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
-import { type WebAccount, WebProcess, findWebAccount } from "../host/web-process.ts";
+import { type WebAccount, WebProcess, type WebReport, findWebAccount } from "../host/web-process.ts";
 import { type WebKeyParts, WebKeys } from "./web-keys.ts";
 
 export interface WebDutyParts extends WebKeyParts {
@@ -50,6 +50,8 @@ export class WebDuty {
   #pauseMs: number = restartMs.first;
   /** Why the last look has failed. The process may serve on with its former certificate. */
   #problem = "";
+  /** Why the last start with the present settings has failed. It counts until the next one has a result. */
+  #failedStart: WebReport | null = null;
   #self: Member | undefined;
   #certificate = "";
   #settingsIndex = 0;
@@ -65,7 +67,7 @@ export class WebDuty {
     const [settingsIndex, self] = [this.#settingsIndex, this.#self];
     if (self === undefined) return { ...none, state: "off", settingsIndex };
     const { process, user = "", restriction = "" } = this.#started ?? {};
-    const report = process?.report ?? null;
+    const report = process?.report ?? this.#failedStart;
     const known = { ...none, name: self.name, user, restriction, settingsIndex, problem: this.#problem };
     if (report === null) return { ...known, state: this.#problem === "" ? "starting" : "failed" };
     if ("problem" in report) return { ...known, state: "failed", problem: report.problem };
@@ -108,6 +110,7 @@ export class WebDuty {
     const { replica, self, clock, log } = this.#parts;
     const { configuration } = committedConfiguration(replica.raft);
     this.#self = settings.isOn ? allVoters(configuration).find(({ id }) => id === self) : undefined;
+    if (settingsIndex !== this.#settingsIndex) this.#failedStart = null;
     if (this.#self === undefined) return this.#end();
     if (replica.raft.role === "Leader" && settings.files === undefined)
       await this.#keys
@@ -118,6 +121,7 @@ export class WebDuty {
     if (process !== undefined && (port !== settings.port || (process.hasEnded && isDue))) {
       const isSteady = clock() >= atMs + 2 * restartMs.longest;
       this.#pauseMs = isSteady ? restartMs.first : Math.min(restartMs.longest, 2 * this.#pauseMs);
+      this.#failedStart = process.hasServed || settingsIndex !== this.#settingsIndex ? null : process.report;
       await this.#end();
     }
     const keys: TlsKeys | null =
