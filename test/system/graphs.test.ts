@@ -234,7 +234,7 @@ step("a live migration leaves no step empty, and the guest reports to its new wo
   const { points, marks, stepMs } = await topWith("cache", "n3 measures the guest", isWhole);
   expect(points[0].timeMs).toBeLessThan(marks[0].timeMs);
   expect(points.at(-1).timeMs - points[0].timeMs).toBe((points.length - 1) * stepMs);
-  expect(await n3.json(["vm", "exec", "cache", "--", "hostname"])).toMatchObject({ stdout: "cache\n" });
+  expect(await n3.cli(["vm", "exec", "cache", "--", "hostname"])).toMatchObject({ status: 0, stdout: "cache\n" });
 });
 
 step("the samples go with the VM, and a new VM of its name begins without them", async () => {

@@ -11,7 +11,7 @@ import { latestTpmRecord, nvramOffsets, tpmBytes } from "../../src/base/nvram-fo
 import { lackingPackages } from "../../src/vm/qemu/qemu-description.ts";
 import { connectIn } from "../../src/vm/run-directory.ts";
 import { bootDisk, bootIso } from "./boot-disk.ts";
-import { type Cluster, patientLeases } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";
 import { endProcessesIn, processesIn } from "./own-processes.ts";
@@ -83,7 +83,7 @@ function expectSameTpm(one: Buffer, other: Buffer): void {
 
 describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
   beforeAll(async () => {
-    cluster = await run.cluster(3, patientLeases);
+    cluster = await run.cluster(3, steadyLeader);
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "256");
     const images = {
       plain: bootDisk("plain"),
@@ -145,7 +145,20 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     expect(inserted()).toEqual([false, false]);
   });
 
+  step("they are there after a failover", async () => {
+    const { owner, keeper } = await places();
+    await owner.kill9();
+    await endProcessesIn(owner.dataDir);
+    await eventually(async () => (await cluster.vm("pc")).ownerName === keeper.name, waitMs, "the VM fails over");
+    await keeper.json(["vm", "wait", "pc", "--timeout", "10m"]);
+    await booted(keeper);
+    await expectVariables(keeper, "first", "second", "third");
+    expectSameTpm(firstTpm, readFileSync(fileOn(keeper, "tpm/tpm2-00.permall")));
+    await owner.start();
+  });
+
   step("a copy that has missed a write of the firmware is repaired, also if no daemon has seen that", async () => {
+    await cluster.any.json(["cluster", "failover", "--after", "15m", ...waits]);
     const { owner, keeper } = await places();
     const before = await exclusions();
     const { pid } = processesIn(keeper.dataDir).find(({ commandLine }) => commandLine[0] === "qemu-nbd")!;
@@ -159,21 +172,9 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await expectTpmInBoth();
   });
 
-  step("they are there after a failover", async () => {
-    const { owner, keeper } = await places();
-    await cluster.any.json(["vm", "backup", "pc", join(run.directory, "pc.vmbackup")]);
-    await owner.kill9();
-    await endProcessesIn(owner.dataDir);
-    await keeper.json(["worker", "drain", owner.name, "--dead", "--yes", "--assert", "it is off", "--timeout", "5m"]);
-    await keeper.json(["vm", "wait", "pc", "--timeout", "10m"]);
-    await booted(keeper);
-    await expectVariables(keeper, "first", "second", "third", "fourth");
-    expectSameTpm(firstTpm, readFileSync(fileOn(keeper, "tpm/tpm2-00.permall")));
-    await owner.start();
-  });
-
   step("a backup has them", async () => {
     const owner = cluster.node((await cluster.vm("pc")).ownerName);
+    await cluster.any.json(["vm", "backup", "pc", join(run.directory, "pc.vmbackup")]);
     await cluster.any.json(["vm", "stop", "pc", "--force", ...waits]);
     const restored = ["vm", "restore", join(run.directory, "pc.vmbackup"), "--name", "again", "--node", owner.name];
     const { vm } = await cluster.any.json([...restored, "--no-start"]);
