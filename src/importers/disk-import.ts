@@ -56,11 +56,27 @@ export function importDisk(
 }
 
 /** Downloads an image, checks it and imports it. After a failure, the download is kept for the next attempt. */
-export async function importUrl(
+export function importUrl(
   daemon: DaemonSession,
   source: ImageSource,
   settings: ImageSettings,
   work: ImportWork = {},
+): Promise<ImageResponse> {
+  const run = (): Promise<ImageResponse> => downloadAndImport(daemon, source, settings, work);
+  if (work.directory !== undefined) return run();
+  const imported = (lastImports.get(source.url) ?? Promise.resolve()).then(run, run);
+  lastImports.set(source.url, imported);
+  return imported;
+}
+
+/** By URL. A process has one directory for each, so the imports of one URL take turns. */
+const lastImports = new Map<string, Promise<unknown>>();
+
+async function downloadAndImport(
+  daemon: DaemonSession,
+  source: ImageSource,
+  settings: ImageSettings,
+  work: ImportWork,
 ): Promise<ImageResponse> {
   const { signal = daemon.timeLimit(), progress = new Progress(), guard } = work;
   const url = parseUrl(source.url);
