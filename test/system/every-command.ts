@@ -103,7 +103,12 @@ async function successes(
     ...(isNew ? ([["vm top web", { name: "web", range: "hour", missing: [] }]] as const) : []),
     ...(isNew ? ([["worker top n1 --range week", { name: "n1", range: "week", missing: [] }]] as const) : []),
     ["export", { vms: { web: { driver: "process", memory: "128MiB" } }, services: {} }],
-    ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
+    // Programs without `inventory` lack this flag, too.
+    ...(without.includes("inventory")
+      ? []
+      : ([
+          ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
+        ] as const)),
     ["inventory", { all: { hosts: [] } }],
     ["vm exec web -- echo said", { code: 0, stdout: "said\n", stderr: "" }],
     ...(isNew ? diskCommands(directory) : []),
