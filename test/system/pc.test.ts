@@ -177,7 +177,7 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await cluster.any.json(["vm", "backup", "pc", join(run.directory, "pc.vmbackup")]);
     await cluster.any.json(["vm", "stop", "pc", "--force", ...waits]);
     const restored = ["vm", "restore", join(run.directory, "pc.vmbackup"), "--name", "again", "--node", owner.name];
-    const { vm } = await cluster.any.json([...restored, "--no-start"]);
+    const { vm } = await cluster.any.json(restored);
     expect(vm).toMatchObject({ firmware: "uefi", tpm: true, diskBus: "sata" });
     uuid = vm.uuid;
     expect(nvramOn(owner).includes(Buffer.from("fourth", "utf16le"))).toBe(true);
