@@ -155,12 +155,12 @@ export class Tab {
 
   /** Presses a button or follows a link; those of an open dialog come first. */
   async press(name: string | RegExp, role: "button" | "link" = "button"): Promise<void> {
-    await this.reach((await this.#scope()).getByRole(role, { name, exact: true }).first());
+    await this.reach(this.#scope.getByRole(role, { name, exact: true }).first());
     await this.page.keyboard.press("Enter");
   }
 
   async fill(label: string | RegExp, text: string): Promise<void> {
-    await this.reach((await this.#scope()).getByRole("textbox", { name: label, exact: true }).first());
+    await this.reach(this.#scope.getByRole("textbox", { name: label, exact: true }).first());
     await this.page.keyboard.press("Control+a");
     await this.page.keyboard.insertText(text);
   }
@@ -184,8 +184,9 @@ export class Tab {
     return this.page.locator("html").evaluate((html) => html.scrollWidth - html.clientWidth);
   }
 
-  async #scope(): Promise<Locator> {
-    return this.page.locator((await this.page.locator("dialog").count()) > 0 ? "dialog" : "body");
+  /** The open dialog, or else the page. The selector decides, because a dialog may open or close during a wait. */
+  get #scope(): Locator {
+    return this.page.locator("dialog, body:not(:has(dialog))");
   }
 
   async #appears(target: Locator, what: string): Promise<void> {
