@@ -116,7 +116,10 @@ step("all machines move to another subnet, and the network and the second copy f
     execFileSync("ip", ["-n", spaceOf(name), "-batch", "-"], { input });
   }
   for (const name of names) succeeded(await setUp(name, `cluster readdress ${list}`));
-  for (const outcome of await Promise.all(names.map((name) => setUp(name, "init")))) succeeded(outcome);
+  const outcomes = await Promise.all(names.map((name) => setUp(name, "init --json")));
+  expect(outcomes.map((one) => succeeded(one).json.web)).toEqual(
+    [1, 2, 3].map((at) => `https://198.51.100.${at}:8443`),
+  );
   const pings = async () => succeeded(await on("n3", "vm exec web -- ping -c 1 -W 3 db"));
   await eventually(pings, waitMs, "the guests reach each other");
   succeeded(await on("n3", "vm exec db -- dd if=/dev/urandom of=/dev/vda count=1 conv=fsync"));

@@ -15,11 +15,13 @@ import type { RunningServer } from "../../transport/server.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
 import { type WebAccount, WebProcess, type WebReport, findWebAccount } from "../host/web-process.ts";
+import type { StoredAddresses } from "./addresses.ts";
 import { type WebKeyParts, WebKeys } from "./web-keys.ts";
 
 export interface WebDutyParts extends WebKeyParts {
   readonly self: NodeId;
   readonly config: Pick<DaemonConfig, "webCommand" | "open">;
+  readonly addresses: Pick<StoredAddresses, "members">;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -54,6 +56,8 @@ export class WebDuty {
   #failedStart: WebReport | null = null;
   #self: Member | undefined;
   #certificate = "";
+  /** The address of this node when it got its certificate. */
+  #certifiedAddress = "";
   #settingsIndex = 0;
   #look: Promise<void> | null = null;
   #lookAtMs = 0;
@@ -69,9 +73,12 @@ export class WebDuty {
     const { process, user = "", restriction = "" } = this.#started ?? {};
     const report = process?.report ?? this.#failedStart;
     const known = { ...none, name: self.name, user, restriction, settingsIndex, problem: this.#problem };
-    if (report === null) return { ...known, state: this.#problem === "" ? "starting" : "failed" };
-    if ("problem" in report) return { ...known, state: "failed", problem: report.problem };
-    const host = restriction === "" ? parseAddress(self.address).host : "127.0.0.1";
+    if (report !== null && "problem" in report) return { ...known, state: "failed", problem: report.problem };
+    // After `cluster readdress`, the log and then the certificate take a moment to follow.
+    const { address } = this.#parts.addresses.members().find(({ id }) => id === self.id) ?? self;
+    if (report === null || address !== this.#certifiedAddress)
+      return { ...known, state: this.#problem === "" ? "starting" : "failed" };
+    const host = restriction === "" ? parseAddress(address).host : "127.0.0.1";
     return { ...known, state: "serving", url: `https://${isIP(host) === 6 ? `[${host}]` : host}:${report.port}` };
   }
 
@@ -127,7 +134,7 @@ export class WebDuty {
     const keys: TlsKeys | null =
       settings.files === undefined ? this.#keys.issued(this.#self, settings) : await this.#keys.read(settings.files);
     if (keys === null) return;
-    this.#certificate = keys.cert;
+    [this.#certificate, this.#certifiedAddress] = [keys.cert, this.#self.address];
     if (this.#started === null) await this.#begin(settings.port, network);
     const { urls = [], proxies = [], oidc } = settings;
     this.#started?.process.order({ ...keys, urls, proxies, provider: oidc ? new URL(oidc.issuer).host : "" });
