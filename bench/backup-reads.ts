@@ -12,6 +12,7 @@ import { parseArgs } from "node:util";
 
 import { Chance } from "../src/sim/world/chance.ts";
 import { Cluster } from "../test/system/cluster.ts";
+import { hasDirectVolume } from "../test/system/direct-files.ts";
 import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
 import { importLoader, mib, withTestMonitor, WrittenVm } from "../test/system/written-vm.ts";
 
@@ -49,8 +50,10 @@ async function change(vm: WrittenVm, extentBytes: number): Promise<void> {
 
 /** Prints a row. Returns the largest share of the disk's size that was read, in percent. */
 async function measure(cluster: Cluster, vm: WrittenVm, what: string): Promise<number> {
-  const counters = `/proc/${await vm.qemuPid()}/io`;
-  const readByQemu = (): number => Number(/rchar: (\d+)/.exec(fs.readFileSync(counters, "utf8"))?.[1]);
+  const pid = (await vm.qemuPid()) ?? 0;
+  // `rchar` lacks what io_uring reads, and `read_bytes` what the page cache has.
+  const counter = hasDirectVolume(pid) ? /read_bytes: (\d+)/ : /rchar: (\d+)/;
+  const readByQemu = (): number => Number(counter.exec(fs.readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
   const before = readByQemu();
   const [{ lastAttempt, lastGood }] = (await cluster.any.json(["backup", "run", "nightly", "--wait"])).backups;
   const read: number[] = [lastAttempt.diskReadBytes, readByQemu() - before, lastAttempt.targetReadBytes];

@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 
-import { frontOf, rangeOf, volumeBlockdev, volumeNode } from "../src/vm/qemu/qemu-arguments.ts";
+import { directIo, frontOf, rangeOf, volumeBlockdev, volumeNode } from "../src/vm/qemu/qemu-arguments.ts";
 import { eventually } from "../test/system/eventually.ts";
 import { median } from "./medians.ts";
 
@@ -17,15 +17,27 @@ const { values } = parseArgs({
 });
 const directory = mkdtempSync(join(values.directory, "blixard-bench-data-path-"));
 const diskMib = 256;
+const files = ["disk.raw", "copy.raw"];
+const dropCache = ["iflag=nocache", "count=0"];
+const run = promisify(execFile);
 const servers: ChildProcess[] = [];
 
 /** The step is a prime number of blocks, so that requests are not merged. */
 const scattered = ["-s", "4k", "-S", `${4_096 * 1_021}`];
-const works = {
-  "4 KiB writes, 32 at once": ["-w", ...scattered, "-d", "32", "-c", "8192", "--flush-interval", "4096"],
-  "4 KiB writes, each flushed": ["-w", ...scattered, "-d", "1", "-c", "300", "--flush-interval", "1"],
-  "1 MiB writes": ["-w", "-s", "1M", "-d", "4", "-c", "128", "--flush-interval", "128"],
-  "4 KiB reads, 32 at once": [...scattered, "-d", "32", "-c", "16384"],
+const reads = [...scattered, "-d", "32", "-c", "32768"];
+
+interface Work {
+  readonly args: readonly string[];
+  /** The page cache has the disk. Default: it has nothing of it. */
+  readonly isCached?: boolean;
+}
+
+const works: Readonly<Record<string, Work>> = {
+  "4 KiB writes, 32 at once": { args: ["-w", ...scattered, "-d", "32", "-c", "32768", "--flush-interval", "4096"] },
+  "4 KiB writes, each flushed": { args: ["-w", ...scattered, "-d", "1", "-c", "1000", "--flush-interval", "1"] },
+  "1 MiB writes": { args: ["-w", "-s", "1M", "-d", "4", "-c", "256", "--flush-interval", "64"] },
+  "4 KiB reads, 32 at once": { args: reads },
+  "the same, cached": { args: reads, isCached: true },
 };
 
 const [uring, direct] = [{ aio: "io_uring" }, { cache: { direct: true } }];
@@ -48,13 +60,14 @@ const linked = (options: object): object =>
 const tables: readonly Readonly<Record<string, object>>[] = [
   {
     "Proxmox VE: io_uring, direct": { driver: "raw", file: fileWith({ ...uring, ...direct }) },
-    "one copy": single({}),
+    "one copy, as blixard runs it: io_uring, direct": single(directIo),
+    "one copy, its fallback: threads, page cache": single({}),
     "one copy, io_uring": single(uring),
     "one copy, direct": single(direct),
-    "one copy, io_uring, direct": single({ ...uring, ...direct }),
+    "one copy, native, direct": single({ aio: "native", ...direct }),
   },
   {
-    "two copies, without TLS": linked({}),
+    "two copies, as blixard runs them, but without TLS": linked({}),
     "two copies, io_uring": linked(uring),
     "two copies, direct": linked(direct),
     "two copies, io_uring, direct": linked({ ...uring, ...direct }),
@@ -72,24 +85,31 @@ function serve(socket: string, program: string, args: readonly string[]): Promis
 function serveExport(socket: string, thread: string): Promise<unknown> {
   // prettier-ignore
   return serve(socket, "qemu-storage-daemon", [
-    "--object", "iothread,id=thread", "--blockdev", JSON.stringify(single({})),
+    "--object", "iothread,id=thread", "--blockdev", JSON.stringify(single(directIo)),
     "--nbd-server", `addr.type=unix,addr.path=${socket}`,
     "--export", `nbd,id=disk,name=disk,node-name=range-0,writable=on${thread}`,
   ]);
 }
 
 /** NaN: the kernel or the file system lacks what the nodes need. */
-async function secondsOf(nodes: object, work: readonly string[]): Promise<number> {
+async function secondsOf(nodes: object, { args: work, isCached = false }: Work): Promise<number> {
+  for (const name of files)
+    await run("dd", [`if=${join(directory, name)}`, "of=/dev/null", ...(isCached ? ["bs=1M"] : dropCache)]);
   // QEMU 7.2 can abort when a client of an I/O thread leaves, so each run has a new server.
   const socket = Object.keys(exportOptions).find((name) => JSON.stringify(nodes).includes(`${join(directory, name)}"`));
   if (socket !== undefined) await serveExport(socket, exportOptions[socket] ?? "");
   const args = ["bench", "--pattern", "7", ...work, `json:${JSON.stringify(nodes)}`];
-  const { stdout } = await promisify(execFile)("qemu-img", args).catch(() => ({ stdout: "" }));
+  // The time that it prints lacks the last flush, which would favour the page cache.
+  const beganMs = performance.now();
+  const seconds = await run("qemu-img", args).then(
+    () => (performance.now() - beganMs) / 1_000,
+    () => NaN,
+  );
   if (socket !== undefined) {
     servers.pop()?.kill("SIGKILL");
     rmSync(join(directory, socket), { force: true });
   }
-  return Number(/completed in ([\d.]+) seconds/.exec(stdout)?.[1]);
+  return seconds;
 }
 
 async function compare(table: Readonly<Record<string, object>>): Promise<void> {
@@ -106,8 +126,7 @@ async function compare(table: Readonly<Record<string, object>>): Promise<void> {
 }
 
 try {
-  for (const name of ["disk.raw", "copy.raw"])
-    writeFileSync(join(directory, name), Buffer.alloc(diskMib * 2 ** 20, 1), { flush: true });
+  for (const name of files) writeFileSync(join(directory, name), Buffer.alloc(diskMib * 2 ** 20, 1), { flush: true });
   await serve("copy", "qemu-nbd", ["--persistent", "--socket", join(directory, "copy"), "--format", "raw", "copy.raw"]);
   process.stdout.write(`| speed beside the first row | ${Object.keys(works).join(" | ")} |\n`);
   for (const table of tables) await compare(table);

@@ -77,6 +77,16 @@ step("it boots with Secure Boot from SATA, and gets an address by e1000e", async
   await inGuest("pc", `${installLoader}\n${seal}\ntouch /etc/cloud/cloud-init.disabled; sync`);
 });
 
+step("memory that it frees returns to the worker", async () => {
+  const { pid } = await cluster.vm("pc");
+  const residentMib = (): number =>
+    Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
+  await inGuest("pc", "head -c 200M /dev/zero >/dev/shm/filler");
+  const filledMib = residentMib();
+  await inGuest("pc", "rm /dev/shm/filler");
+  await eventually(() => residentMib() < filledMib - 100, 120_000, "QEMU has returned half of it");
+});
+
 step("after a restart", async () => {
   await blixard("vm", "restart", "pc", "--grace", "10m", "--wait");
   await expectWhole();

@@ -3,9 +3,9 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import type { Cluster } from "../system/cluster.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
-import { BackupRuns } from "../system/random-backups.ts";
+import { BackupRuns, diskMib } from "../system/random-backups.ts";
 import { useRun } from "../system/run.ts";
-import { importLoader, waitMs, withTestMonitor } from "../system/written-vm.ts";
+import { importLoader, mib, waitMs, withTestMonitor } from "../system/written-vm.ts";
 
 const run = useRun();
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
@@ -17,7 +17,7 @@ describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await run.cluster(2, withTestMonitor(run.directory));
+    cluster = await run.cluster(3, withTestMonitor(run.directory));
     await cluster.work();
     await importLoader(cluster.any, run.directory);
   }, 2 * waitMs);
@@ -30,5 +30,12 @@ describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (
     process.stdout.write(`VM ${at}: ${restored} backups restored, ${byBitmap} of them by changed blocks\n`);
     expect(byBitmap).toBeGreaterThan(0);
     expect(restored - byBitmap).toBeGreaterThan(1);
+  });
+
+  test("after a failover, one backup reads the whole disk", { timeout: 10 * waitMs }, async () => {
+    const runs = await BackupRuns.create(cluster, run.directory, "safe", "--replicas", "2");
+    const read = await runs.run(seed, ["nothing", "failover", "nothing"]);
+    expect(read.map((bytes) => bytes === diskMib * mib)).toEqual([false, true, false]);
+    await runs.end();
   });
 });

@@ -14,8 +14,9 @@ import { DaemonSession } from "../../src/cli/session/daemon-session.ts";
 import { Progress } from "../../src/cli/terminal/progress.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "./cluster.ts";
+import { hasDirectVolume } from "./direct-files.ts";
 import { eventually } from "./eventually.ts";
-import { killIfThere } from "./own-processes.ts";
+import { endProcessesIn, killIfThere } from "./own-processes.ts";
 import { succeeded } from "./program.ts";
 import type { TestNode } from "./test-node.ts";
 import { mib, waitMs, WrittenVm } from "./written-vm.ts";
@@ -28,7 +29,8 @@ export const faults = [
   ...(["nothing", "failed backup", "lost file", "other series", "snapshot", "kill QEMU", "kill daemon"] as const),
   ...(["kill daemon in backup", "live move", "cold move", "write while stopped", "change disks"] as const),
 ];
-export type Fault = (typeof faults)[number];
+/** A failover needs a second copy and three nodes, so it is not drawn. */
+export type Fault = (typeof faults)[number] | "failover";
 
 export class BackupRuns {
   /** Number of backups that were restored, and of those that have not read the whole disk. */
@@ -169,6 +171,8 @@ export class BackupRuns {
         });
       case "change disks":
         return this.#changeDisks();
+      case "failover":
+        return this.#failOver(owner);
     }
   }
 
@@ -194,6 +198,19 @@ export class BackupRuns {
     await this.#give("snapshot", "delete", this.#vm.name, "found", "--yes");
   }
 
+  async #failOver(owner: TestNode): Promise<void> {
+    await this.#settled();
+    await owner.kill9();
+    await endProcessesIn(owner.dataDir);
+    const declare = ["worker", "drain", owner.name, "--dead", "--yes", "--assert", "the test has ended it"];
+    await eventually(() => this.#node.json(declare), waitMs, "the worker is given up");
+    await eventually(async () => (await this.#vm.owner()) !== owner, waitMs, "the VM fails over");
+    await this.#cluster.revive();
+    await this.#give("worker", "undrain", owner.name);
+    await this.#cluster.workersAreHealthy();
+    await this.#settled();
+  }
+
   async #settled(): Promise<void> {
     const isSettled = async (): Promise<boolean> => {
       const { observed, secondCopy } = await this.#cluster.vm(this.#vm.name);
@@ -206,10 +223,12 @@ export class BackupRuns {
   async #changeDisks(): Promise<void> {
     const { name } = this.#vm;
     const offsetMib = fs.statSync(await this.#vm.diskPath()).size / mib;
+    const wasDirect = hasDirectVolume((await this.#vm.qemuPid())!);
     await this.#give("volume", "create", name, "extra", "--size", "1");
     await this.#backUp();
     await this.#give("vm", "resize", name, "--volume", "extra", "--disk", "2");
     await this.#backUp();
+    expect(hasDirectVolume((await this.#vm.qemuPid())!)).toBe(wasDirect);
     // A boot loader releases no disk.
     await this.#whileStopped(() => this.#give("volume", "detach", name, "extra"));
     await this.#vm.io([`write -P 9 0 ${2 * mib}`], offsetMib);

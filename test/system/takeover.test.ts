@@ -25,12 +25,15 @@ const failingFlush = `#include <errno.h>
 int fdatasync(int fd) { if (unlink("fail") == 0) { errno = EIO; return -1; } return syscall(SYS_fdatasync, fd); }
 `;
 
-/** Returns a search path in which QEMU has `failingFlush`. */
+/** Returns a search path in which QEMU has `failingFlush`. It lacks io_uring, so all disks use the page cache. */
 function pathWithFailingQemu(): string {
   const [bin, path = ""] = [join(run.directory, "bin"), process.env["PATH"]];
   mkdirSync(bin);
   execFileSync("gcc", ["-shared", "-fPIC", "-o", join(bin, "fail.so"), "-x", "c", "-"], { input: failingFlush });
-  const script = `#!/bin/sh\nPATH='${path}' LD_PRELOAD='${bin}/fail.so' exec qemu-system-x86_64 "$@"\n`;
+  const script = `#!/bin/sh
+case "$*" in *io_uring*) exit 1 ;; esac
+PATH='${path}' LD_PRELOAD='${bin}/fail.so' exec qemu-system-x86_64 "$@"
+`;
   writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o700 });
   return `${bin}:${path}`;
 }

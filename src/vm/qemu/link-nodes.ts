@@ -21,6 +21,7 @@ export const nodes = {
   alone: "alone",
   source: "source",
 } as const;
+/** Without `directIo`: `mine` has no lock, so nothing would show that a write of a killed QEMU is still under way. */
 export const fileOptions = { driver: "file", filename: volumeFile, discard: "unmap" } as const;
 
 const keyObject = "link-key";

@@ -42,6 +42,8 @@ interface MachineBase {
   readonly memoryMib: number;
   /** The volume with its disks. Absent: the VM has none. */
   readonly volume?: Volume | undefined;
+  /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
+  readonly isDirect?: boolean;
   /** The guest does not run until the VM has received its memory. */
   readonly waits?: Waits;
   /** Default: one interface on the user network. */
@@ -126,7 +128,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
     ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, place) => nicArguments(bus, nic, place, machine)),
-    ...(volume === undefined ? [] : volumeArguments(diskBus, waits === true ? arrivingVolume : volumeFile, volume)),
+    ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort),
     ...(waits !== false ? ["-incoming", `unix:${memorySocket}`, "-S"] : []),
@@ -254,8 +256,9 @@ export const rangePrefix = "range-";
  *                           ├── front ── top (disk.raw)
  *     device ── range-100 ──┘
  */
-function volumeArguments(bus: Bus, filename: string, volume: Volume): readonly string[] {
-  const top = ["-blockdev", JSON.stringify(volumeBlockdev(volumeNode, filename))];
+function volumeArguments(bus: Bus, volume: Volume, { waits, isDirect }: MachineBase): readonly string[] {
+  const filename = waits === true ? arrivingVolume : volumeFile;
+  const top = ["-blockdev", JSON.stringify(volumeBlockdev(volumeNode, filename, isDirect))];
   if (bus === "device" && volume.disks === undefined)
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];
   return [
@@ -269,9 +272,12 @@ function volumeArguments(bus: Bus, filename: string, volume: Volume): readonly s
   ];
 }
 
+/** Options of a file node. */
+export const directIo = { aio: "io_uring", cache: { direct: true } } as const;
+
 /** The file of the volume, with this name for its node. */
-export function volumeBlockdev(node: string, filename: string): object {
-  const file = { driver: "file", "node-name": `${node}-file`, filename, discard: "unmap" };
+export function volumeBlockdev(node: string, filename: string, isDirect = false): object {
+  const file = { driver: "file", "node-name": `${node}-file`, filename, discard: "unmap", ...(isDirect && directIo) };
   return { driver: "raw", "node-name": node, discard: "unmap", file };
 }
 

@@ -14,7 +14,7 @@ import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "..
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";
-import { blockNodes, rangesIn } from "./block-nodes.ts";
+import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
 import {
   type Bus,
   devicePrefix,
@@ -200,7 +200,7 @@ export class QemuDisks {
    * only if no other disk is above the same node. So the disk gets a node of its own meanwhile.
    */
   async #grow(disk: VmDisk): Promise<void> {
-    const own = volumeBlockdev(growingNode, volumeFile) as { readonly file: object };
+    const own = (await this.#volumeAs(growingNode)) as { readonly file: object };
     await this.#must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
     await this.#must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
@@ -222,13 +222,17 @@ export class QemuDisks {
   async #openAgain(): Promise<void> {
     await this.#ask("blockdev-del", { "node-name": nextNode }, answerMs); // refused if `front` uses it
     if (!(await blockNodes(this.#ask)).has(nextNode)) {
-      await this.#must("blockdev-add", volumeBlockdev(nextNode, volumeFile));
+      await this.#must("blockdev-add", await this.#volumeAs(nextNode));
       await this.#must("blockdev-reopen", { options: [frontOf(nextNode)] });
     }
     await this.#ask("blockdev-del", { "node-name": volumeNode }, answerMs);
-    await this.#must("blockdev-add", volumeBlockdev(volumeNode, volumeFile));
+    await this.#must("blockdev-add", await this.#volumeAs(volumeNode));
     await this.#must("blockdev-reopen", { options: [frontOf(volumeNode)] });
     await this.#must("blockdev-del", { "node-name": nextNode });
+  }
+
+  async #volumeAs(node: string): Promise<object> {
+    return volumeBlockdev(node, volumeFile, await usesDirectIo(this.#ask));
   }
 
   /** Removes the nodes of disks that were deleted, and frees their room. */

@@ -32,6 +32,7 @@ import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
+import { awaitFormerWrites, supportsDirectIo } from "./direct-io.ts";
 import { endLink } from "./link-end.ts";
 import { awaitingLink } from "./qemu-link.ts";
 import { type CdPaths, QemuControl } from "./qemu-control.ts";
@@ -166,7 +167,10 @@ async function prepare(
   const model = await options.models?.(spec, waits !== false);
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
-  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, waits, nics, hasVhost };
+  const isDirect =
+    volume !== undefined && (spec.replicas ?? 1) === 1 && (await supportsDirectIo(program(options), dir));
+  if (isDirect && waits === false) await awaitFormerWrites(dir);
+  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, isDirect, waits, nics, hasVhost };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);

@@ -24,9 +24,9 @@ import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { hasCopyFailed } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
-import { rangePrefix } from "./qemu-arguments.ts";
+import { directIo, rangePrefix } from "./qemu-arguments.ts";
 import type { QmpArguments, QmpEvent } from "./qmp-client.ts";
-import { blockNodes, rangesIn } from "./block-nodes.ts";
+import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 
 /** Its time is that of the last comparison. It outlives links and daemons. */
@@ -345,7 +345,8 @@ export class QemuLink implements VmLink {
 
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
   async #sendAll(onProgress: OnProgress): Promise<void> {
-    await this.#nodes.add(nodes.source, { ...fileOptions, "read-only": true, locking: "off" });
+    const access = (await usesDirectIo(this.#nodes.run)) ? directIo : {};
+    await this.#nodes.add(nodes.source, { ...fileOptions, ...access, "read-only": true, locking: "off" });
     await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
     await this.#nodes.remove(nodes.source);
   }

@@ -187,3 +187,11 @@ export function killAll(pids: readonly number[]): void {
     }
   }
 }
+
+/** Returns what the script prints. */
+export async function runInGuest(handle: VmHandle, script: string): Promise<string> {
+  let output = "";
+  for await (const piece of handle.exec(["sh", "-c", script], AbortSignal.timeout(bootMs)))
+    if (piece.kind !== "exit") output += String(piece.data);
+  return output;
+}

@@ -7,10 +7,9 @@ import { join } from "node:path";
 
 import { afterAll, describe, expect, test } from "vitest";
 
-import type { VmHandle } from "../../../src/vm/driver.ts";
 import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { adopt, bootMs, Fixture, forced, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
+import { adopt, bootMs, Fixture, forced, runInGuest, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 /** Starts QEMU with the options for disks of version 0.1.0. */
 const formerQemu = `#!/bin/sh
@@ -58,7 +57,7 @@ describe.skipIf(!isMounted)(`a worker without room for the disks of its VMs${why
     );
     await Promise.all(
       started.map(async (handle) => {
-        await run(
+        await runInGuest(
           handle,
           "(dd if=/dev/zero of=/dev/vda bs=1M count=8 conv=fsync; echo $? > /tmp/code) >/dev/null 2>&1 &",
         );
@@ -76,7 +75,7 @@ describe.skipIf(!isMounted)(`a worker without room for the disks of its VMs${why
     rmSync(filler);
     for (const handle of adopted) {
       await until(async () => (await handle.status(5_000)) === "running", 10_000, "it continues");
-      expect(await run(handle, "while [ ! -s /tmp/code ]; do sleep 0.1; done; cat /tmp/code")).toBe("0\n");
+      expect(await runInGuest(handle, "while [ ! -s /tmp/code ]; do sleep 0.1; done; cat /tmp/code")).toBe("0\n");
       expect(handle.blocked).toBeNull();
       await handle.stop(forced);
     }
@@ -87,11 +86,4 @@ describe.skipIf(!isMounted)(`a worker without room for the disks of its VMs${why
 function vmOn(fixture: Fixture, parent: string): TestVm {
   const vm = fixture.vm({ diskMib: 64 });
   return { ...vm, dir: runDirectory(parent, vm.uuid) };
-}
-
-async function run(handle: VmHandle, script: string): Promise<string> {
-  let output = "";
-  for await (const piece of handle.exec(["sh", "-c", script], AbortSignal.timeout(bootMs)))
-    if (piece.kind !== "exit") output += String(piece.data);
-  return output;
 }

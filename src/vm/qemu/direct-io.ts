@@ -1,0 +1,72 @@
+/**
+ * Decides whether QEMU bypasses the page cache for a volume, with io_uring. The two only come together: with io_uring,
+ * QEMU forgets that a flush has failed, so its retry would acknowledge writes that the page cache has dropped.
+ */
+
+import { execFile } from "node:child_process";
+import { constants, open, readFile, rm, stat, statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
+
+import type { RunDir } from "../driver.ts";
+import { volumePath } from "../volume-file.ts";
+import { volumeBlockdev } from "./qemu-arguments.ts";
+
+/** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
+const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
+const probeFile = "direct-io.probe";
+const patienceMs = 30_000;
+
+/** Tries it at each start, because an administrator can switch io_uring off at any time. */
+export async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
+  if (!Object.values(fileSystems).includes((await statfs(dir.path)).type)) return false;
+  const path = join(dir.path, probeFile);
+  try {
+    if (!(await bypassesCache(path))) return false;
+    await openInQemu(qemu, dir);
+    return true;
+  } catch {
+    return false;
+  } finally {
+    await rm(path, { force: true });
+  }
+}
+
+/** With `data=journal` or encryption, ext4 may ignore O_DIRECT. Only real direct I/O refuses a part of a sector. */
+async function bypassesCache(path: string): Promise<boolean> {
+  const file = await open(path, constants.O_WRONLY | constants.O_CREAT | constants.O_DIRECT, 0o600);
+  try {
+    await file.write("x");
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EINVAL";
+  } finally {
+    await file.close();
+  }
+}
+
+async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
+  // prettier-ignore
+  const args = [
+    "-M", "none", "-nodefaults", "-no-user-config", "-display", "none", "-monitor", "stdio",
+    "-blockdev", JSON.stringify(volumeBlockdev("probe", probeFile, true)),
+  ];
+  const ended = promisify(execFile)(qemu, args, { cwd: dir.path, timeout: patienceMs, killSignal: "SIGKILL" });
+  ended.child.stdin?.on("error", () => undefined).end("quit\n");
+  await ended;
+}
+
+/**
+ * The writes of a killed QEMU go on in io_uring, and keep its lock on the volume. A new QEMU refuses to start until
+ * they have ended, so this waits for them, for a limited time.
+ */
+export async function awaitFormerWrites(dir: RunDir): Promise<void> {
+  const found = await stat(volumePath(dir), { bigint: true }).catch(() => null);
+  if (found === null) return;
+  // See makedev(3) and proc_locks(5).
+  const numbers = [(found.dev >> 8n) & 0xfffn, (found.dev & 0xffn) | ((found.dev >> 12n) & 0xfff00n)];
+  const file = ` ${numbers.map((it) => it.toString(16).padStart(2, "0")).join(":")}:${found.ino} `;
+  for (const end = performance.now() + patienceMs; performance.now() < end; await delay(50))
+    if (!(await readFile("/proc/locks", "utf8").catch(() => "")).includes(file)) return;
+}
