@@ -83,7 +83,8 @@ step("memory that it frees returns to the worker", async () => {
     Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
   await inGuest("pc", "head -c 200M /dev/zero >/dev/shm/filler");
   const filledMib = residentMib();
-  await inGuest("pc", "rm /dev/shm/filler");
+  // Linux reports only free blocks of 2 MiB.
+  await inGuest("pc", "rm /dev/shm/filler; echo 1 >/proc/sys/vm/compact_memory");
   await eventually(() => residentMib() < filledMib - 100, 120_000, "QEMU has returned half of it");
 });
 

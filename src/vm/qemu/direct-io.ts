@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
-import type { RunDir } from "../driver.ts";
+import type { VmSpec } from "../../machine/model/records.ts";
+import type { RunDir, Waits } from "../driver.ts";
 import { volumePath } from "../volume-file.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
 
@@ -18,8 +19,15 @@ const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
 const probeFile = "direct-io.probe";
 const patienceMs = 30_000;
 
+/** Returns whether the VM gets direct I/O, when QEMU can open its volume. `link-nodes.ts` explains second copies. */
+export async function prepareDirectIo(qemu: string, spec: VmSpec, dir: RunDir, waits: Waits): Promise<boolean> {
+  if (spec.diskMib === 0 || (spec.replicas ?? 1) > 1 || !(await supportsDirectIo(qemu, dir))) return false;
+  if (waits === false) await awaitFormerWrites(dir);
+  return true;
+}
+
 /** Tries it at each start, because an administrator can switch io_uring off at any time. */
-export async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
+async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
   if (!Object.values(fileSystems).includes((await statfs(dir.path)).type)) return false;
   const path = join(dir.path, probeFile);
   try {
@@ -61,7 +69,7 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
  * The writes of a killed QEMU go on in io_uring, and keep its lock on the volume. A new QEMU refuses to start until
  * they have ended, so this waits for them, for a limited time.
  */
-export async function awaitFormerWrites(dir: RunDir): Promise<void> {
+async function awaitFormerWrites(dir: RunDir): Promise<void> {
   const found = await stat(volumePath(dir), { bigint: true }).catch(() => null);
   if (found === null) return;
   // See makedev(3) and proc_locks(5).

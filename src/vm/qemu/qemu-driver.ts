@@ -32,7 +32,7 @@ import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
-import { awaitFormerWrites, supportsDirectIo } from "./direct-io.ts";
+import { prepareDirectIo } from "./direct-io.ts";
 import { endLink } from "./link-end.ts";
 import { awaitingLink } from "./qemu-link.ts";
 import { type CdPaths, QemuControl } from "./qemu-control.ts";
@@ -150,12 +150,7 @@ async function prepare(
   waits: Waits,
 ): Promise<VmCommand> {
   const image = await resolveImage(options, spec);
-  if (spec.memoryMib < image.leastMemoryMib) {
-    const what = `${spec.memoryMib} MiB is too little for the image ${spec.image}`;
-    throw new UserError("INVALID_ARGUMENT", `VM ${spec.name}: ${what}`, {
-      next: `Give it ${image.leastMemoryMib} MiB or more.`,
-    });
-  }
+  requireMemory(spec, image);
   if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
   if (image.disk !== undefined && !waits) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
@@ -167,9 +162,7 @@ async function prepare(
   const model = await options.models?.(spec, waits !== false);
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
-  const isDirect =
-    volume !== undefined && (spec.replicas ?? 1) === 1 && (await supportsDirectIo(program(options), dir));
-  if (isDirect && waits === false) await awaitFormerWrites(dir);
+  const isDirect = await prepareDirectIo(program(options), spec, dir, waits);
   const machine = { name, uuid, accel, cpus, model, memoryMib, volume, isDirect, waits, nics, hasVhost };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
@@ -205,6 +198,13 @@ async function prepare(
     ...(options.guestArguments ?? []),
   ];
   return { ...command, argv: qemuArguments({ ...machine, kernel, initrd, kernelArguments }) };
+}
+
+function requireMemory({ name, image, memoryMib }: VmSpec, { leastMemoryMib }: GuestImage): void {
+  if (memoryMib >= leastMemoryMib) return;
+  throw new UserError("INVALID_ARGUMENT", `VM ${name}: ${memoryMib} MiB is too little for the image ${image}`, {
+    next: `Give it ${leastMemoryMib} MiB or more.`,
+  });
 }
 
 const vhostDevice = "/dev/vhost-net";
