@@ -9,6 +9,7 @@ import { UserError } from "../../base/errors.ts";
 import type { TextSource } from "../../cli/flags/cloud-init-flags.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { parseDiskSize } from "../../cli/flags/new-disk.ts";
+import { withPreset } from "../../cli/flags/os-presets.ts";
 import { type SettingFlags, settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
 import { wordsOf } from "../../cli/flags/setting-forms.ts";
 import { settingsIn } from "../../cli/views/vm-spec-view.ts";
@@ -17,7 +18,7 @@ import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { FormField } from "../page-data.ts";
-import { formFields } from "../views/vm-form.ts";
+import { formFields, formFlags } from "../views/vm-form.ts";
 import type { Fields } from "./fields.ts";
 
 const isFilled = (fields: Fields, { flag }: FormField): boolean => fields.text(flag).trim() !== "";
@@ -33,10 +34,10 @@ async function parsedFlags(fields: Fields, form: readonly FormField[]): Promise<
     if (is === "switch") return [`--${flag}`];
     return isFreeText(field) ? [] : (is === "list" ? text.split(/\s+/) : [text]).map((word) => `--${flag}=${word}`);
   });
-  const { flags } = await Parser.parse(argv, { flags: settingFlags });
+  const { os, ...flags } = (await Parser.parse(argv, { flags: formFlags })).flags;
   // A description may look like a flag.
   const texts = filled.filter(isFreeText).map(({ flag }) => [flag, fields.text(flag)]);
-  return { ...flags, ...Object.fromEntries(texts) } as SettingFlags;
+  return withPreset({ ...flags, ...Object.fromEntries(texts) } as SettingFlags, os);
 }
 
 /** The salt comes from the random id of the action, so that all its attempts send the same hash of a password. */

@@ -5,6 +5,7 @@
 
 import type { Interfaces } from "@oclif/core";
 import { changeableSettings } from "../../cli/flags/change-flags.ts";
+import { osFlag } from "../../cli/flags/os-presets.ts";
 import { settingFlags } from "../../cli/flags/setting-flags.ts";
 import { comesFromFile, flagsOf, wordsOf } from "../../cli/flags/setting-forms.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
@@ -14,6 +15,8 @@ import type { Choice, FormField, FormSection } from "../page-data.ts";
 export type Purpose = "create" | "change";
 /** What the cluster has, by flag. */
 export type Choices = Readonly<Partial<Record<"image" | "network" | "project", readonly Choice[]>>>;
+
+export const formFlags = { ...settingFlags, os: osFlag };
 
 type Look = Partial<Omit<FormField, "flag">>;
 
@@ -69,6 +72,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     preempt: { label: "Stop VMs of lower priority if there is no room" },
   },
   "Firmware and devices": {
+    os: { label: "Preset for" },
     firmware: {},
     "disk-bus": {},
     "nic-model": { label: "Network card" },
@@ -110,23 +114,23 @@ function settingsFor(purpose: Purpose): readonly SettingName[] {
 }
 
 export function formFields(purpose: Purpose, choices: Choices = {}): readonly FormField[] {
-  return settingsFor(purpose).flatMap((name) =>
+  const fields = settingsFor(purpose).flatMap((name) =>
     flagsOf(name).map((flag) => {
       const options = choices[flag as keyof Choices];
-      const field = { ...fieldOf(name, flag), ...lookOf.get(flag)?.look, ...(options && { options }) };
+      const field = { ...fieldOf(flag, comesFromFile(name)), ...lookOf.get(flag)?.look, ...(options && { options }) };
       // The cluster does not tell secret values, nor whether the user has left the field empty on purpose.
       const isHidden = purpose === "change" && vmSettings[name].isSecret === true;
       return isHidden ? { ...field, isKept: true, placeholder: "unchanged" } : field;
     }),
   );
+  return purpose === "create" ? [...fields, fieldOf("os", false)] : fields;
 }
 
-function fieldOf(name: SettingName, flag: string): FormField {
-  const known = settingFlags[flag as keyof typeof settingFlags] as Interfaces.OptionFlag<unknown>;
+function fieldOf(flag: string, isFile: boolean): FormField {
+  const known = formFlags[flag as keyof typeof formFlags] as Interfaces.OptionFlag<unknown>;
   const { description = "", options, multiple, type } = known;
   const [, help = "", usual = ""] = /^(.*?)(?: \[default: (.*)\])?$/s.exec(description) ?? [];
   const initial = typeof known.default === "string" || typeof known.default === "number" ? String(known.default) : "";
-  const isFile = comesFromFile(name);
   return {
     ...{ flag, label: labelOf(flag), initial, placeholder: usual.includes(" ") ? "" : usual },
     is: (type as string) === "boolean" ? "switch" : isFile ? "long" : multiple ? "list" : "text",

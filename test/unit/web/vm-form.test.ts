@@ -17,7 +17,7 @@ const requestOf = async (values: object) => (await createRequest(new Fields({ na
 const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna";
 
 test("each flag of a setting has one field, with a label of its own", () => {
-  expect(flagsFor("create").sort()).toEqual(Object.keys(settingFlags).sort());
+  expect(flagsFor("create").sort()).toEqual([...Object.keys(settingFlags), "os"].sort());
   expect(flagsFor("change").sort()).toEqual([...Object.keys(changeFlags), "disk"].sort());
   expect(new Set(fieldsFor("create").map(({ label }) => label)).size).toBe(flagsFor("create").length);
 });
@@ -33,6 +33,11 @@ test("the dialog makes the same request as the command", async () => {
     ...settingsOf(flags),
     ...{ name: "a", node: "", start: true, bindsDisk: true, description: "--cpus 2" },
   });
+});
+
+test("the preset for Windows fills the fields that are empty", async () => {
+  const request = await requestOf({ os: "windows", "disk-bus": "scsi" });
+  expect(request).toMatchObject({ firmware: "secure", tpm: true, diskBus: "scsi", nicModel: "e1000e" });
 });
 
 test("the field of a flag that names a file has the content, and never a path", async () => {
