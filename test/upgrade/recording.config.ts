@@ -1,7 +1,7 @@
 /**
  * Runs the unit tests for `src/machine` of a former version and writes each entry that they apply to the file
  * `BLIXARD_RECORDING`, as JSON lines. `make-golden-log.ts` uses it with the directory of that version as root,
- * `make-fifth-level.ts` with the current version and the test files `BLIXARD_RECORDED`.
+ * `make-level-logs.ts` with the current version and the test files `BLIXARD_RECORDED`.
  */
 
 import { defineConfig } from "vitest/config";

@@ -4,7 +4,7 @@
  * current code must give exactly the same. `second-level.jsonl.br` has the results of a cluster at level 2 for the same
  * log (`test/upgrade/second-level.ts`), `third-level.jsonl.br` those at level 3 for the same log with some more entries
  * (`test/upgrade/third-level.ts`), and `fourth-level.jsonl.br` those at level 4 for logs in which disks move, too
- * (`test/upgrade/fourth-level.ts`). `test/upgrade/fifth-level.ts` describes the logs of level 5.
+ * (`test/upgrade/fourth-level.ts`). `test/upgrade/level-logs.ts` describes the logs of later levels.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -33,7 +33,7 @@ import {
 import { diskLogsAt, fourthLevelLog, playRaised } from "../../upgrade/fourth-level.ts";
 import { digits, logsAt, play as playThird, thirdLevelLog, type ThirdLevelLog } from "../../upgrade/third-level.ts";
 import { levels } from "../../../src/machine/model/level.ts";
-import { fifthLevelLog, fifthLevelOwnLog, playOwn, type OwnLog } from "../../upgrade/fifth-level.ts";
+import { levelLogOf, ownLogOf, playOwn, type OwnLog } from "../../upgrade/level-logs.ts";
 
 test("the log of release dafe35a gives the same replies, digests and rows as in that release", () => {
   const player = new GoldenPlayer(machine);
@@ -67,7 +67,8 @@ test("at level 2 this log gives the same rows and digests as in the release that
 test.each([
   { level: 3, file: thirdLevelLog, logsAt, play: playThird },
   { level: 4, file: fourthLevelLog, logsAt: diskLogsAt, play: playRaised },
-  { level: 5, file: fifthLevelLog, logsAt: diskLogsAt, play: playRaised },
+  { level: 5, file: levelLogOf(5), logsAt: diskLogsAt, play: playRaised },
+  { level: 6, file: levelLogOf(6), logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -87,18 +88,21 @@ test.each([
   },
 );
 
-test("the logs about what level 5 has added give the same digests as then, and accept each of its commands", () => {
-  const kinds = readLines<OwnLog>(fifthLevelOwnLog).flatMap(({ steps, digests }, place) => {
-    const now = playOwn(steps);
-    const first = steps.find((_, at) => !now.digests.startsWith(digests.slice(0, (at + 1) * digits)));
-    expect(
-      first,
-      `this step of log ${place} leaves another state than it did in the release\n${advice}`,
-    ).toBeUndefined();
-    return now.accepted;
-  });
-  expect(levels[5]!.commands.filter((kind) => !kinds.includes(kind))).toEqual([]);
-});
+test.each([5, 6])(
+  "the own logs of level %i give the same digests as then, and accept each of its commands",
+  (level) => {
+    const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, place) => {
+      const now = playOwn(steps, level);
+      const first = steps.find((_, at) => !now.digests.startsWith(digests.slice(0, (at + 1) * digits)));
+      expect(
+        first,
+        `this step of log ${place} leaves another state than it did in the release\n${advice}`,
+      ).toBeUndefined();
+      return now.accepted;
+    });
+    expect(levels[level]!.commands.filter((kind) => !kinds.includes(kind))).toEqual([]);
+  },
+);
 
 test("the data of former versions has less than 200 kB", () => {
   const directories = [".", "../../upgrade"].map((path) => fileURLToPath(new URL(path, import.meta.url)));

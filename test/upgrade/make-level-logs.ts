@@ -1,6 +1,6 @@
 /**
- * Writes the golden logs of level 5 with the current code (`tsx test/upgrade/make-fifth-level.ts`, some minutes). Its
- * own logs are those of the unit tests, each up to the last entry that reaches new code. The files must not change.
+ * Writes the golden logs of the newest level, for its release (`tsx test/upgrade/make-level-logs.ts`, some minutes).
+ * Its own logs are those of the unit tests, each up to the last entry that reaches new code. The files must not change.
  */
 
 import { spawnSync } from "node:child_process";
@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BlockCoverage } from "./block-coverage.ts";
 import type { Step } from "./golden-log.ts";
+import type { OwnLog } from "./level-logs.ts";
 import type { RecordedStep } from "./recording-setup.ts";
 
 const longestLog = 120;
@@ -22,7 +23,7 @@ function recordedLogs(): readonly (readonly Step[])[] {
   const env = {
     ...process.env,
     BLIXARD_RECORDING: recording,
-    BLIXARD_RECORDED: "test/unit/machine/decisions/*.test.ts",
+    BLIXARD_RECORDED: "test/unit/{machine/decisions/*,worker/duties/*,worker/departures}.test.ts",
   };
   const { status } = spawnSync("npx", ["--no-install", "vitest", "run", "--root", ".", "--config", config], {
     stdio: "inherit",
@@ -43,31 +44,35 @@ function recordedLogs(): readonly (readonly Step[])[] {
 const recorded = recordedLogs();
 // The modules must be loaded after the coverage has begun.
 const coverage = new BlockCoverage(new URL("../../src/machine/", import.meta.url).href);
-const { levelOf } = await import("../../src/machine/model/level.ts");
-const { fifthLevelLog, fifthLevelOwnLog, playerOfFifth, playOwn } = await import("./fifth-level.ts");
+const { levelOf, newestLevel: level } = await import("../../src/machine/model/level.ts");
+const { levelLogOf, ownLogOf, playerAt, playOwn } = await import("./level-logs.ts");
 const { diskLogsAt, playRaised } = await import("./fourth-level.ts");
-const { writeLines } = await import("./golden-log.ts");
+const { readLines, writeLines } = await import("./golden-log.ts");
 
-const fourth = diskLogsAt(4);
+const former = diskLogsAt(level - 1);
 writeLines(
-  fifthLevelLog,
-  diskLogsAt(5).map((log, place) => playRaised(fourth[place] ?? [], log, 5)),
+  levelLogOf(level),
+  diskLogsAt(level).map((log, place) => playRaised(former[place] ?? [], log, level)),
 );
+for (let frozen = 5; frozen < level; frozen += 1)
+  for (const { steps } of readLines<OwnLog>(ownLogOf(frozen))) playOwn(steps, frozen);
 coverage.countNewBlocks();
 
 function usefulPart(all: readonly Step[]): readonly Step[] {
   const large = all.findIndex((step) => JSON.stringify(step).length > longestEntry);
   const steps = large === -1 ? all : all.slice(0, large);
-  const trial = playerOfFifth();
+  const trial = playerAt(level);
   for (const step of steps) trial.play(step);
-  if (coverage.countNewBlocks(true) === 0 || levelOf(trial.state) < 5) return [];
-  const player = playerOfFifth();
+  if (coverage.countNewBlocks(true) === 0 || levelOf(trial.state) < level) return [];
+  const player = playerAt(level);
   const reachesNew = steps.map((step) => (player.play(step), coverage.countNewBlocks() > 0));
   return steps.slice(0, reachesNew.lastIndexOf(true) + 1);
 }
 
 const own = recorded.map(usefulPart).filter((steps) => steps.length > 0);
 writeLines(
-  fifthLevelOwnLog,
-  own.map((log) => [...log, { step: "restart" } as const]).map((steps) => ({ steps, digests: playOwn(steps).digests })),
+  ownLogOf(level),
+  own
+    .map((log) => [...log, { step: "restart" } as const])
+    .map((steps) => ({ steps, digests: playOwn(steps, level).digests })),
 );
