@@ -88,12 +88,12 @@ for (const one of tutorialSteps()) {
   else
     step(`${machine} loses its power`, async () => {
       await machines[machine]!.end();
-      // A reader takes some seconds, too.
-      const isMissed = async (): Promise<boolean> => {
+      // The reader repeats this command, too.
+      const hasMoved = async (): Promise<boolean> => {
         await delay(2_000);
-        return machines["n1"]!.json("worker", "list").workers.some(({ health }: Json) => health !== "healthy");
+        return machines["n1"]!.json("vm", "list").vms.every(({ ownerName }: Json) => ownerName !== machine);
       };
-      await eventually(isMissed, 60_000, "the cluster misses the machine");
+      await eventually(hasMoved, stepMs, "the VM has another worker");
     });
 }
 
