@@ -130,6 +130,8 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
 const probePauseMs = 1_000;
 
 const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
+const adviceAboutNode =
+  "The request needs this node. See `blixard cluster health`; start its daemon, or wait until its VMs have failed over.";
 
 /**
  * Creates a client for the daemon at `address`. It connects when it is first used. Throws `UserError` if the address is
@@ -192,6 +194,7 @@ class Line {
   /** Tried one after the other, until one of them is connected. */
   readonly #targets: Target[];
   readonly #metadata = new Metadata();
+  readonly #needsOneNode: boolean;
   #target: Target;
   #client: Client;
   #connected = false;
@@ -209,6 +212,7 @@ class Line {
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
     if (web?.secret != null) this.#metadata.set(secretField, web.secret);
     this.#timeoutMs = timeoutMs;
+    this.#needsOneNode = node !== undefined;
     const targets = (web === undefined ? [address, ...others] : []).map((to): Target => {
       return { address: to, open: () => openChannel(to, this.#notingRefusals(security), silenceMs, { node }) };
     });
@@ -392,7 +396,8 @@ class Line {
     }
   }
 
-  #unreachable(reason: string, next = "Start it with 'blixard node start', or name another with --addr."): UserError {
+  #unreachable(reason: string, advice = "Start it with 'blixard node start', or name another with --addr."): UserError {
+    const next = this.#needsOneNode ? adviceAboutNode : advice;
     return new UserError("UNREACHABLE", `no daemon can be reached at ${this.#address}: ${reason}`, { next });
   }
 

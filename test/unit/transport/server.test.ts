@@ -89,6 +89,15 @@ test("a call to a closed port fails at once with UNREACHABLE and the address", a
   ]);
 });
 
+test("if only one node can answer, the advice is not to ask another one", async () => {
+  const { address, close } = await startServer(handlersOf({}));
+  await close();
+  const client = connectClient(address, { timeoutMs: 30_000, node: "n2" });
+  const { place } = await errorOf(client.vm.list({}).finally(() => client.close()));
+  expect(place.next).toContain("cluster health");
+  expect(place.next).not.toContain("--addr");
+});
+
 test("a call without an answer in time fails with TIMEOUT, and the text for a write says that its outcome is unknown", async () => {
   const never = (): Promise<never> => new Promise(() => {});
   const client = await served({ kv: { put: never, get: never } });
