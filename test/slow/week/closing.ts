@@ -7,6 +7,7 @@ import type { Site } from "./site.ts";
 
 export async function deleteEverything(site: Site): Promise<void> {
   await site.give("backup remove nightly");
+  await site.give("cluster web --off");
   await site.give("vm kill pc");
   await site.give("vm delete db pc --yes --wait");
   await site.give("service remove api --yes --wait");

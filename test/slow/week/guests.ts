@@ -38,6 +38,8 @@ interface Guest {
 }
 
 export const pcDisk = echoDisk("\r\npc login: ");
+/** Its place in the volume, behind the state of the TPM. */
+export const pcDiskOffset = 4 * 2 ** 20;
 
 /** Returns the guests whose QEMU runs, by the order of their names. */
 export function guestsOf({ directory }: { readonly directory: string }): readonly Guest[] {

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { eventually } from "../../system/eventually.ts";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
-import { guestsOf, pcDisk } from "./guests.ts";
+import { guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Site, waitMs } from "./site.ts";
 
 const addresses = { db: "10.100.0.2", pc: "10.100.0.3" } as const;
@@ -122,7 +122,7 @@ export class Inspection {
         .filter((name) => name !== site.absent?.name)
         .map((name) => readFileSync(site.path(name, "vms", uuid, "disk.raw")));
     for (const file of files(statuses.db)) expect(textsIn(file).filter((text) => text === this.#text)).toHaveLength(2);
-    for (const file of files(statuses.pc)) expect(file.subarray(0, pcDisk.length).equals(pcDisk)).toBe(true);
+    for (const file of files(statuses.pc)) expect(file.indexOf(pcDisk)).toBe(pcDiskOffset);
   }
 
   async #health(): Promise<void> {

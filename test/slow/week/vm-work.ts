@@ -7,7 +7,7 @@ import { expect } from "vitest";
 import { settingValue } from "../../../src/machine/model/vm-settings.ts";
 import { eventually } from "../../system/eventually.ts";
 import { type Json } from "../../system/program.ts";
-import { pcDisk } from "./guests.ts";
+import { pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Inspection, until } from "./inspection.ts";
 import { type Site, waitMs } from "./site.ts";
 import type { Step } from "./step.ts";
@@ -118,7 +118,7 @@ async function backUp(site: Site, { entries }: Inspection): Promise<void> {
     const { ownerName, uuid, ...status } = await site.give(`vm status ${name} --consistent`);
     expect(status).toMatchObject({ project: "shop", replicas: 2, desired: "stopped" });
     const disk = readFileSync(site.path(ownerName, "vms", uuid, "disk.raw"));
-    expect(disk.subarray(0, pcDisk.length).equals(pcDisk), `the disk of ${name}`).toBe(true);
+    expect(disk.indexOf(pcDisk), `the disk of ${name}`).toBe(pcDiskOffset);
   }
   // The original keeps its port and its address, and so the health check of that port.
   await site.give("vm clone db twin");
