@@ -106,6 +106,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     expect((await n1.json(["cluster", "web"])).servers[2]).toMatchObject({ name: "n3", state: "unknown" });
     await n3.start();
     await site.web();
-    forgetErrors(tab, /net::ERR_/);
+    // The web process outlives its killed daemon for a moment, and then answers with 503.
+    forgetErrors(tab, /net::ERR_|status of 503/);
   });
 });

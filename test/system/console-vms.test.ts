@@ -301,7 +301,8 @@ test.skipIf(!hasBrowser)("an action on several VMs goes on at another node after
   ]);
   await tab.press("Timeline", "link");
   await tab.sees(/app-3 is to be deleted.*by anna/, "[role=option]");
-  expect(tab.errors.splice(0).filter((error) => !error.includes("net::ERR_"))).toEqual([]);
+  // The web process outlives its killed daemon for a moment, and then answers with 503.
+  expect(tab.errors.splice(0).filter((error) => !/net::ERR_|status of 503/.test(error))).toEqual([]);
   await n2.json(["vm", "delete", "other", "--yes", ...wait]);
   await n1.start();
   await site.web();

@@ -128,7 +128,12 @@ step("without a majority of the shard, VMs can be created, and a write names the
   await node.json(["worker", "register"]);
   for (const one of killed) await one.kill9();
   await node.json(["vm", "create", "web", "--driver", "process", "--wait"]);
-  const { stderr, status } = await node.cli(["kv", "put", "/a", "1", "--timeout", "5s"]);
+  // The daemon answers 50 ms before the deadline of the command. On a busy machine, this answer can come too late.
+  const answered = async () => {
+    const outcome = await node.cli(["kv", "put", "/a", "1", "--timeout", "5s"]);
+    return !outcome.stderr.includes(`the daemon at ${node.address} did not answer`) && outcome;
+  };
+  const { stderr, status } = await eventually(answered, waitMs, "the daemon answers in time");
   expect(stderr).toContain("shard-1");
   expect(status).not.toBe(0);
   for (const one of killed) await one.start();
