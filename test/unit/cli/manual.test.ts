@@ -57,7 +57,7 @@ describe.each(pages)("%s", (page) => {
   });
 
   test("names only npm scripts that exist", () => {
-    for (const [, script = ""] of textOf(page).matchAll(/npm run ([a-z:]+)/g))
+    for (const [, script = ""] of textOf(page).matchAll(/npm run ([a-z:-]+)/g))
       expect(Object.keys(scripts)).toContain(script);
   });
 
