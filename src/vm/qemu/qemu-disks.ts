@@ -200,7 +200,8 @@ export class QemuDisks {
    * only if no other disk is above the same node. So the disk gets a node of its own meanwhile.
    */
   async #grow(disk: VmDisk): Promise<void> {
-    const own = (await this.#volumeAs(growingNode)) as { readonly file: object };
+    // Without direct I/O, because this node has no lock (`direct-io.ts`).
+    const own = volumeBlockdev(growingNode, volumeFile) as { readonly file: object };
     await this.#must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
     await this.#must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
