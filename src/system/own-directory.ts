@@ -26,16 +26,17 @@ export function makeOwnDirectory(path: string): void {
   }
 }
 
-function make(path: string): void {
+function make(path: string, mayLackParent = true): void {
   const above = dirname(path);
   try {
     mkdirSync(path, { mode: 0o700 });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
+    // Another program may create the same directory at any moment.
     if (code === "EEXIST" && statSync(path).isDirectory()) return;
-    if (code !== "ENOENT" || above === path) throw error;
+    if (code !== "ENOENT" || above === path || !mayLackParent) throw error;
     make(above);
-    mkdirSync(path, { mode: 0o700 });
+    return make(path, false);
   }
   syncDirectorySync(above);
 }
