@@ -8,6 +8,7 @@ import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
 import { bootIso } from "./boot-disk.ts";
 import { type Json } from "./program.ts";
+import { removeWithProcesses } from "./own-processes.ts";
 
 const root = fs.mkdtempSync(join(tmpdir(), "blixard-targets-"));
 /** A time of the day in UTC that does not come during the test. */
@@ -53,7 +54,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await Promise.all([north.stop(), south.stop()]);
-  fs.rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 test("a restore takes the VM of its own cluster, also after a new name and after its deletion", async () => {

@@ -1,7 +1,7 @@
 /** The processes that a test run has started. Each works in a directory of the run, which identifies it reliably. */
 
 import { spawn } from "node:child_process";
-import { readFileSync, readdirSync, readlinkSync } from "node:fs";
+import { readFileSync, readdirSync, readlinkSync, realpathSync, rmSync } from "node:fs";
 import { parentOf } from "../../src/vm/vm-process.ts";
 import { eventually } from "./eventually.ts";
 
@@ -51,6 +51,12 @@ export async function endProcessesIn(directory: string): Promise<void> {
     90_000,
     `no process left in ${directory}`,
   );
+}
+
+/** Removes the directory of stopped daemons. Their VMs and watchdogs outlive them, and would write into it meanwhile. */
+export async function removeWithProcesses(directory: string): Promise<void> {
+  await endProcessesIn(realpathSync(directory));
+  rmSync(directory, { recursive: true });
 }
 
 /** Waits until its standard input ends, then kills the processes that work in the directory. */

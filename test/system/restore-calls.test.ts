@@ -13,6 +13,7 @@ import type { RestoreBackupRequest } from "../../src/transport/messages.generate
 import { blixard } from "../unit/cli/captured.ts";
 import { eventually } from "./eventually.ts";
 import type { Json } from "./program.ts";
+import { removeWithProcesses } from "./own-processes.ts";
 
 const root = fs.mkdtempSync(join(tmpdir(), "blixard-restores-"));
 const timeoutMs = 120_000;
@@ -79,7 +80,7 @@ afterAll(async () => {
   vi.unstubAllEnvs();
   for (const client of clients.values()) client.close();
   await Promise.all([n1.stop(), n2.stop()]);
-  fs.rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 test("the list has the files of the workers that read the target, and names the others", async () => {

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -16,6 +16,7 @@ import type { RunDir, VmDriver, VmHandle, VmIdentity } from "../../../src/vm/dri
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { findVmProcess, recognize, signalVm } from "../../../src/vm/vm-process.ts";
 import { bundledScript } from "../../bundled-script.ts";
+import { removeWithProcesses } from "../../system/own-processes.ts";
 import { makeDriver } from "./make-driver.ts";
 
 let daemonScript: Promise<string> | undefined;
@@ -138,7 +139,7 @@ export class Fixture {
       if (found !== null) signalVm({ ...found, uuid, generation: 0 }, "SIGKILL");
       await until(() => findVmProcess(uuid) === null, 10_000, `VM ${uuid} is gone`);
     }
-    rmSync(this.#root, { recursive: true, force: true });
+    await removeWithProcesses(this.#root);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Users work with a daemon of the same process through contexts. */
 
 import { X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
-import { chmodSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import type { IncomingMessage } from "node:http";
@@ -19,6 +19,7 @@ import { connectClient } from "../../../src/transport/client.ts";
 import { certifyOwnKey, uriOf } from "../../../src/transport/tls/certificate.ts";
 import { kvMethods } from "../../../src/transport/messages.generated.ts";
 import { blixard } from "../../unit/cli/captured.ts";
+import { removeWithProcesses } from "../own-processes.ts";
 
 let root = "";
 let daemon: Daemon;
@@ -32,7 +33,7 @@ beforeAll(async () => {
 afterAll(async () => {
   vi.unstubAllEnvs();
   await daemon.stop();
-  rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 async function run(...argv: readonly string[]): Promise<string> {

@@ -21,6 +21,7 @@ import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-s
 import { spec } from "../../unit/machine/machine-log.ts";
 import { refusal, StrictS3 } from "../../unit/backup/strict-s3.ts";
 import { blixard } from "../../unit/cli/captured.ts";
+import { removeWithProcesses } from "../own-processes.ts";
 
 const mib = 2 ** 20;
 const withoutS3 = missingS3Server();
@@ -66,7 +67,7 @@ beforeAll(async () => {
 afterAll(async () => {
   session.close();
   await Promise.all([daemon.stop(), server?.stop()]);
-  fs.rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 const diskPath = (): string => join(dataDir, "vms", turn.vm.uuid, "disk.raw");

@@ -1,6 +1,6 @@
 /** A viewer calls a daemon whose VMs, services and tasks have secrets. */
 
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -11,6 +11,7 @@ import { type Connection, connectClient } from "../../../src/transport/client.ts
 import * as messages from "../../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../../src/transport/wire.ts";
 import { blixard } from "../../unit/cli/captured.ts";
+import { removeWithProcesses } from "../own-processes.ts";
 
 const secret = "s3cr3t";
 const argv = ["sleep", "600"];
@@ -56,7 +57,7 @@ afterAll(async () => {
   for (const connection of [viewer, local]) connection.close();
   await admin("service", "stop", "db", "--wait");
   await daemon.stop();
-  rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 /** Returns all that a call answers, also its error. */

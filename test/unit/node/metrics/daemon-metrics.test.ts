@@ -1,12 +1,13 @@
 /** A daemon counts what happens, and reports its state: after known events, the metrics have known values. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type MetricRow, table } from "../../../../src/metrics/table.ts";
 import { type Daemon, startDaemon } from "../../../../src/node/daemon.ts";
 import { blixard } from "../../cli/captured.ts";
+import { removeWithProcesses } from "../../../system/own-processes.ts";
 
 let root = "";
 let daemon: Daemon;
@@ -19,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await daemon.stop();
-  rmSync(root, { recursive: true });
+  await removeWithProcesses(root);
 });
 
 async function run(topic: string, verb: string, ...argv: readonly string[]): Promise<void> {
