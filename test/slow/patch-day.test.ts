@@ -134,15 +134,21 @@ step("a client connects to a guest", async () => {
   await expectUndisturbed("n1");
 });
 
-step("a restart of the daemon by systemd that takes longer than the failover time ends no guest", async () => {
+/** Runs `restart` while a start of the daemon that has the guest takes longer than the failover time. */
+async function restartSlowly(owner: Name, other: Name, restart: () => unknown): Promise<void> {
   const dropIn = "/etc/systemd/system/blixard.service.d";
   const slowStart = `mkdir -p ${dropIn}; printf '[Service]\\nExecStartPre=/bin/sleep 35\\n' >${dropIn}/slow.conf`;
-  machines.n1.do("sh", "-c", `${slowStart}; systemctl daemon-reload; systemctl restart blixard`);
-  machines.n1.do("sh", "-c", `rm -r ${dropIn}; systemctl daemon-reload`);
-  json("n1", "cluster", "wait", "--caught-up");
-  expect(ownerOf("n2")).toBe("n1");
-  await expectUndisturbed("n2");
-});
+  machines[owner].do("sh", "-c", `${slowStart}; systemctl daemon-reload`);
+  restart();
+  machines[owner].do("sh", "-c", `rm -r ${dropIn}; systemctl daemon-reload`);
+  json(owner, "cluster", "wait", "--caught-up");
+  expect(ownerOf(other)).toBe(owner);
+  await expectUndisturbed(other);
+}
+
+step("a restart of the daemon by systemd that takes longer than the failover time ends no guest", () =>
+  restartSlowly("n1", "n2", () => machines.n1.do("systemctl", "restart", "blixard")),
+);
 
 step("a round runs a command that restarts the daemon, and reboots all machines, the leader last", async () => {
   const { leaderId, members } = json("n1", "node", "status").groups[0];
@@ -203,6 +209,19 @@ step("with the setting off, a machine powers off without a drain", async () => {
   await on("n3");
   expect(drains()).toBe(before);
   await expectUndisturbed("n2");
+});
+
+step("an upgrade of the package that takes longer than the failover time ends no guest", async () => {
+  const { new: later } = await packages();
+  // n1 may still have the long lease of its restart.
+  json("n1", "cluster", "wait", "--caught-up", "--timeout", "120s");
+  json("n1", "vm", "migrate", "db", "--live", "--wait");
+  const owner = ownerOf("n1") as Name;
+  const { workers } = json("n1", "cluster", "failover");
+  expect(workers).toContainEqual(expect.objectContaining({ name: owner, leaseMs: 20_000 }));
+  await restartSlowly(owner, "n1", () =>
+    expect(succeeded(machines[owner].install(later)).stdout).not.toContain("former version"),
+  );
 });
 
 step("the traces are accepted", async () => {
