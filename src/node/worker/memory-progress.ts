@@ -4,18 +4,33 @@ import type { MemoryProgress } from "../../vm/driver.ts";
 
 const mebibyte = 2 ** 20;
 
-/** A guest that changes its memory keeps the network busy for ever, so bytes that were sent are no progress. */
-export class Convergence {
-  #leastLeftMib = Infinity;
-  #mostThrottle = 0;
+/** QEMU raises the throttle only after two passes in which the guest has changed too much. */
+const passesWithoutGain = 2;
 
-  /** Returns whether less is left than ever before, or the guest is slower than ever before. */
-  advances({ leftBytes, throttlePercent }: MemoryProgress): boolean {
+/**
+ * A guest that changes its memory keeps the network busy for ever, and each pass ends with almost nothing left. So the
+ * passes are compared by their beginnings. One pass of a large guest takes minutes, so what it sends counts, too.
+ */
+export class Convergence {
+  #last = { pass: 0, leftMib: Infinity };
+  #smallestPassMib = Infinity;
+  #mostThrottle = 0;
+  #passOfGain = 0;
+
+  /**
+   * Returns true for a gain: a pass begins with less than each one before, or the guest is slower than ever before. It
+   * also does while the remaining memory shrinks, until `passesWithoutGain` passes have followed the last gain.
+   */
+  advances({ leftBytes, pass, throttlePercent }: MemoryProgress): boolean {
     const leftMib = Math.ceil(leftBytes / mebibyte);
-    const hasAdvanced = leftMib < this.#leastLeftMib || throttlePercent > this.#mostThrottle;
-    this.#leastLeftMib = Math.min(this.#leastLeftMib, leftMib);
+    const isNewPass = pass !== this.#last.pass;
+    const shrinks = !isNewPass && leftMib < this.#last.leftMib;
+    const isGain = (isNewPass && leftMib < this.#smallestPassMib) || throttlePercent > this.#mostThrottle;
+    this.#last = { pass, leftMib };
+    if (isNewPass) this.#smallestPassMib = Math.min(this.#smallestPassMib, leftMib);
     this.#mostThrottle = Math.max(this.#mostThrottle, throttlePercent);
-    return hasAdvanced;
+    if (isGain) this.#passOfGain = pass;
+    return isGain || (shrinks && pass - this.#passOfGain <= passesWithoutGain);
   }
 }
 

@@ -16,8 +16,8 @@ const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
 const copy = () => secondCopyOf(log.state, db.uuid)!;
 const register = (node: string, diskMib: number) => log.accept(worker(node, { drivers: ["qemu"], diskMib }));
 
-function statusOf(it: string): string {
-  const vm = vmView(log.state, getVm(log.state, it)!, "n1", { pid: 0 });
+function statusOf(it: string, doing = ""): string {
+  const vm = { ...vmView(log.state, getVm(log.state, it)!, "n1", { pid: 0 }), doing };
   return vmStatus(decode(readVmResponse, encode(writeVmResponse, { vm }))).text((_, text) => text) ?? "";
 }
 
@@ -64,4 +64,5 @@ test.each([
   expect(statusOf("web")).not.toMatch(/^move/m);
   log.accept({ kind, name: name("web"), to: "n2" });
   expect(statusOf("web")).toMatch(line);
+  expect(statusOf("web", "40 of 512 MiB left")).toMatch(/^move .* to n2: 40 of 512 MiB left$/m);
 });
