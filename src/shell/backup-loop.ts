@@ -5,6 +5,7 @@
 
 import { GrowingPauses } from "../base/growing-pauses.ts";
 import { advanceBackups } from "../machine/decisions/backup-turns.ts";
+import { drainOf } from "../machine/model/drain-record.ts";
 import { levelOf } from "../machine/model/level.ts";
 import type { Name, NodeId } from "../machine/model/records.ts";
 import type { BackupCommand, BackupRecord, ScheduleRecord } from "../machine/model/schedule-record.ts";
@@ -68,6 +69,8 @@ export class BackupLoop {
   maintain(): void {
     const { replica, clock } = this.#ports;
     if (replica.machine.schedules.size + this.#processes.size === 0) return;
+    // At once, because the live migrations begin now.
+    if (this.#isShuttingDown()) this.stop();
     if (clock() < this.#nextMs) return;
     this.#nextMs = clock() + everyMs;
     const reports = this.#work();
@@ -76,6 +79,12 @@ export class BackupLoop {
       (command) => !this.#refusals.isPaused(JSON.stringify(command), clock()),
     );
     if (commands.length > 0) spawn(this.#submit(commands));
+  }
+
+  /** A backup would keep its VM from moving live. Its turn stays, and begins again where the VM runs next. */
+  #isShuttingDown(): boolean {
+    const { self, replica } = this.#ports;
+    return drainOf(replica.machine.workers.get(self))?.by === "shutdown";
   }
 
   #lead(): readonly BackupCommand[] {
@@ -104,7 +113,7 @@ export class BackupLoop {
     const { backups } = replica.machine;
     const own = new Set<string>();
     const reports: BackupCommand[] = [];
-    for (const key of mayRun() ? backups.keys() : []) {
+    for (const key of mayRun() && !this.#isShuttingDown() ? backups.keys() : []) {
       const record = backups.peek(key);
       if (record?.turn?.node !== self) continue;
       const turn = record.turn.index;

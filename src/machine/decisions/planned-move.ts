@@ -43,7 +43,10 @@ export interface PlannedMove {
 
 export interface MoveOptions {
   readonly guest?: Guest;
-  /** The move does not wait until the second copy is in sync, although the whole disk must then be sent. */
+  /**
+   * The move does not wait until the second copy is in sync, although the whole disk must then be sent. Nor does it
+   * wait for a scheduled backup, which the worker ends (`shell/backup-loop.ts`).
+   */
   readonly isUrgent?: boolean;
   /** Live migrations go to these workers only if no other one can take the VM. */
   readonly avoids?: (node: NodeId) => boolean;
@@ -129,7 +132,7 @@ function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false 
       [
         [isStarting, "has not started yet"],
         [isFilling, "waits until its second copy is in sync"],
-        [hasBackup, "waits for the end of its backup"],
+        [hasBackup && !isUrgent, "waits for the end of its backup"],
         [guest === null, "waits until its worker has described its guest"],
       ] as const
     ).find(([holds]) => holds) ?? [];

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, expect, test } from "vitest";
 import type { Envelope } from "../../../src/machine/model/commands.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
+import { BackupLoop, type BackupPorts } from "../../../src/shell/backup-loop.ts";
 import { DepartureLoop } from "../../../src/shell/departure-loop.ts";
 import { ShutdownDrain } from "../../../src/shell/shutdown-drain.ts";
 import { name } from "../machine/machine-log.ts";
@@ -58,6 +59,32 @@ test("no VM moves to a machine that stops, too, and a move that has begun is abo
   await shutDown("n3");
   expect(await shutDown("n1")).toBe("no further VM can leave live");
   expect([cluster.vm("web").owner, cluster.vm("web").migration]).toEqual(["n1", undefined]);
+});
+
+test("a scheduled backup ends, so that its VM leaves live, and it waits for the new worker", async () => {
+  cluster.beginBackup();
+  const [backups, submitted] = [[] as { outcome: object | null; kill(): void }[], [] as Envelope[]];
+  const begin = () => {
+    const backup = { outcome: null as object | null, kill: () => void (backup.outcome = { failure: "killed" }) };
+    backups.push(backup);
+    return backup;
+  };
+  const loop = new BackupLoop({
+    ...{ self: "n1", sessionId: "backups", identity: { epoch: 1 }, mayRun: () => true, begin, clock: () => nowMs },
+    ...{ replica: { machine: cluster.state, raft: { role: "Follower" } }, log: { info: () => {}, debug: () => {} } },
+    requests: { submit: (envelope: Envelope) => void submitted.push(envelope) },
+  } as unknown as BackupPorts);
+  loop.maintain();
+  cluster.log.accept({ kind: "worker-shutdown", node: "n1" });
+  loop.maintain();
+  expect(backups).toMatchObject([{ outcome: { failure: "killed" } }]);
+  nowMs += 1_000;
+  loop.maintain();
+  expect([backups.length, submitted]).toEqual([1, []]);
+  expect([await shutDown("n1"), cluster.vm("web").owner]).toEqual(["no further VM can leave live", "n2"]);
+  cluster.log.accept({ kind: "backup-advance" });
+  const { backups: rows } = cluster.state;
+  expect(rows.keys().map((key) => rows.get(key))).toMatchObject([{ state: "waiting", failures: 0 }]);
 });
 
 test("a move that takes too long is aborted", async () => {

@@ -124,6 +124,17 @@ test("a move that fails is repeated to another worker after a pause, and never b
   expect(drainObstacles(cluster.state, "n1", 1)[0]?.reason).toMatch(/no route; its worker tries again/);
 });
 
+test("a VM leaves when its scheduled backup has ended, and the drain says what it waits for", () => {
+  cluster.run("web");
+  const report = cluster.beginBackup();
+  drain();
+  const waits = "VM web waits for the end of its backup";
+  expect([step(), dryRun()]).toEqual([[], [`web live n2 ${waits}`]]);
+  expect(drainObstacles(cluster.state, "n1", 1)).toMatchObject([{ reason: waits }]);
+  cluster.log.accept(report);
+  expect(step()).toEqual(["vm-carry web"]);
+});
+
 test("no VM moves to a worker whose daemon is away", () => {
   cluster.run("web");
   drain();

@@ -55,6 +55,19 @@ export class DrainedCluster {
     this.log.accept({ kind: "vm-keep", name: name(vm), uuid, move: migration!.sinceIndex, reason: "no route" });
   }
 
+  /** Gives the VMs of n1 a scheduled backup, and the first of them its turn. Returns the report that ends the turn. */
+  beginBackup(): Command {
+    const schedule = name("nightly");
+    const settings = { all: true, cluster: false, minutes: [120], zone: "UTC", to: "/mnt/b", local: false, keep: {} };
+    this.log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 10_000, killBudgetMs: 5_000 });
+    this.log.accept({ kind: "backup-schedule", name: schedule, id: "id", settings });
+    this.log.accept({ kind: "backup-run", name: schedule });
+    this.log.accept({ kind: "backup-advance" });
+    const row = this.state.backups.keys().find((key) => this.state.backups.get(key)?.turn !== undefined)!;
+    const good = { file: "f", takenMs: 1, bytes: 1 };
+    return { kind: "backup-report", row, turn: this.state.backups.get(row)!.turn!.index, good };
+  }
+
   events(): readonly string[] {
     return eventsAfter(this.state, 0, 1_000).events.map(({ subject, what, text }) =>
       `${subject} ${what} ${text}`.trim(),
