@@ -3,6 +3,7 @@
  * file of a VM, which stays with its bases as long as the VM exists.
  */
 
+import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
 import type { Progress } from "../cli/terminal/progress.ts";
@@ -55,7 +56,7 @@ interface SubjectPlan {
 }
 
 export async function planPrune(daemon: DaemonSession, options: PruneOptions, progress: Progress): Promise<PrunePlan> {
-  const { folder, clusterId, keep, zone } = await openFolder(daemon, options, progress);
+  const { folder, clusterId, keep, zone, lastGood } = await openFolder(daemon, options, progress);
   const entries = await folder.store.list(folder.path).catch((error: unknown) => {
     if (!isMissing(error)) throw error;
     throw new UserError("NOT_FOUND", `this machine does not find ${folder.path}`, {
@@ -79,7 +80,7 @@ export async function planPrune(daemon: DaemonSession, options: PruneOptions, pr
     const chosen =
       isGone && options.deleted
         ? { names: unneededFiles(files, own), newest: null }
-        : expiredBeforeNewest(files, options.keep ?? keep, zone);
+        : expiredBeforeNewest(files, options.keep ?? keep, zone, lastGood);
     plans.push({ subject, files, isGone, ...chosen });
   }
   progress.end();
@@ -92,7 +93,7 @@ export async function planPrune(daemon: DaemonSession, options: PruneOptions, pr
 }
 
 async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneOptions, progress: Progress) {
-  const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
+  const { schedules, backups } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
   const schedule = schedules.find((one) => one.name === name);
   if (schedule === undefined) throw noSchedule(name);
   if (schedule.id === "")
@@ -103,7 +104,8 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
   const [store, path] = [await storeOf(daemon, schedule, key), `${schedule.to}/${name}`];
   const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };
   const keep: KeepRule = Object.fromEntries(Object.entries(schedule.keep ?? {}).filter(([, count]) => count !== 0));
-  return { folder, clusterId, keep, zone: new TimeZone(schedule.zone) };
+  const lastGood = new Set(backups.map(({ file }) => basename(file)));
+  return { folder, clusterId, keep, zone: new TimeZone(schedule.zone), lastGood };
 }
 
 function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): readonly string[] {

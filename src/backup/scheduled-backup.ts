@@ -145,7 +145,8 @@ class Turn {
   async #makeRoom(): Promise<boolean> {
     const { job, confirm } = this.#parts;
     const files = await this.#files.read();
-    const { names, newest } = expiredBeforeNewest(files, job.settings.keep, new TimeZone(job.settings.zone));
+    const lastGood = new Set([basename(job.lastGood?.file ?? "")]);
+    const { names, newest } = expiredBeforeNewest(files, job.settings.keep, new TimeZone(job.settings.zone), lastGood);
     if (names.length === 0 || (await this.#files.defectOf(newest)) !== null) return false;
     return [...(await this.#files.remove(names, files, confirm)).values()].includes("deleted");
   }

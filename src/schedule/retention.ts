@@ -40,16 +40,22 @@ export function expiredFiles(
   );
 }
 
-/** Returns the files that have expired without a new backup. They may be deleted once `newest` has been verified. */
+/**
+ * Returns the files that have expired without a new backup. They may be deleted once `newest` has been verified.
+ * `lastGood` has names of files that stay, because a newer file may have failed its test.
+ */
 export function expiredBeforeNewest(
   files: readonly KnownFile[],
   rule: KeepRule,
   zone: TimeZone,
+  lastGood: ReadonlySet<string>,
 ): { readonly names: readonly string[]; readonly newest: string } {
   const [{ name: newest } = { name: "" }] = files
     .filter(({ isOwn }) => isOwn)
     .sort((one, other) => other.takenMs - one.takenMs);
-  return { names: expiredFiles(files, newest, rule, zone), newest };
+  const expired = new Set(expiredFiles(files, newest, rule, zone));
+  const candidates = files.filter(({ name }) => expired.has(name) && !lastGood.has(name));
+  return { names: unneededFiles(files, candidates), newest };
 }
 
 /** Returns the names of the candidates on which no other file builds. A file comes before its base. */

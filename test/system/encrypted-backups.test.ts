@@ -199,18 +199,11 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
   fs.writeFileSync(kernel, kernelOf(randomBytes(100_000)));
   await node.json(["image", "import", kernel, initrd, "--name", "noise"]);
   await node.json(["vm", "create", "broken", "--image", "noise", "--boot-deadline", "3s", "--no-start"]);
-  await node.json([
-    "backup",
-    "schedule",
-    "tested",
-    "--vms",
-    "db,broken",
-    ...farOff,
-    "--to",
-    folder("tested"),
-    "--local",
-    ...limits,
-  ]);
+  const tested = ["backup", "schedule", "tested", ...farOff, "--to", folder("tested"), "--local"];
+  // This file is in clear, so the next one does not build on it.
+  await node.json([...tested, "--vms", "broken"]);
+  const [{ lastGood }] = (await node.json(["backup", "run", "tested", "--wait"])).backups;
+  await node.json([...tested, "--vms", "db,broken", ...limits]);
   const { status, stderr } = await node.cli(["backup", "run", "tested", "--wait"]);
   expect([status, stderr]).toEqual([
     1,
@@ -222,7 +215,9 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
   };
   const { schedule, db, broken } = await list();
   expect(schedule).toMatchObject({ test: "weekly", parallel: 1, bandwidthMib: 50, encrypt: true });
-  expect(broken).toMatchObject({ state: "failed", problem: "failed", lastGood: null, testedMs: null });
+  expect(broken).toMatchObject({ state: "failed", problem: "failed", lastGood, testedMs: null });
+  await node.json(["backup", "prune", "tested", "--yes"]);
+  expect(fs.existsSync(lastGood.file), "the last good backup stays").toBe(true);
   expect(db).toMatchObject({ state: "done", testedMs: db.lastGood.takenMs, verifiedMs: db.lastGood.takenMs });
   expect(db.lastAttempt.diskReadBytes).toBe(onDisk.length);
   // Once for the verification, and once for the copy.

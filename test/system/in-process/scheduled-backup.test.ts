@@ -228,6 +228,15 @@ test("a large chain is read once a week; only then do files expire, and damage l
   fs.truncateSync(diskPath(), 12 * mib);
 });
 
+test("a turn keeps the bandwidth of its schedule", async () => {
+  const { run, job } = targetIn("a directory", "slow");
+  overwrite(diskPath(), 0, randomBytes(mib));
+  const startMs = performance.now();
+  await run({ settings: { ...job.settings, bandwidthMib: 1 } });
+  // The MiB is written and read back, and a turn begins with at most 250 ms of credit.
+  expect(performance.now() - startMs).toBeGreaterThan(1_700);
+});
+
 test("an encrypted schedule without its key writes nothing", async () => {
   const target = targetIn("a directory", "keyless");
   await expect(target.run({ encryption: { keyId: "1", sinceMs: 0 } })).rejects.toThrow("the cluster lacks its key");
@@ -248,8 +257,8 @@ describe("in a bucket with rules", () => {
     const bucket = new StrictS3();
     const { job, run } = targetIn("a directory", "ruled");
     const settings = { ...job.settings, to: "s3://bucket", s3: await bucket.start() };
-    const backUp = async (keep = settings.keep as KeepRule) => {
-      const { good, ...rest } = await run({ settings: { ...settings, keep } });
+    const backUp = async (keep = settings.keep as KeepRule, more: Partial<BackupJob> = {}) => {
+      const { good, ...rest } = await run({ settings: { ...settings, keep }, ...more });
       return { key: good!.file.slice("s3://bucket/".length), ...rest };
     };
     fs.truncateSync(diskPath(), 0);
@@ -282,6 +291,16 @@ describe("in a bucket with rules", () => {
     expect(bucket.objects.size).toBe(8);
     await backUp({ latest: 1 });
     expect(bucket.objects.size).toBe(2);
+  });
+
+  test("a full target keeps the last good backup, also if a newer file exists whose test has failed", async () => {
+    const { bucket, backUp } = await start();
+    const keys: string[] = [];
+    for (let night = 0; night < 8; night += 1) keys.push((await backUp({})).key);
+    bucket.intercept = (step, proceed) => (step === "part" ? refusal(507, "XMinioStorageFull") : proceed());
+    const lastGood = { file: `s3://bucket/${keys[1]}`, takenMs: 1, bytes: 1 };
+    await expect(backUp({ latest: 1 }, { lastGood })).rejects.toMatchObject({ code: "DISK_FULL" });
+    expect([...bucket.objects.keys()]).toEqual([keys[0], keys[1], keys[7]]);
   });
 
   test("a locked file stays with its bases until it may be deleted, and versions are mentioned", async () => {
