@@ -221,7 +221,7 @@ step("is offered a live move only while the cluster would accept it", async () =
   await tab.press("Cancel");
   await tab.press("Change");
   await tab.fill("Ports", "0.0.0.0:27880:80");
-  await tab.sees("From its next start on: publish", "dialog");
+  await tab.sees("From its next start on: Ports", "dialog");
   await tab.press("Change");
   await tab.closed();
   await tab.press("Move");

@@ -34,7 +34,7 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   await tab.sees("running on n2", ".lead");
   await tab.press("Change");
   await tab.fill("CPUs", "2");
-  await tab.sees("From its next start on: cpus", "dialog");
+  await tab.sees("From its next start on: CPUs", "dialog");
   await tab.fill("Labels", `a=${markup.replaceAll(" ", "/")}`);
   await tab.sees(/Labels must be KEY=VALUE.*--label .a=<script>alert\(1\)<\/script>/, "dialog");
   await tab.fill("Labels", "app=shop");

@@ -66,7 +66,7 @@ function Find({ page }: { page: PageData | null }) {
     <input
       class="find"
       type="search"
-      placeholder="Find a VM or worker"
+      placeholder="Find by name"
       aria-label="Find"
       aria-keyshortcuts="/"
       value={isFinding ? queried("q") : ""}

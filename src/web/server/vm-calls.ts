@@ -16,7 +16,7 @@ import type { FormSection, MovePlanData, PlanData } from "../page-data.ts";
 import { asSentence, hrefOf, listed } from "../sentence.ts";
 import { imageChoices } from "../views/images.ts";
 import { refusalText } from "../views/refusal-text.ts";
-import { formSections } from "../views/vm-form.ts";
+import { formSections, labelOf } from "../views/vm-form.ts";
 import type { Call, CallParts } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
@@ -90,7 +90,7 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
 
 async function planChange(parts: CallParts): Promise<PlanData> {
   const { change } = await planOf(parts, await requestLike(viewOf(parts), await changeOf(parts.fields)));
-  const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart)}.`] : [];
+  const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart.map(labelOf))}.`] : [];
   const refusal = refusalText(change?.refusal?.message ?? "");
   return { workers: [], refusal, notes: [...later, ...(change?.notes ?? [])] };
 }

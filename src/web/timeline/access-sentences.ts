@@ -19,6 +19,7 @@ const sentences: Readonly<Record<string, string>> = {
   "backup-restore": "@ is restored from a backup",
   "backup-run": "The backup schedule @ is started",
   "notify-test": "A test notification goes to @",
+  "web-set": "The settings of the web console change",
   "cluster-backup": "The state of the cluster is backed up at @",
   "cluster-remove": "@ is to leave the cluster",
   "cluster-promote": "@ is to vote",

@@ -5,6 +5,7 @@ import { fullName } from "../../base/workload-name.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { accessSentence } from "./access-sentences.ts";
+import { clusterSentence } from "./cluster-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
 import { endingText } from "./step-sentences.ts";
 
@@ -19,7 +20,8 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   ...{ "disk-added": "gets a disk", "disk-grown": "gets a larger disk", "disk-given-up": "gives up its disk" },
   ...{ "copy-placed": "gets a second copy", "copy-in-sync": "has its second copy in sync", stays: "stays on @" },
   ...{ "copy-excluded": "runs without its second copy", "ended-twice": "may have run twice" },
-  "disk-failed": "cannot use its disk on @",
+  ...{ "disk-attached": "has a disk attached", "disk-detached": "has a disk detached" },
+  ...{ "disk-deleted": "has a disk deleted", "disk-failed": "cannot use its disk on @" },
 };
 const ofOthers: Readonly<Record<string, string>> = {
   ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },
@@ -27,7 +29,7 @@ const ofOthers: Readonly<Record<string, string>> = {
   ...{ acknowledged: "was violated, which is acknowledged" },
   ...{ "asserted-off": "is said to be off", planned: "is to be founded by @", opened: "is open" },
 };
-const bad = ["failed", "violation", "ended-twice", "unhealthy"];
+const bad = ["failed", "violation", "ended-twice", "unhealthy", "maintenance-failed"];
 /** Their texts repeat what the sentence says. */
 const complete = ["created", "moved", "registered", "joined", "promoted", "copy-in-sync", "used"];
 
@@ -39,8 +41,8 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   const { kind, what, subject, nodeId, text } = event;
   if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
   if (kind === "access") return accessSentence(event, nameOf);
-  if (kind === "cluster" && what === "initialized") return say`The cluster is created`;
-  if (kind === "cluster" && what === "wanted") return say`The keys are to be in ${bold(subject)}`;
+  const whole = clusterSentence(event);
+  if (whole !== null) return text === "" ? whole : say`${whole}: ${text}`;
   const words = workloadKindOf(event) === null ? ofOthers : ofWorkloads;
   const predicate = (words[what] ?? `is ${what.replaceAll("-", " ")}`).replace(
     "@",

@@ -290,6 +290,25 @@ test("events about shards are sentences", () => {
   ]);
 });
 
+test.each([
+  ["user", "anna", "web-login", "", "anna logs in to the console"],
+  ["user", "anna", "password-set", "", "anna sets a password"],
+  ["user", "anna", "role-changed", "admin", "anna gets another role: admin"],
+  ["backup", "nightly", "run-begun", "", "The backup of nightly begins"],
+  ["backup", "db", "failed", "schedule nightly: no room", "The backup of db has failed: schedule nightly: no room"],
+  ["cluster", "ops", "notify-added", "", "Notifications go to ops"],
+  ["cluster", "n2", "maintenance-reboot", "", "n2 is rebooted"],
+  ["cluster", "round", "maintenance-done", "", "The round of maintenance is complete"],
+  ["cluster", "level 6", "level-raised", "", "The cluster reaches level 6"],
+  ["cluster", "5 voters", "wanted", "", "The cluster is set to 5 voters"],
+  ["cluster", "failover after 10 s", "wanted", "", "The cluster is set to failover after 10 s"],
+  ["cluster", "1 shard", "wanted", "", "The keys are to be in 1 shard"],
+  ["vm", "db", "disk-detached", "disk data", "db has a disk detached: disk data"],
+  ["access", "cluster", "web-set", "", "The settings of the web console change"],
+])("the event %s %s %s is a sentence", (kind, subject, what, text, words) => {
+  expect(plainText(eventSentence(eventOf({ kind, subject, what, text }), String))).toBe(words);
+});
+
 test("the timeline takes neither the leader nor the indexes of a shard for those of the cluster", async () => {
   const steps = [
     { group: "meta", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 4 },
