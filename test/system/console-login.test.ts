@@ -78,6 +78,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.sees(/^mail$/, "h1");
     await node.json(["vm", "set", "mail", "--description", "seen through the proxy"]);
     await tab.sees("seen through the proxy");
+    // Without the URL, the requests of an open page would be refused.
+    await tab.page.close();
     await site.web("--url", "none", "--proxy", "none");
   });
 

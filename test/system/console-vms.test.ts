@@ -288,6 +288,8 @@ test.skipIf(!hasBrowser)("an action on several VMs goes on at another node after
 
   await n1.kill9();
   await tab.sees("No connection", ".notice");
+  // During the election, the page may disable a button just before the key is pressed.
+  await site.cluster.leader();
   await tab.page.goto(`${site.urlOf(n3)}/vms?q=app-`);
   await tick(tab, "Select all");
   await tab.press("Delete…");
