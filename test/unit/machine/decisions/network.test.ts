@@ -1,6 +1,7 @@
 /** Networks, addresses and ports of the whole cluster in the replicated state (row W11). */
 
 import { beforeEach, describe, expect, test } from "vitest";
+import { planMigration } from "../../../../src/machine/decisions/migration-plan.ts";
 import { planVm } from "../../../../src/machine/decisions/plan.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { workerAddress } from "../../../../src/machine/model/network-record.ts";
@@ -206,6 +207,15 @@ describe("published ports", () => {
     log.accept(vm("b", { publish: port("127.0.0.2") }));
     remove("a");
     for (const node of ["n1", "n2"]) log.accept(plain(`on-${node}`, { node, publish: port("127.0.0.1") }));
+  });
+
+  test("of a VM in a network do not keep that VM from moving", () => {
+    log.accept(vm("a", { node: "n1", publish: port("0.0.0.0") }));
+    expect(planMigration(log.state, log.state.vms.get("a")!, undefined)).toMatchObject({
+      refusal: "",
+      targets: ["n2", "n1"].map((node) => ({ name: node, refusal: "" })),
+    });
+    log.accept({ kind: "vm-migrate", name: name("a"), to: "n2" });
   });
 
   test("a VM cannot bring a port into a network that another VM has on any node", () => {
