@@ -31,7 +31,7 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
   ...{ "health-interval": { fallback: "10s" }, "health-timeout": { fallback: "2s" } },
   label: { normalized: (labels: readonly string[]) => labels.toSorted() },
   // Their defaults depend on how the VM was created.
-  ...{ disk: { isKept: true }, failover: { isKept: true } },
+  ...{ disk: { isKept: true }, failover: { isKept: true }, firmware: { isKept: true } },
   "ssh-key": { description: "Public SSH keys that may log in as the default user of the image." },
   "password-file": {
     name: "password",

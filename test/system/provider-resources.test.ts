@@ -182,10 +182,13 @@ step("without its state, an apply takes over nothing; then every resource is imp
     .filter(([address]) => !/^data\.|\.db$/.test(address))
     .map(([address, { name, key }]) => `import {\n to = ${address}\n id = "${name ?? key}"\n}`);
   project.write(imports.join("\n"), "imports.tf");
+  // The configuration names no firmware, as for a VM that has got one from its image.
+  await node.json(["vm", "set", "small-0", "--firmware", "bios"]);
   // No answer has the secrets of a VM, so they are set again.
   expect(await project.apply()).toContain("9 imported, 0 added, 3 changed, 0 destroyed");
   for (const address of ["blixard_vm.web", "blixard_vm.small[1]"])
     expect(project.state[address].id).toBe(before[address].id);
+  expect(await node.json(["vm", "status", "small-0"])).toMatchObject({ firmware: "bios" });
   expect(project.state["blixard_image.debian"].digest).toBe(before["blixard_image.debian"].digest);
   expect(await keysOf("nightly")).toMatchObject({ recoveryKey });
   await project.expectEmptyPlan();

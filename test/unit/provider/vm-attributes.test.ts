@@ -6,6 +6,7 @@ import { build, type Plugin } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
 import { flagsOf } from "../../../src/cli/flags/setting-forms.ts";
 import { settingNames, vmSettings } from "../../../src/machine/model/vm-settings.ts";
+import { planOf } from "../../../src/provider/resource.ts";
 import { attributesOfSetting, vmAttributes, wantedIn } from "../../../src/provider/vm-attributes.ts";
 import { root } from "../../manual.ts";
 
@@ -25,6 +26,14 @@ test("each flag of each setting of VMs is an attribute, which is secret or repla
   const reserved = ["connection", "count", "depends_on", "for_each", "lifecycle", "provider", "provisioner"];
   const names = vmAttributes.map(({ name }) => name);
   expect(names.filter((name, at) => reserved.includes(name) || names.indexOf(name) !== at)).toEqual([]);
+});
+
+test("an imported VM keeps the firmware that it got from its image, and so its boot entries", async () => {
+  const imported = { name: "web", firmware: "uefi" };
+  expect(await planOf(vmAttributes, imported, { name: "web" })).toMatchObject({ changed: [], planned: imported });
+  expect(await planOf(vmAttributes, imported, { name: "web", firmware: "bios" })).toMatchObject({
+    changed: ["firmware"],
+  });
 });
 
 /** Loads the attributes from sources in which only the table of settings has this further row. */
