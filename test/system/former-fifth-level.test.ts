@@ -1,14 +1,18 @@
 /** The present program takes over from the last one of level 5: its data, VMs, shards, schedules and commands. */
 
-import { mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import { formerBuild, level5Commit } from "../upgrade/former-build.ts";
-import { patientLeases } from "./cluster.ts";
+import { countingDisk, countsOn } from "./boot-disk.ts";
+import { readyLeader } from "./cluster-level.ts";
+import { patientLeases, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { blixard, programUnderTest, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 const { directory: former = "", missing } = await formerBuild(level5Commit);
@@ -66,5 +70,43 @@ test.skipIf(missing !== undefined)(
       await node.json(["vm", "restore", "db", "--schedule", schedule, "--name", schedule, "--start", "--wait"]);
       expect(await dataOf(schedule)).toBe(data);
     }
+  },
+);
+
+const withoutGuest = missing ?? missingForQemu();
+const skipped = withoutGuest === null ? "" : `: skipped, ${withoutGuest}`;
+
+test.skipIf(withoutGuest !== null)(
+  `a PC of ${level5Commit} moves live, and gets new devices at its next start${skipped}`,
+  async () => {
+    await run.stopClusters();
+    const waits = ["--wait", "--timeout", "180s"];
+    const cluster = await run.cluster(2, { ...steadyVms, program: former });
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    const old = async ({ address }: TestNode, ...words: readonly string[]) =>
+      succeeded(
+        await blixard(words, { program: former, directory: run.directory, environment: { BLIXARD_ADDR: address } }),
+      );
+    for (const node of cluster.nodes) await old(node, "worker", "register");
+    writeFileSync(join(run.directory, "counting.raw"), countingDisk());
+    await old(n1, "image", "import", "counting.raw", "--name", "counting", "--memory", "32");
+    await old(n1, "vm", "create", "pc", "--image", "counting", "--node", "n1", ...waits);
+    for (const node of cluster.nodes) {
+      node.launchOptions = steadyVms;
+      await node.restart();
+    }
+    await (await readyLeader(cluster)).json(["cluster", "upgrade", "--finish"]);
+    await cluster.workersAreHealthy();
+    const { uuid } = await cluster.vmWithPid("pc");
+
+    await n1.json(["vm", "migrate", "pc", "--to", "n2", "--live", ...waits]);
+    const counts = () => countsOn(readFileSync(join(n2.dataDir, "vms", uuid, "disk.raw")));
+    const { rounds } = counts();
+    await eventually(() => counts().rounds > rounds + 2, 90_000, "the guest counts on n2");
+    expect(counts().differences).toBe(0);
+    const guest = () => eventually(async () => (await cluster.vm("pc")).guest, 90_000, "QEMU describes its guest");
+    expect(await guest()).not.toHaveProperty("extras");
+    await n1.json(["vm", "restart", "pc", "--force", ...waits]);
+    expect(await guest()).toMatchObject({ extras: ["balloon", "cdrom", "tablet"] });
   },
 );

@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect } from "vitest";
-import { latestTpmRecord, nvramOffsets, tpmBytes } from "../../src/base/nvram-format.ts";
+import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../src/base/nvram-format.ts";
 import { lackingPackages } from "../../src/vm/qemu/qemu-description.ts";
 import { connectIn } from "../../src/vm/run-directory.ts";
 import { bootDisk, bootIso } from "./boot-disk.ts";
@@ -182,5 +182,31 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     uuid = vm.uuid;
     expect(nvramOn(owner).includes(Buffer.from("fourth", "utf16le"))).toBe(true);
     expectSameTpm(firstTpm, tpmOn(owner)!.state);
+  });
+
+  // With one copy, QEMU uses direct I/O where it can.
+  step("an import from libvirt brings them along, and they are stored with one copy, too", async () => {
+    const owner = cluster.node((await cluster.vm("again")).ownerName);
+    const imported = tpmOn(owner)!.state;
+    const os = "<os firmware='efi'><type>hvm</type><nvram>/gone/VARS.fd</nvram></os>";
+    const disk = "<disk type='file'><driver type='raw'/><source file='plain'/><target dev='sda' bus='sata'/></disk>";
+    const devices = `<devices>${disk}<tpm><backend type='emulator' version='2.0'/></tpm></devices>`;
+    const files = {
+      "VARS.fd": nvramOn(owner).subarray(nvramOffsets.uefi).subarray(0, variablesBytes),
+      "tpm2-00.permall": imported,
+      "old.xml": `<domain type='kvm'><name>old</name><memory unit='MiB'>128</memory>${os}${devices}</domain>`,
+    };
+    for (const [name, data] of Object.entries(files)) writeFileSync(join(run.directory, name), data);
+    ({ uuid } = (await cluster.any.json(["vm", "import", join(run.directory, "old.xml"), "--node", owner.name])).vm);
+    await cluster.any.json(["vm", "set", "old", "--boot-deadline", "10m"]);
+    await cluster.any.json(["vm", "start", "old"]);
+    await booted(owner);
+    await expectVariables(owner, "fourth");
+    await setVariable(owner, "fifth");
+    expect(nvramOn(owner).includes(Buffer.from("fifth", "utf16le"))).toBe(true);
+    const present = (): Buffer => readFileSync(fileOn(owner, "tpm/tpm2-00.permall"));
+    await eventually(() => tpmOn(owner)?.state.equals(present()), waitMs, "the disk has the state of the TPM");
+    expect(present().equals(imported)).toBe(false);
+    expectSameTpm(firstTpm, present());
   });
 });
