@@ -56,11 +56,16 @@ const single = (options: object): object => above(fileWith(options));
 const linked = (options: object): object =>
   above({ driver: "quorum", "vote-threshold": 2, "read-pattern": "fifo", children: [fileWith(options), nbd("copy")] });
 
+const proxmox = { driver: "raw", file: fileWith({ ...uring, ...direct }) };
+/** The benchmark fails if this row is slower in any column. */
+const goal = { row: "one copy, as blixard runs it: io_uring, direct", speed: 0.95 };
+
 /** The first row of a table is its baseline. */
 const tables: readonly Readonly<Record<string, object>>[] = [
   {
-    "Proxmox VE: io_uring, direct": { driver: "raw", file: fileWith({ ...uring, ...direct }) },
-    "one copy, as blixard runs it: io_uring, direct": single(directIo),
+    "Proxmox VE: io_uring, direct": proxmox,
+    "the same again, which shows the noise": proxmox,
+    [goal.row]: single(directIo),
     "one copy, its fallback: threads, page cache": single({}),
     "one copy, io_uring": single(uring),
     "one copy, direct": single(direct),
@@ -117,12 +122,17 @@ async function compare(table: Readonly<Record<string, object>>): Promise<void> {
   for (const work of Object.values(works)) {
     const rounds: number[][] = [];
     for (let round = 0; round < Number(values.rounds); round++) {
-      rounds.push([]);
-      for (const nodes of Object.values(table)) rounds.at(-1)?.push(await secondsOf(nodes, work));
+      // Every other round runs backwards, so that no row always follows the same one.
+      const [entries, seconds] = [[...Object.values(table).entries()], [] as number[]];
+      for (const [at, nodes] of round % 2 === 0 ? entries : entries.toReversed())
+        seconds[at] = await secondsOf(nodes, work);
+      rounds.push(seconds);
     }
     rows.forEach((row, at) => row.push(median(rounds.map((all) => (all[0] ?? 0) / (all[at] ?? 0))).toFixed(2)));
   }
   for (const row of rows) process.stdout.write(`| ${row.join(" | ")} |\n`);
+  const [, ...speeds] = rows.find(([name]) => name === goal.row) ?? [];
+  if (speeds.some((speed) => Number(speed) < goal.speed)) process.exitCode = 1;
 }
 
 try {
