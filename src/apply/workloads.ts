@@ -8,7 +8,7 @@ import type { Wanted } from "../cli/work/cluster-apply.ts";
 import type { WantedItem } from "../cli/work/cluster-file.ts";
 import { documentOf, wordOf } from "../cli/work/secret-reference.ts";
 import { listWorkloads } from "../cli/work/workload-list.ts";
-import type { SettingName } from "../machine/model/vm-settings.ts";
+import { type SettingName, isSettingName, settingValue, vmSettings } from "../machine/model/vm-settings.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
@@ -30,7 +30,8 @@ export async function wantedWorkloads(
 ): Promise<readonly Wanted[]> {
   const views = new Map<string, VmView>();
   for (const kind of ["vm", "service"] as const) {
-    if (!items.some((item) => item.kind === kind && absentSecrets(item).length > 0)) continue;
+    if (!items.some((item) => item.kind === kind && absentSecrets(item).length + switchedOff(item).length > 0))
+      continue;
     for (const view of (await listWorkloads(daemon, kind, true)).vms) views.set(`${kind}/${view.name}`, view);
   }
   const wanted = items.flatMap((item): readonly Wanted[] => {
@@ -40,9 +41,25 @@ export async function wantedWorkloads(
     const view = views.get(`${kind}/${name}`) ?? (formerName ? views.get(`vm/${formerName}`) : undefined);
     const request = (kind === "vm" ? withFirstBoot : withVariables)(item, requestOf(item), view);
     const start = named.includes("start") ? request.start : undefined;
-    return [{ kind, name, request, start, formerName, remarks: keptNote(item) }];
+    return [{ kind, name, request, start, formerName, remarks: [...keptNote(item), ...keptSwitches(item, view)] }];
   });
   return afterNeighbours(wanted);
+}
+
+/** Returns the settings that the file switches off, although `apply` keeps them. */
+function switchedOff({ named, flags }: WantedItem): readonly SettingName[] {
+  return named.filter(isSettingName).filter((name) => {
+    const { isKept, type } = vmSettings[name];
+    return isKept === true && type?.kind === "switch" && flags[name] !== true;
+  });
+}
+
+/** A request cannot tell a switch that is off from an omitted one. */
+function keptSwitches(item: WantedItem, view: VmView | undefined): readonly string[] {
+  const advice = (name: string): string => `To remove it, run \`blixard vm set ${item.name} --unset ${name}\``;
+  return switchedOff(item)
+    .filter((name) => view !== undefined && settingValue(name, settingsIn(view).wanted))
+    .map((name) => `${titleOfItem(item)} keeps its setting ${name}. ${advice(name)}`);
 }
 
 /** `apply` keeps a setting for the first boot that a request lacks. */

@@ -184,6 +184,17 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     expectSameTpm(firstTpm, tpmOn(owner)!.state);
   });
 
+  step("`apply` says that it keeps a TPM which its file switches off", async () => {
+    const { again } = (await cluster.any.json(["export"])).vms;
+    const file = join(run.directory, "again.yaml");
+    writeFileSync(file, JSON.stringify({ vms: { again: { ...again, tpm: false, hyperv: false } } }));
+    const { stdout, stderr } = await cluster.any.cli(["apply", file, "--dry-run"]);
+    expect(stdout + stderr).toContain(
+      "VM again keeps its setting tpm. To remove it, run `blixard vm set again --unset tpm`",
+    );
+    expect(stdout + stderr).not.toContain("hyperv");
+  });
+
   // With one copy, QEMU uses direct I/O where it can.
   step("an import from libvirt brings them along, and they are stored with one copy, too", async () => {
     const owner = cluster.node((await cluster.vm("again")).ownerName);
