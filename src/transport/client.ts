@@ -129,6 +129,8 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
 /** Pause between the questions whether a daemon is alive, during a call that may move. */
 const probePauseMs = 1_000;
 
+const adviceAboutDaemon =
+  "Start it with `systemctl start blixard` or `blixard node start`, or name another with --addr. If you have no cluster yet, run `blixard init`.";
 const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
 const adviceAboutNode =
   "The request needs this node. See `blixard cluster health`; start its daemon, or wait until its VMs have failed over.";
@@ -396,7 +398,7 @@ class Line {
     }
   }
 
-  #unreachable(reason: string, advice = "Start it with 'blixard node start', or name another with --addr."): UserError {
+  #unreachable(reason: string, advice = adviceAboutDaemon): UserError {
     const next = this.#needsOneNode ? adviceAboutNode : advice;
     return new UserError("UNREACHABLE", `no daemon can be reached at ${this.#address}: ${reason}`, { next });
   }

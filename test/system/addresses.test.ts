@@ -47,7 +47,7 @@ describe.skipIf(reason !== null)("addresses", () => {
     expect(succeeded(await cli("vm status db")).stdout).toMatch(/network +lan,address=10\.100\.0\.2 user\n/);
     expect(succeeded(await cli("network list")).stdout).toMatch(/lan +10\.100\.0\.0\/16 +private +1 of 32766/);
     expect(succeeded(await cli("events --kind network")).stdout).toMatch(/lan.*range 10\.100\.0\.0\/16/);
-    expectRefusal(await cli("vm create web --network lan --node n2"), 6, "NO_CAPACITY", /n2 .*cannot take part/);
+    expectRefusal(await cli("vm create web --network lan --node n2"), 6, "NO_CAPACITY", /n2: it cannot take part/);
     expectRefusal(await cli("vm create web --network lan,address=10.100.0.2"), 6, "ALREADY_EXISTS", /VM db has it/);
     expectRefusal(await cli("network delete lan"), 6, "WRONG_STATE", /in use by 1 VM \(db\)/);
     const pool = "--bridge absent0 --range 10.0.0.0/24 --pool 10.0.0.100-10.0.0.199 --gateway 10.0.0.1 --dns 10.0.0.2";

@@ -24,7 +24,10 @@ test("a first VM is refused with the command that helps, and nodes have names in
   expect(error).toMatchObject({ node: expect.toBeOneOf([n1.id, n2.id]), next: null });
 
   expect(succeeded(await cli("worker register --cpus 1")).stdout).toContain(": 1 CPU, ");
-  await n2.json(["worker", "register"]);
+  await n2.json(["worker", "register", "--cpus", "8"]);
+  expect(succeeded(await cli("volume list")).stderr).toContain("no VM has a disk");
+  await n1.json(["project", "create", "shop", "--cpus", "1"]);
+  expect(succeeded(await cli("events --kind project")).stdout).toContain("at most 1 CPU ");
   expectRefusal(await cli("vm create web --image debian"), 3, "NOT_FOUND", /no image debian[^]*`blixard image import`/);
   succeeded(await cli("vm create web --driver process --cpus 2 --wait"));
   succeeded(await cli("service start api --wait -- sleep 600"));
@@ -34,6 +37,7 @@ test("a first VM is refused with the command that helps, and nodes have names in
     ...["task status job", "worker list", "node list", "cluster status", "cluster members", "cluster health"],
     ...["reservation list", "volume list", "image list", "events", "cluster prefer n1", "cluster transfer n1"],
     ...["vm status none", "kv get /none"],
+    ...["vm create big --driver process --cpus 255", "vm migrate web --to n1", "worker remove n2"],
   ];
   for (const line of lines) {
     const { stdout, stderr, status } = await cli(line);

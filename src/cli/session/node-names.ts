@@ -6,8 +6,11 @@ import type { Answer } from "../terminal/answer.ts";
 /** The names of nodes by their ids. */
 export type NodeNames = ReadonlyMap<string, string>;
 
-/** An id in a path, or in parentheses behind a name, is meant as an id. */
-const nodeIds = /(?<![\w/(-])[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}(?![\w/-])/g;
+const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+/** An id in a path, or in parentheses, is meant as an id. */
+const nodeIds = new RegExp(`(?<![\\w/(-])${uuid}(?![\\w/-])`, "g");
+/** Daemons write `n1 (ID)`. People need the id only if the member with this name is another node. */
+const namesWithIds = new RegExp(`(?<![\\w-])([a-z0-9-]+) \\((${uuid})\\)`, "g");
 
 export function namesIn({ nodeId, name, groups }: NodeStatusResponse): NodeNames {
   const nodes = [...groups.flatMap(({ members }) => members), { id: nodeId, name }];
@@ -15,12 +18,14 @@ export function namesIn({ nodeId, name, groups }: NodeStatusResponse): NodeNames
 }
 
 export function mayNameNodes(text: string): boolean {
-  return text.search(nodeIds) >= 0;
+  return text.search(nodeIds) >= 0 || text.search(namesWithIds) >= 0;
 }
 
 /** Replaces the ids of known nodes. */
 export function withNodeNames(text: string, names: NodeNames): string {
-  return text.replaceAll(nodeIds, (id) => names.get(id) ?? id);
+  return text
+    .replaceAll(namesWithIds, (both, name: string, id: string) => (names.get(id) === name ? name : both))
+    .replaceAll(nodeIds, (id) => names.get(id) ?? id);
 }
 
 /** Returns the answer with names in its notes, and in its text if it `namesNodes`. Calls `ask` only if necessary. */

@@ -21,9 +21,10 @@ export const volumeListing: Listing<VolumeView> = {
 
 export function volumeList({ volumes, freshness }: VolumeListResponse, choice: Choice = {}): Answer {
   const shown = chosenRows(volumeListing, volumes, choice);
+  const none = volumes.length === 0 ? "no VM has a disk" : "no disk matches the filters";
   return {
     json: { volumes: shown, freshness: freshnessJson(freshness) },
-    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? ["no disk matches the filters"] : [])],
+    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : [])],
     text: (paint) => renderListing(volumeListing, shown, choice, paint),
   };
 }

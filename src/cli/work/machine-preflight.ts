@@ -84,6 +84,6 @@ function isSynchronized(): boolean | null {
 export function clockWarnings(nowMs: number, synchronized: boolean | null): readonly string[] {
   const next = "Set the clock, for example with `apt-get install -y systemd-timesyncd`.";
   if (nowMs < earliestMs)
-    return [`the clock says ${new Date(nowMs).toISOString().slice(0, 10)}, which is past. ${next}`];
+    return [`the clock says ${new Date(nowMs).toISOString().slice(0, 10)}, which is in the past. ${next}`];
   return synchronized === false ? [`the clock is not synchronized with a time server. ${next}`] : [];
 }

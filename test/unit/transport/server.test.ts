@@ -87,6 +87,7 @@ test("a call to a closed port fails at once with UNREACHABLE and the address", a
     "UNREACHABLE",
     `no daemon can be reached at ${address}: the connection was refused`,
   ]);
+  expect(error.place.next).toContain("`blixard init`");
 });
 
 test("if only one node can answer, the advice is not to ask another one", async () => {
