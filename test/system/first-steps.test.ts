@@ -7,6 +7,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
+import { findKvmObstacle } from "../../src/vm/qemu/accelerator.ts";
 import { eventually } from "./eventually.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { type Json, type Outcome, expectRefusal, succeeded } from "./program.ts";
@@ -57,7 +58,8 @@ step("init checks the machine before it changes anything", async () => {
 });
 
 step("init founds a cluster with a worker, and a second run changes nothing", async () => {
-  const { stdout } = succeeded(await setUp("n1", "init --id n1 --listen 127.0.0.1"));
+  const { stdout, stderr } = succeeded(await setUp("n1", "init --id n1 --listen 127.0.0.1"));
+  expect(stderr.includes("warning: without KVM")).toBe((await findKvmObstacle()) !== null);
   expect(stdout).toMatch(/founded[^]*127\.0\.0\.1:7100[^]*worker with[^]*Next steps[^]*vm create box/);
   expect(stdout).toMatch(/console +https:\/\/127\.0\.0\.1:8443\n[^]*user add anna/);
   await json("n1", "worker register --cpus 3");

@@ -59,7 +59,11 @@ test.skipIf(missing !== undefined)(
       await node.start();
       await eventually(async () => (await cluster.vm("db")).pid === pid, 90_000, "the VM is adopted");
     }
+    // The former program refuses a join token with a fourth part.
+    const tokenParts = async (): Promise<string[]> => (await node.json(["cluster", "token", "n2"])).token.split(".");
+    expect(await tokenParts()).toHaveLength(3);
     expect(await node.json(["cluster", "upgrade", "--finish"])).toMatchObject({ level: newestLevel });
+    expect(await tokenParts()).toHaveLength(4);
     await node.restart();
     expect((await cluster.vmWithPid("db")).pid).toBe(pid);
     expect([await dataOf("db"), await old("kv get /a/colour --consistent")]).toEqual(["precious", "blue\n"]);
