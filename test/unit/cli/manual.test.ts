@@ -130,6 +130,24 @@ test("the figures of the README are those of the page that has their commands", 
   expect(figures.filter((figure) => !measured.includes(`| ${figure} `))).toEqual([]);
 });
 
+test("the README begins with its commands and a picture, and then says what a stranger asks", () => {
+  const [first = "", ...sections] = textOf("README.md").split(/^## /m);
+  expect(first).toMatch(/^\$ npm start[^]*^\$ npm test[^]*^!\[/m);
+  const wanted = ["Maturity", "What it needs", "What it does not do", "Beside other systems", "Figures", "Pages"];
+  expect(sections.map((text) => text.split("\n")[0])).toEqual(expect.arrayContaining(wanted));
+});
+
+test("SECURITY.md names each file that reads binary numbers, unless only nodes or QEMU write its input", () => {
+  const trusted = ["src/base/entry.ts", "src/storage/", "src/usage/history.ts"];
+  const ofQemu = ["src/vm/qemu/joined-connections.ts", "src/vm/qemu/nbd-reader.ts"];
+  const named = [...textOf("SECURITY.md").matchAll(/`(src\/[^`]+)`/g)].map(([, path = ""]) => path);
+  const readers = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
+    .map((path) => join("src", path))
+    .filter((path) => path.endsWith(".ts") && /\.(read(Big)?U?Int|getUint)(\d|[BL]E)/.test(textOf(path)));
+  expect(readers).toContain("src/vm/network/dhcp.ts");
+  expect(readers.filter((path) => ![...named, ...trusted, ...ofQemu].some((one) => path.startsWith(one)))).toEqual([]);
+});
+
 test("no page has a goal or the load of a machine", () => {
   const note = /\bgoals?\b|\bat (a )?load (of )?\d/i;
   expect(handwrittenPages.filter((page) => note.test(textOf(page)))).toEqual([]);
