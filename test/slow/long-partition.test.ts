@@ -2,4 +2,4 @@
 
 import { testSeveralMachines } from "../system/several-machines.ts";
 
-testSeveralMachines(150_000);
+testSeveralMachines({ isLong: true });

@@ -2,4 +2,4 @@
 
 import { testSeveralMachines } from "./several-machines.ts";
 
-testSeveralMachines(0);
+testSeveralMachines({ isLong: false });

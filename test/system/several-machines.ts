@@ -1,7 +1,8 @@
 /**
  * Three machines with systemd, the Debian package and addresses of their own. They become a cluster by the commands of
- * docs/how-to/setup.md, exactly as they are printed there. Then one of them fails and returns, and all are upgraded, while
- * a VM and a client go on. All the time one of them checks the traces, and at last it finds a changed one.
+ * docs/how-to/setup.md, exactly as they are printed there. Then one of them fails and returns, one is cut off, and all
+ * are upgraded, while a VM and a client go on. All the time one of them checks the traces, and at last it finds a changed
+ * one.
  */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
@@ -29,6 +30,8 @@ const names = ["n1", "n2", "n3"] as const;
 type Name = (typeof names)[number];
 const machines = {} as Record<Name, Machine>;
 const waitMs = 60_000;
+/** The lease that a worker with VMs gets for an upgrade. */
+const longLeaseMs = 300_000;
 let removeNetwork: (() => void) | undefined;
 let client: ChildProcess | undefined;
 /** The VM that may run on any machine. */
@@ -46,7 +49,7 @@ function type(name: Name, lines: readonly string[]): string {
 
 const json = (name: Name, ...command: readonly string[]): Json =>
   machines[name].json(...command, "--addr", `192.0.2.${name.slice(1)}:7100`);
-const vm = (name: string): Json => json("n1", "vm", "status", name, "--consistent");
+const vm = (name: string, via: Name = "n1"): Json => json(via, "vm", "status", name, "--consistent");
 /** The status lacks the process id if the worker of the VM does not answer n1 at once. */
 const pidOf = (name: string): Promise<number> => eventually(() => vm(name).pid, waitMs, `${name} has a process id`);
 const boot = (name: Name): Promise<Machine> => Machine.boot(directory, name, `${prefix}-${name}`);
@@ -126,6 +129,8 @@ async function formCluster(): Promise<void> {
   client = startClient();
   json("n1", "vm", "create", "steady", "--node", "n2", "--driver", "process", "--wait");
   json("n1", "vm", "create", "box", "--node", "n3", "--driver", "process", "--disk", "8", "--wait");
+  // So each machine has a VM, whichever of them is cut off later.
+  json("n1", "vm", "create", "anchor", "--node", "n1", "--driver", "process", "--disk", "8", "--wait");
   freeUuid = json("n1", "vm", "create", "free", "--node", "n3", "--driver", "process", "--wait").vm.uuid;
   await expectWrites();
 }
@@ -147,14 +152,19 @@ async function failAndReturn(): Promise<void> {
   await expectWrites();
 }
 
+const leaseMsOf = (name: Name): number =>
+  json(name, "cluster", "failover").workers.find((worker: Json) => worker.name === name).leaseMs;
+
 async function upgradeAll(): Promise<void> {
   const pid = await pidOf("steady");
+  const { ownerName } = vm("steady");
   const { new: later } = await packages();
   for (const name of ["n3", "n2", "n1"] as const) {
     install(name, later);
     const daemon = machines[name].do("systemctl", "show", "--property", "MainPID", "--value", "blixard");
     expect(machines[name].do("readlink", `/proc/${daemon}/exe`)).toBe("/usr/lib/blixard/program-1.1/node");
     json("n1", "cluster", "wait", "--formed", "3", "--leader");
+    if (name === ownerName) expect(leaseMsOf(name)).toBe(longLeaseMs);
     await expectWrites();
   }
   await eventually(() => vm("steady").pid === pid, waitMs, "the VM is adopted");
@@ -202,8 +212,13 @@ function changeTrace(path: string, offset: number): number | false {
   return Number(found[1]);
 }
 
+interface Partition {
+  readonly checker: Name;
+  readonly cutOff: Name;
+}
+
 /** Returns the only member that checks, and the other one that does not lead. */
-function followers(): { readonly checker: Name; readonly cutOff: Name } | false {
+function followers(): Partition | false {
   const states = names.map(checkOn);
   if (states.filter(Boolean).join() !== "following") return false;
   const checker = names[states.indexOf("following")]!;
@@ -220,28 +235,62 @@ function failedWorkers(name: Name): number {
   return [...series].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-async function cutOffMachine(leastPartitionMs: number): Promise<void> {
-  const { checker, cutOff } = await eventually(followers, checkMs, "one member checks, and it does not lead");
-  setCable(cutOff, "down");
-  const cutMs = performance.now();
-  const trace = openTraceOf(cutOff);
-  const { size } = statSync(trace);
-  const seq = await eventually(() => changeTrace(trace, size), waitMs, "the machine seeks votes");
+const hasLostLease = ({ cutOff }: Partition): boolean =>
+  names.some((name) => name !== cutOff && failedWorkers(name) > 0);
+
+const checkStatus = ({ checker }: Partition): Json => json(checker, "node", "status").traceCheck;
+
+async function cutOffFollower(): Promise<Partition> {
+  const partition = await eventually(followers, checkMs, "one member checks, and it does not lead");
+  setCable(partition.cutOff, "down");
+  return partition;
+}
+
+/** The check misses the machine and goes on, until `isOver` holds. */
+async function expectNoViolation(partition: Partition, isOver: () => boolean, deadlineMs: number): Promise<void> {
+  const { checker, cutOff } = partition;
+  const missed = `no answer from ${cutOff}`;
   json(checker, "kv", "put", "/meanwhile", "1");
-  const status = (): Json => json(checker, "node", "status").traceCheck;
-  await eventually(() => status().detail.includes(`no answer from ${cutOff}`), checkMs, "the machine is missed");
+  await eventually(() => checkStatus(partition).detail.includes(missed), checkMs, "the machine is missed");
   const states = new Set<string | undefined>();
   const hasLasted = async (): Promise<boolean> => {
     await delay(1_000);
     states.add(checkOn(checker));
-    return (
-      performance.now() >= cutMs + leastPartitionMs && names.some((name) => name !== cutOff && failedWorkers(name) > 0)
-    );
+    return isOver();
   };
-  await eventually(hasLasted, leastPartitionMs + waitMs, "the lease of the machine has ended");
+  await eventually(hasLasted, deadlineMs, "the lease of the machine has ended");
   expect([...states]).toEqual(["following"]);
   await expectWrites();
-  expect(status()).toMatchObject({ state: "following", detail: expect.stringContaining(`no answer from ${cutOff}`) });
+  expect(checkStatus(partition)).toMatchObject({ state: "following", detail: expect.stringContaining(missed) });
+}
+
+async function cutOffAndReturn(): Promise<void> {
+  const partition = await cutOffFollower();
+  const { checker, cutOff } = partition;
+  await expectNoViolation(partition, () => hasLostLease(partition), waitMs);
+  const runsElsewhere = ({ ownerName, observed }: Json): boolean => ownerName !== cutOff && observed === "running";
+  for (const name of ["steady", "free"])
+    await eventually(() => runsElsewhere(vm(name, checker)), waitMs, `${name} runs on a connected machine`);
+  setCable(cutOff, "up");
+  const hasJudged = (): Json => {
+    const status = checkStatus(partition);
+    return (status.state === "violation" || !status.detail.includes(cutOff)) && status;
+  };
+  expect(await eventually(hasJudged, checkMs, "the check has the lines of the machine")).toMatchObject({
+    state: "following",
+  });
+  json(checker, "cluster", "wait", "--caught-up", "--timeout", `${waitMs}ms`);
+}
+
+async function findChangedField(isLong: boolean): Promise<void> {
+  const partition = await cutOffFollower();
+  const { checker, cutOff } = partition;
+  const endMs = performance.now() + 150_000;
+  const trace = openTraceOf(cutOff);
+  const { size } = statSync(trace);
+  const seq = await eventually(() => changeTrace(trace, size), waitMs, "the machine seeks votes");
+  const isOver = (): boolean => !isLong || (performance.now() >= endMs && hasLostLease(partition));
+  await expectNoViolation(partition, isOver, longLeaseMs + waitMs);
   setCable(cutOff, "up");
   await eventually(() => checkOn(checker) === "violation", checkMs, "the metrics show the violation");
 
@@ -261,19 +310,16 @@ async function cutOffMachine(leastPartitionMs: number): Promise<void> {
 }
 
 /**
- * Registers the test. The partition outlasts the time limits of connections, of the lease, and of a round of the check,
- * and it lasts at least `leastPartitionMs`.
+ * Registers the test. The first partition outlasts the time limits of connections, of the usual lease, and of a round of
+ * the check. If `isLong`, the second one lasts for minutes, until the long lease of the upgrade has ended.
  */
-export function testSeveralMachines(leastPartitionMs: number): void {
+export function testSeveralMachines({ isLong }: { readonly isLong: boolean }): void {
   if (reason === null) beforeAll(bootAll);
   afterAll(endAll);
   const step = story("three machines form a cluster, fail, are upgraded and are cut off", { skip: reason !== null });
   step("three machines become a cluster by the commands of the manual", formCluster);
   step("a machine fails and returns: its VMs run again", failAndReturn);
+  step("a machine is cut off, loses its lease and returns: the check finds no violation", cutOffAndReturn);
   step("all machines are upgraded while a VM and a client go on", upgradeAll);
-  step(
-    "a member checks all traces: a machine that is cut off is no violation, a changed field is one",
-    () => cutOffMachine(leastPartitionMs),
-    3 * checkMs,
-  );
+  step("the check finds a field that was changed on a machine while it was cut off", () => findChangedField(isLong));
 }
