@@ -9,6 +9,7 @@ import { userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { listWorkloads } from "../cli/work/workload-list.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
+import type { BackupView } from "../transport/messages.generated.ts";
 import {
   type Candidate,
   type Choice,
@@ -23,7 +24,7 @@ import {
 } from "./backup-choice.ts";
 import { filesInTarget, type FoundBackup, listBackups, searchBackups, type SearchFlags } from "./backup-search.ts";
 import { headOf, tagOf } from "./schedule-folder.ts";
-import { chosenLine } from "./schedule-view.ts";
+import { chosenLine, doubtLines } from "./schedule-view.ts";
 
 export interface LookupFlags extends SearchFlags {
   readonly at?: BackupTime | undefined;
@@ -43,11 +44,11 @@ export async function lookUpVm(
   flags: LookupFlags,
 ): Promise<FoundBackup> {
   const { files, failures } = await searchBackups(() => daemon, flags, vm);
-  const home = await homeOf(daemon);
+  const { home, backups } = await homeOf(daemon);
   let refusal: unknown;
   for (const name of vm === undefined ? namesByChance(files, home) : [vm])
     try {
-      return announced({ vm: name, ...(await chooseOfVm(files, name, home, flags)) });
+      return announced({ vm: name, ...(await chooseOfVm(files, name, home, flags)) }, backups);
     } catch (error) {
       refusal ??= error;
     }
@@ -117,21 +118,24 @@ async function originOf({ store, file }: FoundBackup): Promise<Origin | null> {
   return { clusterId: head.clusterId ?? head.schedule?.clusterId, scheduleId, epoch: Number(epoch) };
 }
 
-async function homeOf(daemon: DaemonSession): Promise<Home> {
+async function homeOf(
+  daemon: DaemonSession,
+): Promise<{ readonly home: Home; readonly backups: readonly BackupView[] }> {
   const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
   const { vms } = await listWorkloads(daemon, "vm", true);
   // With --from, the daemon may be of a release without schedules.
-  const { schedules } = await listBackups(daemon, { read: { consistent: true } }).catch((error: unknown) => {
+  const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } }).catch((error: unknown) => {
     if (userErrorOf(error)?.code !== "NOT_IMPLEMENTED") throw error;
-    return { schedules: [] };
+    return { schedules: [], backups: [] };
   });
   const names = new Map(vms.map(({ uuid, name }) => [tagOf(uuid), name]));
-  return { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) };
+  return { home: { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) }, backups };
 }
 
-function announced({ vm, file, note }: Chosen): FoundBackup {
+function announced({ vm, file, note }: Chosen, backups: readonly BackupView[] = []): FoundBackup {
   notify(chosenLine(file));
   if (note !== undefined) notify(note);
+  for (const line of doubtLines(file, backups)) notify(line);
   return { ...file, vm };
 }
 

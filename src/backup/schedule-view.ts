@@ -1,5 +1,6 @@
 /** Schedules and their backups as answers. */
 
+import { basename, dirname } from "node:path";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type {
   BackupView,
@@ -16,6 +17,7 @@ import { keyFileNote } from "./archive-view.ts";
 import type { PrunedFile, Pruning } from "./backup-prune.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import type { TestedBackup } from "./backup-test.ts";
+import { tagOf } from "./schedule-folder.ts";
 import { freshnessJson, freshnessNotes } from "../cli/views/freshness.ts";
 import { type Cell, renderTable } from "../cli/views/table.ts";
 
@@ -239,6 +241,19 @@ export function pruned({ files, notes }: Pruning, isDone: boolean): Answer {
 /** Says which backup a time has chosen. */
 export function chosenLine({ file, zone, takenMs }: FoundBackup): string {
   return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
+}
+
+/** Warns of a file that is newer than the last good backup of its schedule, which has reported a problem since. */
+export function doubtLines(
+  { file, tag, takenMs, zone }: FoundBackup,
+  backups: readonly BackupView[],
+): readonly string[] {
+  const backup = backups.find(({ schedule, uuid }) => schedule === basename(dirname(file)) && tagOf(uuid) === tag);
+  if (backup === undefined || backup.problem === "" || takenMs <= backup.takenMs) return [];
+  return [
+    `schedule ${backup.schedule} has not recorded this file as good: ${backup.why}`,
+    ...(backup.file === "" ? [] : [`to take the last good backup, give --at ${timeIn(zone, backup.takenMs)}`]),
+  ];
 }
 
 export function backupTested(tested: TestedBackup): Answer {

@@ -204,6 +204,7 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
   await node.json([...tested, "--vms", "broken"]);
   const [{ lastGood }] = (await node.json(["backup", "run", "tested", "--wait"])).backups;
   await node.json([...tested, "--vms", "db,broken", ...limits]);
+  await eventually(() => Date.now() > lastGood.takenMs + 1_000, waitMs, "the next file gets another time in its name");
   const { status, stderr } = await node.cli(["backup", "run", "tested", "--wait"]);
   expect([status, stderr]).toEqual([
     1,
@@ -227,6 +228,19 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
     /TOOK +DISK READ +TARGET READ\n[^]* db .* s +1 MiB +2\.\d MiB/,
   );
   expect((await node.json(["vm", "list", "--consistent"])).vms.map(({ name }: Json) => name)).toEqual(["broken", "db"]);
+
+  const restoreAt = async (at: string): Promise<string> => {
+    const from = ["--schedule", "tested", "--at", at];
+    const restored = succeeded(await node.cli(["vm", "restore", "broken", ...from, "--name", "restored"]));
+    await node.json(["vm", "delete", "restored", "--wait"]);
+    return restored.stderr;
+  };
+  const warning = /has not recorded this file as good.*the test of .* has failed.*\n.*--at (\S+)/;
+  const ofLatest = await restoreAt("latest");
+  expect(ofLatest).toMatch(warning);
+  const ofLastGood = await restoreAt(warning.exec(ofLatest)![1]!);
+  expect(ofLastGood).toContain(lastGood.file);
+  expect(ofLastGood).not.toMatch(/as good/);
 
   await node.json(["vm", "delete", "broken", "--wait"]);
   await node.cli(["backup", "run", "tested", "--wait"]);
