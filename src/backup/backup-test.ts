@@ -66,7 +66,9 @@ export async function testBackup(
   } catch (thrown) {
     const error = userErrorOf(thrown);
     if (error === null) throw thrown;
-    throw new UserError(error.code, `the test of ${file} has failed: ${error.message}`, {
+    // The driver advises `vm logs`, but the copy is deleted next.
+    const why = error.message.replace(new RegExp(`\\. [^.]*vm logs ${copy}$`), "");
+    throw new UserError(error.code, `the test of ${file} has failed: ${why}`, {
       next: `To examine it, restore VM ${vm} under another name with \`blixard vm restore\`.`,
     });
   } finally {
