@@ -23,7 +23,7 @@ export const vmListing: Listing<VmView> = {
   what: "VM",
   columns: {
     name: { cell: ({ name }) => name, isWhole: true },
-    state: { cell: stateCell, filterBy: ({ observed }) => observed, isWhole: true },
+    state: { cell: stateCell, filterBy: stateOf, isWhole: true },
     observed: { cell: ({ observed }) => observedCell(observed) },
     health: { cell: (vm) => healthCell(vm, true) },
     desired: { cell: ({ desired }) => desired },
@@ -66,9 +66,15 @@ export function vmList({ vms, freshness }: VmListResponse, choice: Choice = {}):
 
 const changes: Readonly<Record<string, string>> = { stopped: "stopping", paused: "pausing", deleted: "deleting" };
 
+/** A VM that was created or restored without a start stays `pending` in its record. */
+function stateOf({ observed, desired }: VmView): string {
+  return observed === "pending" && desired === "stopped" ? "stopped" : observed;
+}
+
 /** The observed state, with a change that is requested and has not begun, or else with the health of the guest. */
 function stateCell(vm: VmView): Cell {
-  const { observed, desired } = vm;
+  const observed = stateOf(vm);
+  const { desired } = vm;
   const isOver = observed === "failed" && desired === "stopped";
   const change = observed === "paused" && desired === "running" ? "resuming" : changes[desired];
   if (change !== undefined && observed !== desired && observed !== change && !isOver)

@@ -90,6 +90,8 @@ describe("vm list", () => {
     ["paused", "running", undefined, "paused (resuming)"],
     ["unreachable", "deleted", undefined, "unreachable (deleting)"],
     ["failed", "stopped", undefined, "failed"],
+    ["pending", "stopped", undefined, "stopped"],
+    ["pending", "running", undefined, "pending"],
     ["running", "running", "unhealthy", "running (unhealthy)"],
   ])("has one column for the state: %s, wanted %s, health %s", (observed, desired, health, state) => {
     const [, row = ""] = table([view("web", { observed, desired, details: JSON.stringify({ health }) })]);
