@@ -209,6 +209,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), pidOf),
     runDirectory: runs.of,
     handleOf: (uuid) => executor.handleOf(uuid),
+    whenAdopted: (uuid) => executor.whenAdopted(uuid),
     isGone: (uuid) => executor.isGone(uuid),
     sendMemory: (request, signal) => executor.memory.serve(request, signal),
     mirrorDisk: (move, disk) => executor.memory.connectVolume(move, disk),

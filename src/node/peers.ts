@@ -34,6 +34,8 @@ export interface VmHere {
   readonly isUp?: boolean;
   /** The worker has neither a process of the VM nor a lease, so the state may still say that the VM runs. */
   readonly isGone?: boolean;
+  /** The daemon has restarted, and does not know yet whether the VM has a process. */
+  readonly isAdopting?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
   /** Set if this will probably not pass by itself. */

@@ -39,7 +39,9 @@ export async function fitHere(
   parts: VmServiceParts,
   { uuid, owner, spec }: VmRecord,
 ): Promise<Init<ExtendDiskResponse>> {
-  const handle = owner === parts.self ? parts.handleOf(uuid) : undefined;
+  if (owner !== parts.self) return {};
+  await parts.whenAdopted(uuid);
+  const handle = parts.handleOf(uuid);
   if (handle === undefined) return {};
   const waiting =
     handle.fitDisks === undefined

@@ -6,23 +6,29 @@ import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 
-/** The worker may be busy, or its daemon may have just started. */
+/** For a worker that does not answer or has no process. */
 const attempts = 5;
 const pauseMs = 200;
 
-/** Returns the field of the command that begins a live migration. The state refuses it if the guest is not known. */
+/**
+ * Returns the field of the command that begins a live migration. The state refuses it if the guest is not known.
+ * `patienceMs`: how long a restarted daemon may take to adopt the VM and to ask its QEMU.
+ */
 export async function guestField(
   { replica, askOwner }: Pick<VmServiceParts, "replica" | "askOwner">,
   name: string,
+  patienceMs = 3_000,
 ): Promise<Pick<Extract<VmCommand, { kind: "vm-carry" }>, "guest">> {
   if (levelOf(replica.machine) < processorLevel) return {};
   const vm = getVm(replica.machine, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };
+  const endMs = performance.now() + patienceMs;
   for (let attempt = 1; ; attempt++) {
-    const { guest } = await askOwner(vm);
+    const { guest, pid, isAdopting = false } = await askOwner(vm);
     if (guest !== undefined) return { guest: { ...guest, generation: vm.generation } };
-    if (attempt === attempts) return { guest: null };
+    const isComing = (isAdopting || pid !== 0) && performance.now() < endMs;
+    if (attempt >= attempts && !isComing) return { guest: null };
     await delay(pauseMs);
   }
 }

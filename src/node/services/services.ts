@@ -78,6 +78,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly checkpointStore: CheckpointStore;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
+  readonly whenAdopted: (uuid: string) => Promise<void>;
   readonly isGone: (uuid: string) => boolean;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
   /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */

@@ -8,7 +8,7 @@ import { titleOf } from "../../base/workload-name.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { relayedStream } from "./relayed-stream.ts";
 import { requireCluster } from "./service-parts.ts";
-import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { adoptedVm, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
 
 /** Connects a client with the screen. What it sends comes by `Feed`, as the stdin of a command does. */
@@ -19,7 +19,7 @@ export async function* screenOf(
   context: CallContext,
 ): AsyncIterable<Init<VmExecChunk>> {
   requireCluster(parts);
-  const vm = vmNamed(parts, request.name);
+  const vm = await adoptedVm(parts, request.name);
   const { session } = request;
   if (vm.owner !== parts.self)
     return yield* askOwner(parts, vm, context, (owner, options) =>

@@ -25,6 +25,8 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly resolveNode: (node: string) => NodeId;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly handleOf: (uuid: string) => VmHandle | undefined;
+  /** Waits until `handleOf` tells whether the VM runs here. */
+  readonly whenAdopted: (uuid: string) => Promise<void>;
   /** Returns the process id of a VM that runs here, or 0. */
   readonly localPid: (uuid: string) => number;
   /** Returns `isGone` of `VmHere` for a VM of this worker. */
@@ -51,6 +53,13 @@ export function knownHere(
   silenceOf: SilenceOf,
 ): Pick<VmHere, "pid" | "isGone"> & Silence {
   return { pid: parts.localPid(uuid), isGone: owner === parts.self && parts.isGone(uuid), ...silenceOf(owner) };
+}
+
+/** Like `vmNamed`. For a VM of this worker, it waits until a restarted daemon knows the process. */
+export async function adoptedVm(parts: VmServiceParts, name: string): Promise<VmRecord> {
+  const { uuid, owner } = vmNamed(parts, name);
+  if (owner === parts.self) await parts.whenAdopted(uuid);
+  return vmNamed(parts, name);
 }
 
 export function vmNamed(parts: VmServiceParts, name: string): VmRecord {

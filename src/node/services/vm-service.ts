@@ -163,7 +163,7 @@ async function migrateVm(
   await refuseMigrationFromVolume(parts, name, place.to);
   const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
-    ? { kind: "vm-carry", name, ...place, ...disk, ...(await guestField(parts, name)) }
+    ? { kind: "vm-carry", name, ...place, ...disk, ...(await guestField(parts, name, timeoutOf(context) / 2)) }
     : { kind: "vm-migrate", name, ...place };
   return changeVm(parts, request, command, context);
 }
@@ -180,7 +180,7 @@ async function planCreate(parts: VmServiceParts, request: VmCreateRequest, conte
 async function planMigrate(parts: VmServiceParts, name: Name, context: CallContext): Promise<MigrationPlan> {
   await readAs(parts, { consistent: true }, context);
   await refuseMigrationFromVolume(parts, name);
-  const { guest } = await guestField(parts, name);
+  const { guest } = await guestField(parts, name, timeoutOf(context) / 2);
   const vm = getVm(parts.replica.machine, name);
   if (vm === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
   return planMigration(parts.replica.machine, vm, guest);

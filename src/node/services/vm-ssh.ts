@@ -16,7 +16,7 @@ import { recordAccess } from "./access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireCluster } from "./service-parts.ts";
 import { relayedStream } from "./relayed-stream.ts";
-import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { adoptedVm, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
 
 const sshPort = 22;
@@ -32,7 +32,7 @@ export async function* sshOf(
 ): AsyncIterable<Init<VmExecChunk>> {
   requireCluster(parts);
   const { name, uuid, session, waitMs } = request;
-  const vm = vmNamed(parts, name);
+  const vm = await adoptedVm(parts, name);
   if (uuid !== "" && uuid !== vm.uuid)
     throw new UserError("CONFLICT", `${titleOf(name)} is another VM than the one that had this name`, {
       next: "Renew your settings for ssh with `blixard vm ssh --config`.",

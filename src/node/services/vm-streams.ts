@@ -14,7 +14,7 @@ import { type ConsoleRecords, recordAccess } from "./access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireHostAccess } from "./host-access.ts";
 import { requireCluster, timeoutOf } from "./service-parts.ts";
-import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { adoptedVm, type VmServiceParts } from "./vm-service-parts.ts";
 import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 
 type Chunks<Chunk> = AsyncIterable<Init<Chunk>>;
@@ -30,7 +30,7 @@ export async function* execOf(
   context: CallContext,
 ): Chunks<VmExecChunk> {
   requireCluster(parts);
-  const vm = vmNamed(parts, request.name);
+  const vm = await adoptedVm(parts, request.name);
   requireHostAccess(context.caller, vm.spec.driver);
   const { argv, timeoutMs, session } = request;
   if (vm.owner !== parts.self)
@@ -40,7 +40,7 @@ export async function* execOf(
   const handle = parts.handleOf(vm.uuid);
   if (handle === undefined || vm.observed !== "running") {
     const next = `See \`blixard vm status ${request.name}\`.`;
-    // After a restart of its worker, the record of a VM still says `running` until the VM runs again.
+    // After a reboot of its worker, the record of a VM still says `running` until the VM runs again.
     const observed = vm.observed === "running" ? "not up yet" : vm.observed;
     throw new UserError("WRONG_STATE", `${titleOf(request.name)} is ${observed}, so no command can run in it`, {
       node: parts.self,
@@ -76,7 +76,7 @@ export async function typeAt(
   request: VmTypeRequest,
   context: CallContext,
 ): Promise<void> {
-  const vm = vmNamed(parts, request.name);
+  const vm = await adoptedVm(parts, request.name);
   requireHostAccess(context.caller, vm.spec.driver);
   if (vm.owner === parts.self) {
     const handle = runningHere(parts, vm);

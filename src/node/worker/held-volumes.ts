@@ -69,6 +69,7 @@ export class HeldVolumes {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
+    await this.#vms.adoptions.wait(vm.uuid);
     yield* this.#serve(id, await this.#openFile(vm.uuid), described, signal);
   }
 
@@ -126,6 +127,7 @@ export class HeldVolumes {
   async open(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
     const { self } = this.#options;
     const { uuid, spec } = vm;
+    await this.#vms.adoptions.wait(uuid);
     const handle = this.#vms.handleOf(uuid);
     if (handle === undefined) return this.#openFile(uuid);
     if (handle.holdVolume === undefined)

@@ -48,6 +48,7 @@ export class LocalExecutor {
   constructor(options: ExecutorOptions) {
     this.#options = options;
     this.#vms = new LocalVms(options, (event) => this.#executor.handle(event));
+    this.#vms.adoptions.expectAll();
     this.shutdown = new VmShutdown(options, this.#vms);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
@@ -90,7 +91,9 @@ export class LocalExecutor {
   /** Adopts the VMs that an earlier daemon left running, then starts the missing ones. */
   async start(): Promise<void> {
     await this.#options.runs.removeIncoming();
-    this.#executor.start(await this.#vms.directories());
+    const directories = await this.#vms.directories();
+    this.#vms.adoptions.expect(directories);
+    this.#executor.start(directories);
   }
 
   /** Must be called when the applied state has changed. */
@@ -126,6 +129,11 @@ export class LocalExecutor {
     return this.#vms.handleOf(uuid);
   }
 
+  /** Waits until `handleOf` tells whether the VM runs here. */
+  whenAdopted(uuid: string): Promise<void> {
+    return this.#vms.adoptions.wait(uuid);
+  }
+
   /** Returns the handles of all processes, by uuid. */
   handles(): ReadonlyMap<string, VmHandle> {
     return this.#vms.handles();
@@ -148,6 +156,7 @@ export class LocalExecutor {
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
+      ...(this.#vms.adoptions.isPending(uuid) ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),
     };
   }

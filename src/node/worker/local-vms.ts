@@ -9,6 +9,7 @@ import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
 import { endOfConsole, endReason, probeOf, snapshotFiles, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
+import { Adoptions } from "./adoptions.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../worker/vms/second-copy.ts";
@@ -27,6 +28,7 @@ type LocalRequest = Exclude<
 type LocalVmsOptions = Pick<ExecutorOptions, "runs" | "drivers" | "networks" | "machine" | "log">;
 
 export class LocalVms {
+  readonly adoptions = new Adoptions();
   readonly #options: LocalVmsOptions;
   readonly #report: (event: VmEvent) => void;
   readonly #bridges: BridgeChecks;
@@ -56,6 +58,7 @@ export class LocalVms {
     return (await runs.list()).map((dir) => runs.uuidOf(dir));
   }
 
+  /** A VM without a handle may still run while its adoption is pending. */
   handleOf(uuid: string): VmHandle | undefined {
     return this.#handles.get(uuid);
   }
@@ -93,8 +96,11 @@ export class LocalVms {
     switch (request.kind) {
       case "list-directories":
         return this.directories();
-      case "adopt":
-        return this.#adopt(request.uuid);
+      case "adopt": {
+        const found = await this.#adopt(request.uuid);
+        this.adoptions.noteDone(request.uuid);
+        return found;
+      }
       case "renew":
         return void (await this.#renew(request));
       case "check-volume":
@@ -205,13 +211,14 @@ export class LocalVms {
 
   /** Runs `work` while the VM does not run here. A start or a deletion waits until the work has ended. */
   async whileStopped<T>(uuid: string, work: () => Promise<T>): Promise<T> {
+    if (this.adoptions.isPending(uuid)) await this.adoptions.wait(uuid);
     if (!this.isInUse(uuid)) return this.#alone(uuid, work);
     throw new UserError("WRONG_STATE", "the VM runs, or its disk is being changed", { next: "Stop the VM first." });
   }
 
-  /** True if the VM runs here, is being started, or its volume is being changed. */
+  /** True if the VM runs or may run here, is being started, or its volume is being changed. */
   isInUse(uuid: string): boolean {
-    return this.#handles.has(uuid) || this.#exclusive.has(uuid);
+    return this.#handles.has(uuid) || this.#exclusive.has(uuid) || this.adoptions.isPending(uuid);
   }
 
   /** Runs `work` when no launch, change of the volume or deletion is in progress. These wait until it has ended. */

@@ -27,7 +27,11 @@ export class VmShutdown {
 
   async endVms(graceMs: number): Promise<void> {
     this.#hasBegun = true;
-    const handles = (await this.#vms.directories()).flatMap((uuid) => this.#vms.handleOf(uuid) ?? []);
+    const { self, machine } = this.#options;
+    const uuids = await this.#vms.directories();
+    const own = uuids.filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
+    await Promise.allSettled(own.map((uuid) => this.#vms.adoptions.wait(uuid)));
+    const handles = uuids.flatMap((uuid) => this.#vms.handleOf(uuid) ?? []);
     const end = async (handle: VmHandle): Promise<unknown> =>
       handle.stop({ graceMs, force: !(await this.#mayContinue(handle)) });
     const failed = ({ identity }: VmHandle, error: unknown): void =>

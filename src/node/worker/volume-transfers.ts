@@ -108,6 +108,7 @@ export class VolumeTransfers {
    */
   async *serve({ name, uuid, move, first, hashes, forSecondCopy }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const { self, machine, runs } = this.#options;
+    await this.#vms.adoptions.wait(uuid);
     const vm = getVm(machine(), name);
     const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
     const isReadable = this.#vms.handleOf(uuid) !== undefined || (vm && isVolumeAtRest(vm) && !this.#vms.isInUse(uuid));

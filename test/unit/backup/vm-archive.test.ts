@@ -21,6 +21,7 @@ import { openRunDirectories } from "../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
+import { Adoptions } from "../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
@@ -69,7 +70,11 @@ beforeEach(async () => {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
   };
-  const held = new HeldVolumes(options, { handleOf: () => undefined, isInUse: () => isRunning } as unknown as LocalVms);
+  const held = new HeldVolumes(options, {
+    adoptions: new Adoptions(),
+    handleOf: () => undefined,
+    isInUse: () => isRunning,
+  } as unknown as LocalVms);
   const here = new IncomingVolumes(options, held);
   const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new HeldVolumes(options, {} as LocalVms));
   const incoming = (): IncomingVolumes => (isElsewhere ? elsewhere : here);

@@ -9,6 +9,7 @@ import { UserError } from "../../../../src/base/errors.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
+import { Adoptions } from "../../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
@@ -42,7 +43,7 @@ function worker() {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: () => null,
   };
-  const held = new HeldVolumes(options, { handleOf: () => running } as unknown as LocalVms);
+  const held = new HeldVolumes(options, { adoptions: new Adoptions(), handleOf: () => running } as unknown as LocalVms);
   const disks = new IncomingVolumes(options, held);
   return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
 }

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
+import { Adoptions } from "../../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
 import { Snapshots } from "../../../../src/node/worker/snapshots.ts";
@@ -16,7 +17,7 @@ test("of two snapshots at the same time, one is refused and the other is complet
   const root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
-  const vms = { handleOf: () => undefined, isInUse: () => false } as unknown as LocalVms;
+  const vms = { adoptions: new Adoptions(), handleOf: () => undefined, isInUse: () => false } as unknown as LocalVms;
   const snapshots = new Snapshots(
     { self: "n1", runs, requests: null as never },
     vms,
