@@ -10,7 +10,7 @@ import type { Tone } from "../terminal/paint.ts";
 import { shortened } from "../terminal/printable.ts";
 import { formatMebibytes } from "../flags/size.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { detailsIn, exitText, healthCell, restartText, vmJson } from "./vm-view.ts";
+import { detailsIn, exitText, healthCell, restartText, stateAfter, vmJson } from "./vm-view.ts";
 
 /** Details of a service or a task that the daemon sends as JSON. */
 interface Details {
@@ -85,7 +85,7 @@ export function serviceChanged(name: string, done: string, { vm, index }: VmResp
     text: () =>
       vm === null
         ? `service ${name} ${done}`
-        : `service ${name} ${done} on ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`,
+        : `service ${name} ${done} on ${vm.ownerName || vm.ownerId}${stateAfter(done, vm)}`,
   };
 }
 

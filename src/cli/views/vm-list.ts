@@ -9,7 +9,16 @@ import { formatMebibytes } from "../flags/size.ts";
 import { type Paint, plain } from "../terminal/paint.ts";
 import { printable } from "../terminal/printable.ts";
 import type { Cell } from "./table.ts";
-import { addressesCell, detailsIn, exitText, healthCell, observedCell, vmJson, waitingCell } from "./vm-view.ts";
+import {
+  addressesCell,
+  detailsIn,
+  exitText,
+  healthCell,
+  observedCell,
+  stateOf,
+  vmJson,
+  waitingCell,
+} from "./vm-view.ts";
 
 const usual = ["name", "state", "owner", "cpus", "memory", "image"];
 /** The columns that are left out, in this order, while the table is too wide. */
@@ -65,11 +74,6 @@ export function vmList({ vms, freshness }: VmListResponse, choice: Choice = {}):
 }
 
 const changes: Readonly<Record<string, string>> = { stopped: "stopping", paused: "pausing", deleted: "deleting" };
-
-/** A VM that was created or restored without a start stays `pending` in its record. */
-function stateOf({ observed, desired }: VmView): string {
-  return observed === "pending" && desired === "stopped" ? "stopped" : observed;
-}
 
 /** The observed state, with a change that is requested and has not begun, or else with the health of the guest. */
 function stateCell(vm: VmView): Cell {

@@ -125,6 +125,18 @@ function runFields({ directory, console, process, watchdog }: Run): readonly (re
   ];
 }
 
+/** A VM that was created or restored without a start stays `pending` in its record. */
+export function stateOf({ observed, desired }: VmView): string {
+  return observed === "pending" && desired === "stopped" ? "stopped" : observed;
+}
+
+/** Ends the answer of a change with the state, unless `done` has named it, and with the wanted state if it differs. */
+export function stateAfter(done: string, vm: VmView): string {
+  const state = stateOf(vm);
+  if (state !== vm.desired) return `: ${state}, wanted ${vm.desired}`;
+  return done === state || done === `is ${state}` ? "" : `: ${state}`;
+}
+
 /** The answer of a change. `done` says what happened to the VM: "created". */
 export function vmChanged(name: string, done: string, { vm, index }: VmResponse): Answer {
   return {
@@ -132,7 +144,7 @@ export function vmChanged(name: string, done: string, { vm, index }: VmResponse)
     text: () => {
       if (vm === null) return `VM ${name} ${done}`;
       const where = done.startsWith("has moved") ? "to" : done.startsWith("is to move") ? "from" : "on";
-      return `VM ${name} ${done} ${where} ${vm.ownerName || vm.ownerId}: ${vm.observed}, wanted ${vm.desired}`;
+      return `VM ${name} ${done} ${where} ${vm.ownerName || vm.ownerId}${stateAfter(done, vm)}`;
     },
   };
 }

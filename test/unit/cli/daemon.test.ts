@@ -182,7 +182,7 @@ describe("--wait", () => {
     ];
     const { exit, stdout, stderr } = await ask("vm", "create", "web", "--wait");
     expect(exit).toBe(0);
-    expect(stdout).toBe("VM web created on n1: running, wanted running\n");
+    expect(stdout).toBe("VM web created on n1: running\n");
     expect(stderr).toBe("VM web is pending on n1, wanted running\nVM web is starting on n1, wanted running\n");
   });
 
