@@ -114,6 +114,7 @@ export class Machine {
 
   /** Ends all processes of the machine. Its files stay. */
   async end(): Promise<void> {
+    if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
     const ended = once(this.#process, "exit");
     this.#process.stdin?.end();
     await ended;
