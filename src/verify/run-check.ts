@@ -235,10 +235,9 @@ function checkLine(
   if (checker !== undefined) {
     const before = checker.frontier[0];
     const value = fromJson(line);
-    const objection = checker.check(value);
+    const objection = late.check(line, value, checker);
     examination.widest = Math.max(examination.widest, checker.widest);
     if (objection !== undefined) return { objection, placed, value };
-    late.accepted(line, checker);
     examination.remember(placed, before);
   } else {
     examination.remember(placed, undefined);

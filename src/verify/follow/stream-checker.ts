@@ -195,11 +195,10 @@ export class StreamChecker {
     const checker = this.#checkerOf(line.group);
     const [before] = checker.frontier;
     const value = fromJson(line);
-    const objection = checker.check(value);
+    const objection = this.#late.check(line, value, checker);
     examination.widest = Math.max(examination.widest, checker.widest);
     examination.evaluations = this.#formerEvaluations + (this.#laws?.evaluations ?? 0);
     if (objection !== undefined) return { objection, placed, value };
-    this.#late.accepted(line, checker);
     examination.read(line);
     examination.remember(placed, before);
     if (!this.skipped.skips(line)) examination.accepted(placed);

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { seededRandom } from "../../../src/raft/random.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { Continuation } from "../../../src/verify/continuation.ts";
-import { follow, linesOf, reasonOf, type Run, seeds, simulated } from "../verify/simulated-source.ts";
+import { follow, linesOf, reasonOf, type Run, seeds, simulated, withCheckpoints } from "../verify/simulated-source.ts";
 
 // With seeds 17 and 33, a follower asks for a read index while it cannot be read.
 test.each([...new Set([17, 33, ...seeds(1)])])(
@@ -27,6 +27,59 @@ test.each([...new Set([17, 33, ...seeds(1)])])(
     expect(followed.states.some(({ waitingFor }) => waitingFor.length > 0)).toBe(true);
   },
 );
+
+/** Checks as far as possible without the lines of `node` from `at` on, makes a checkpoint, and then checks the rest. */
+async function withCheckpointBefore(run: Run, node: string, at: number) {
+  const roundOf = (id: string, place: number): number => (id === node && place >= at ? 10 : 1);
+  const cut = new Map(
+    [...run].map(([id, lines]) => [id, lines.map(({ line }, n) => ({ line, round: roundOf(id, n) }))]),
+  );
+  const { written, options } = withCheckpoints();
+  const followed = await follow(
+    cut,
+    (id, round) => (id === node && round > 1 && round < 10 ? "silent" : "answers"),
+    options,
+  );
+  return { followed, written };
+}
+
+// With seed 9, the node has asked twice.
+test.each(
+  [...new Set([9, ...seeds(1)])].flatMap((seed) =>
+    ["a question for a read index", "any line"].map((what) => [what, seed] as const),
+  ),
+)(
+  "a checkpoint is made while a node is silent from %s on, and its late lines accuse nobody (seed %i)",
+  async (what, seed) => {
+    const run = simulated(seed, seed % 2 === 0 ? "swarm" : ["crash"], 10);
+    const random = seededRandom(seed);
+    const places = [...run].flatMap(([node, lines]) =>
+      lines.flatMap(({ line }, at) =>
+        at > 150 && (what === "any line" || line.event === "AskReadIndex") ? { node, at } : [],
+      ),
+    );
+    for (let count = 0; count < 8 && places.length > 0; count++) {
+      const { node, at } = places.splice(Math.floor(random.next() * places.length), 1)[0]!;
+      const { followed, written } = await withCheckpointBefore(run, node, at);
+      expect(reasonOf(followed)).toBe("");
+      expect(written.at(-1)).toMatchObject({ lines: linesOf(run), lost: [] });
+    }
+  },
+);
+
+test("a late answer for a round that the leader has never begun is found after a checkpoint, too", async () => {
+  const run = simulated(1, ["crash"], 10);
+  const isAnswer = ({ line }: { line: TraceLine }, at: number): boolean =>
+    at > 150 && line.event === "ServeForwardedRead";
+  const [node, lines] = [...run].find(([, lines]) => lines.some(isAnswer))!;
+  const at = lines.findIndex(isAnswer);
+  const lie = { ...lines[at]!.line, round: 9_999 } as TraceLine;
+  const asked = lines.findLastIndex(({ line }, n) => n < at && line.event === "AskReadIndex");
+  const changed = new Map(run).set(node, lines.with(at, { round: 0, line: lie }));
+  const { followed, written } = await withCheckpointBefore(changed, node, asked);
+  expect(written.length).toBeGreaterThan(0);
+  expect(followed.verdict).toMatchObject({ kind: "rejected", event: lie });
+});
 
 test.each(seeds(1))("the last lines of a removed node are lost, and the check goes on (seed %i)", async (seed) => {
   const run = simulated(seed, ["crash"]);

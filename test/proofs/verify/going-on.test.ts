@@ -2,26 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import type { TraceHeader, TraceLine } from "../../../src/trace/event.ts";
-import type { Checkpoint } from "../../../src/verify/checkpoint.ts";
-import { Continuation } from "../../../src/verify/continuation.ts";
 import type { FollowOptions } from "../../../src/verify/follow/follow.ts";
-import type { SkippingCheckpoint } from "../../../src/verify/follow/skipped-lines.ts";
-import { follow, linesOf, reasonOf, type Run, seeds, simulated } from "./simulated-source.ts";
-
-/** Returns options with which a check makes checkpoints as often as it can, and begins again at the last one. */
-function withCheckpoints(from?: Checkpoint) {
-  const written: (Checkpoint & SkippingCheckpoint)[] = [];
-  let continuation = new Continuation(from);
-  const options: Partial<FollowOptions> = {
-    ...{ continuation, checkpointEveryMs: 0 },
-    onCheckpoint: (skipped) => {
-      written.push({ ...continuation.next!, skipped, number: written.length + 1, hash: String(written.length) });
-      continuation.wrote(written.at(-1)!);
-    },
-    beginAgain: () => (continuation = new Continuation(written.at(-1) ?? from)),
-  };
-  return { written, options };
-}
+import { follow, linesOf, reasonOf, type Run, seeds, simulated, withCheckpoints } from "./simulated-source.ts";
 
 /** Returns the run in which the first line of consensus of `node` from this round on has a wrong term. */
 function withLie(run: Run, node: string, fromRound: number): { readonly run: Run; readonly lie: TraceLine } {

@@ -8,12 +8,15 @@ import { eachPause } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { recordRemoval } from "../../../src/trace/removed-files.ts";
 import { traceFileName } from "../../../src/trace/trace-file-name.ts";
+import type { Checkpoint } from "../../../src/verify/checkpoint.ts";
+import { Continuation } from "../../../src/verify/continuation.ts";
 import {
   type Followed,
   type FollowOptions,
   type FollowState,
   followTraces,
 } from "../../../src/verify/follow/follow.ts";
+import type { SkippingCheckpoint } from "../../../src/verify/follow/skipped-lines.ts";
 import type { MemberCopy } from "../../../src/verify/follow/trace-source.ts";
 import { specDirectory } from "../simulation/specification.ts";
 
@@ -83,6 +86,21 @@ export async function follow(
     },
   });
   return { ...followed, states };
+}
+
+/** Returns options with which a check makes checkpoints as often as it can, and begins again at the last one. */
+export function withCheckpoints(from?: Checkpoint) {
+  const written: (Checkpoint & SkippingCheckpoint)[] = [];
+  let continuation = new Continuation(from);
+  const options: Partial<FollowOptions> = {
+    ...{ continuation, checkpointEveryMs: 0 },
+    onCheckpoint: (skipped) => {
+      written.push({ ...continuation.next!, skipped, number: written.length + 1, hash: String(written.length) });
+      continuation.wrote(written.at(-1)!);
+    },
+    beginAgain: () => (continuation = new Continuation(written.at(-1) ?? from)),
+  };
+  return { written, options };
 }
 
 export const linesOf = (run: Run): number => [...run.values()].reduce((sum, { length }) => sum + length, 0);
