@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { drainOf } from "../machine/model/drain-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { DepartureLoop } from "../shell/departure-loop.ts";
@@ -74,10 +75,17 @@ export class Maintenance {
 
   /** Must be called periodically. */
   maintain(): void {
+    if (this.#phase === "draining") this.#letGuestsLeave();
     if (this.#phase !== "ending") this.#departures.passTime();
     if (this.#phase !== "running") return;
     this.#round.passTime();
     this.#shutdown.passTime();
+  }
+
+  /** Not before the drain is applied, because a scheduled backup would count its end as a failure. */
+  #letGuestsLeave(): void {
+    const { self, machine, executor } = this.#parts;
+    if (drainOf(machine().workers.get(self)) !== undefined) executor.heldVolumes.letGuestsLeave();
   }
 
   /** Returns whether the VMs must leave or end before the daemon stops. */

@@ -40,6 +40,7 @@ export class HeldVolumes {
   readonly #held = new Map<string, Held>();
   /** Running VMs whose volume is held. QEMU holds one point in time. */
   readonly #running = new Set<string>();
+  readonly #guestsLeave = new AbortController();
 
   constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
     this.#options = options;
@@ -61,7 +62,22 @@ export class HeldVolumes {
     const volume = await this.open(vm, series === "" ? undefined : { series, id, since });
     const { changed } = volume;
     const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
-    yield* this.#serve(id, volume, { ...described, ...changes }, signal);
+    const ends = this.#running.has(vm.uuid) ? AbortSignal.any([signal, this.#guestsLeave.signal]) : signal;
+    yield* this.#serve(id, volume, { ...described, ...changes }, ends);
+    if (ends !== signal) this.#refuseIfLeaving(vm);
+  }
+
+  /** Ends the holds of running VMs for good. They would keep the guests on a machine that shuts down. */
+  letGuestsLeave(): void {
+    this.#guestsLeave.abort();
+  }
+
+  #refuseIfLeaving({ spec: { name } }: VmRecord): void {
+    if (!this.#guestsLeave.signal.aborted) return;
+    throw new UserError("CONFLICT", `the machine of ${titleOf(name)} shuts down, so its disk cannot be read now`, {
+      node: this.#options.self,
+      next: "Run the command again when the VM runs on another worker.",
+    });
   }
 
   /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
@@ -136,6 +152,7 @@ export class HeldVolumes {
         next: `Stop it first: \`blixard vm stop ${spec.name}\`.`,
       });
     await this.#released(uuid);
+    this.#refuseIfLeaving(vm);
     if (this.#running.has(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(spec.name)} is being read already`, {
         node: self,
@@ -145,7 +162,11 @@ export class HeldVolumes {
     try {
       const volume = await handle.holdVolume(tracking);
       const release = (): Promise<void> => volume.release().finally(() => this.#running.delete(uuid));
-      return { ...volume, release };
+      const read: HeldVolume["read"] = async (...chunk) => {
+        this.#refuseIfLeaving(vm);
+        return volume.read(...chunk);
+      };
+      return { ...volume, read, release };
     } catch (error) {
       this.#running.delete(uuid);
       throw error;
@@ -161,11 +182,13 @@ export class HeldVolumes {
   /** Sends the chunks of a section that differ from those of the caller. */
   async *read({ id, first, hashes }: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const held = this.#held.get(id);
-    if (held === undefined)
-      throw new UserError("CONFLICT", "the hold on the disk has ended", {
+    if (held === undefined) {
+      const why = this.#guestsLeave.signal.aborted ? ", because the machine of its worker shuts down" : "";
+      throw new UserError("CONFLICT", `the hold on the disk has ended${why}`, {
         node: this.#options.self,
         next: "Run the command again.",
       });
+    }
     const end = await takeTurn(held);
     try {
       for await (const piece of sectionOf(held.volume, held.volume.bytes, { first, hashes })) {

@@ -35,3 +35,21 @@ test("of two snapshots at the same time, one is refused and the other is complet
   expect(readFileSync(join(path, "snapshots/one.raw")).equals(content)).toBe(true);
   await expect(create()).rejects.toThrow("there is a snapshot one already");
 });
+
+test("the snapshot of a running VM ends when its machine shuts down, and leaves no file", async () => {
+  const root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
+  let holds = 0;
+  const read = async (): Promise<Buffer> => (held.letGuestsLeave(), randomBytes(2 ** 20));
+  const holdVolume = async () => (holds++, { bytes: 3 * 2 ** 20, read, release: async () => void holds-- });
+  const vms = { adoptions: new Adoptions(), handleOf: () => ({ holdVolume }) } as unknown as LocalVms;
+  const held = new HeldVolumes({ self: "n1", runs }, vms);
+  const snapshots = new Snapshots({ self: "n1", runs, requests: null as never }, vms, held);
+  const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
+  mkdirSync(runs.of(vm.uuid).path, { recursive: true });
+
+  for (const name of ["begun", "later"])
+    await expect(snapshots.create(vm, name, () => undefined)).rejects.toThrow("the machine of VM db shuts down");
+  expect([holds, await snapshots.list(vm.uuid)]).toEqual([0, []]);
+});
