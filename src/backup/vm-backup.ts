@@ -1,7 +1,9 @@
 /** `vm backup` and `vm export`: read a VM from a daemon, and write its archive. */
 
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
@@ -86,6 +88,8 @@ export async function backUpVm(
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
   const fileAt = (timeMs: number): string =>
     isDirectory ? join(path, `${vm}-${stampOf(timeMs)}${archiveEnding}`) : path;
+  // Names have whole seconds. A file of this second would be in the way, and would not count as a base.
+  if (isDirectory) while (existsSync(fileAt(Date.now()))) await delay(50);
   const base =
     options.incremental === true
       ? await latestArchive(resolve(fileAt(Date.now())), await uuidOf(daemon, vm), key)

@@ -176,7 +176,6 @@ test("an incremental backup contains what has changed, and needs the one before"
   writeDisk(first, second, null, null, null);
   const full = await backUp("--incremental");
   expect(full.base).toBeNull();
-  await new Promise((resolve) => setTimeout(resolve, 1_000 - (Date.now() % 1_000))); // names contain seconds
   const content = writeDisk(first, null, null, randomBytes(mib), null);
   const { file, base, bytes } = await backUp("--incremental");
   expect(base).toBe(full.file);
@@ -186,6 +185,13 @@ test("an incremental backup contains what has changed, and needs the one before"
   const { exit, stderr } = await run("restore", file, "--name", "other");
   expect(exit).toBe(1);
   expect(stderr).toContain(`${file} cannot be used: it builds on ${full.file}, which is missing`);
+});
+
+test("backups that follow each other at once get different names, and each builds on the one before", async () => {
+  writeDisk(null, null, null, null, null);
+  const backups = [await backUp(), await backUp("--incremental"), await backUp("--incremental", "--replace")];
+  expect(backups.map(({ base }) => base)).toEqual([null, backups[0]!.file, backups[1]!.file]);
+  expect(readdirSync(archives)).toHaveLength(3);
 });
 
 test("a damaged or truncated archive is refused by name, and nothing is left of the VM", async () => {
