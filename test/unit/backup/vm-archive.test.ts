@@ -257,8 +257,8 @@ test("a backup that another one needs is not replaced", async () => {
 test("two backups to the same file do not damage each other", async () => {
   const content = writeDisk(randomBytes(mib), randomBytes(mib), null, null, randomBytes(mib));
   const file = join(archives, "db.vm");
-  const exits = (await Promise.all([run("backup", "db", file), run("backup", "db", file)])).map(({ exit }) => exit);
-  expect(exits.sort()).toEqual([0, 6]);
+  const results = await Promise.all([run("backup", "db", file), run("backup", "db", file)]);
+  expect(results.map(({ exit }) => exit).sort(), JSON.stringify(results)).toEqual([0, 6]);
   expect((await restored(file)).equals(content)).toBe(true);
   expect(readdirSync(archives)).toEqual(["db.vm"]);
 });
