@@ -3,6 +3,7 @@
 import { backupProblems } from "../backup/backup-search.ts";
 import { backupWarnings } from "../backup/schedule-view.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { diskWarnings } from "../cli/views/disk-warnings.ts";
 import { imageWarnings } from "../cli/views/image-view.ts";
 import { maintenanceWarnings } from "../cli/views/maintenance-view.ts";
 import { failureWarnings } from "../cli/views/notify-view.ts";
@@ -18,6 +19,7 @@ import { regionWarnings } from "../cli/work/region-warnings.ts";
 export type WarningTopic =
   | "certificates"
   | "redundancy"
+  | "disks"
   | "keys"
   | "regions"
   | "notifications"
@@ -42,6 +44,7 @@ export async function healthWarnings(
   const texts: Readonly<Record<WarningTopic, readonly string[]>> = {
     certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
     redundancy: redundancyWarnings(survey),
+    disks: diskWarnings(nodes),
     keys: keyWarnings(survey),
     regions: regionWarnings(leader?.groups[0]),
     notifications: failureWarnings(survey.failingTargets ?? []),

@@ -28,6 +28,7 @@ import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
 import { Loop } from "../shell/loop.ts";
+import { usualTerms } from "../worker/lease/lease-terms.ts";
 import { nodeSecurity } from "./host/node-security.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
@@ -113,6 +114,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     ...node,
     tickMs: config.tickMs,
     diskStallMs: config.diskStallMs,
+    leaseMs: config.diskStallAdapts ? () => usualTerms(node.replica.machine, config.lease).leaseMs : undefined,
     send: (message, clock) => void (levels.maySend(message) && network.transport.send(message, clock)),
     output: (of, output) => void (groups.get(of)?.attempts.settle(output) || daemon.carryOut(of, output)),
     gather: (busy) => groups.gather(busy),

@@ -4,6 +4,7 @@ import { assert, present } from "../base/assert.ts";
 import type { Entry } from "../base/entry.ts";
 import { advanceCommitIndex, commitTo, sendRemovedNotice } from "./commit.ts";
 import { configurationOf } from "./configuration.ts";
+import { keepAlive } from "./keep-alive.ts";
 import type { AppendEntriesRequest, AppendEntriesResponse } from "./message.ts";
 import { acknowledgeRound, promiseMs, serveAsked, serveReads } from "./read.ts";
 import { acceptsFrom } from "./relay.ts";
@@ -131,6 +132,7 @@ function reply(state: RaftState, message: AppendEntriesRequest, success: boolean
   // Rounds are counted from 0 in each term. Ignore the round of an older term, even if the same node leads again.
   const round = message.term === term ? message.round : 0;
   acknowledgeRound(state, to, round);
+  if (message.term === term) keepAlive(state, round);
   sendWhenDurable(state, {
     kind: "AppendEntriesResponse",
     group,

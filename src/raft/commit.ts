@@ -43,6 +43,7 @@ export function commitTo(state: RaftState, index: number, traceStep: () => void)
   traceStep();
   if (state.commitIndex < from) return;
   const entries = state.log.slice(from, state.commitIndex);
+  if (entries.at(-1)?.term === state.currentTerm) state.elections.count = 0;
   if (state.role === "Leader") for (const entry of entries) state.uncommittedBytes -= entry.size;
   state.effects.push({ kind: "apply", entries });
   const committed = committedConfiguration(state);

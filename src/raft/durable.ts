@@ -2,6 +2,8 @@
 
 import { assert } from "../base/assert.ts";
 import { advanceCommitIndex } from "./commit.ts";
+import { awaitElection } from "./election-time.ts";
+import { withWrite } from "./latency-peak.ts";
 import { countVote } from "./role.ts";
 import { send, trace } from "./state.ts";
 import { averageDelay, type Progress } from "./progress.ts";
@@ -22,9 +24,15 @@ export function persisted(state: RaftState, sequence: number): void {
   state.durableTerm = last.term;
   state.durableIndex = last.lastIndex;
   state.writeMs = averageDelay(state.writeMs, state.nowMs - last.sinceMs);
+  // A write begins when the one before it has ended.
+  const beganMs = Math.max(last.sinceMs, state.writePeak.atMs);
+  state.writePeak = withWrite(state.writePeak, state.nowMs - beganMs, state.nowMs);
+  state.isDiskStalled = false;
   trace(state, { event: "Persist", count });
   for (const write of done) for (const message of write.messages) send(state, message);
   countOwn(state);
+  // The request for votes, or the vote, leaves only now.
+  if (state.leader === null) awaitElection(state);
   forgetEntries(state);
 }
 

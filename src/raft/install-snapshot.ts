@@ -6,6 +6,7 @@
 import { commitTo, noteRemoval } from "./commit.ts";
 import { isMember } from "./configuration.ts";
 import type { Snapshot } from "./event.ts";
+import { keepAlive } from "./keep-alive.ts";
 import type { InstallSnapshotRequest, NodeId } from "./message.ts";
 import { follow } from "./follower.ts";
 import { acknowledgeRound, promiseMs, serveAsked } from "./read.ts";
@@ -35,6 +36,7 @@ export function handleInstallSnapshotRequest(state: RaftState, message: InstallS
   trace(state, { event: "HandleInstallSnapshotRequest", from: message.from, messageTerm: message.term });
   if (hardState) persist(state, { hardState });
   acknowledgeRound(state, message.from, message.round);
+  keepAlive(state, message.round);
   acknowledge(state, message.from, state.commitIndex, message.round);
   if (state.fetching || state.commitIndex >= message.lastIncludedIndex) return;
   state.fetching = true;

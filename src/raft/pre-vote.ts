@@ -5,6 +5,7 @@
 
 import { allVoters } from "./configuration.ts";
 import type { NodeId, PreVoteRequest, PreVoteResponse } from "./message.ts";
+import { awaitCandidate } from "./election-time.ts";
 import { follow } from "./follower.ts";
 import { becomePreCandidate, countVote } from "./role.ts";
 import { configurationInForce, mayCampaign, persist, send, trace } from "./state.ts";
@@ -35,6 +36,7 @@ export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest):
     term,
     voteGranted: granted,
   });
+  if (granted) awaitCandidate(state);
   if (!upToDate && message.term > state.currentTerm && !hasLeaderContact(state)) campaignInstead(state, message.from);
 }
 

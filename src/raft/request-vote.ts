@@ -2,6 +2,7 @@
 
 import type { RequestVoteRequest, RequestVoteResponse } from "./message.ts";
 import { hasLeaderContact, silence } from "./pre-vote.ts";
+import { countElection } from "./election-time.ts";
 import { follow } from "./follower.ts";
 import { countVote } from "./role.ts";
 import { persist, resetElectionTimer, sendWhenDurable, trace } from "./state.ts";
@@ -23,6 +24,7 @@ export function handleRequestVoteRequest(state: RaftState, message: RequestVoteR
   if (granted) {
     hardState ||= state.votedFor !== from;
     state.votedFor = from;
+    countElection(state);
     resetElectionTimer(state);
   }
   trace(state, {

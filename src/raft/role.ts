@@ -10,6 +10,7 @@ import {
   send,
   sendWhenDurable,
 } from "./state.ts";
+import { countElection } from "./election-time.ts";
 import { newProgress } from "./progress.ts";
 import type { RaftState } from "./state.ts";
 import type { RaftStep } from "./trace-event.ts";
@@ -43,6 +44,7 @@ export function becomeCandidate(state: RaftState, transfer: boolean, step: RaftS
   state.role = "Candidate";
   state.leader = null;
   state.votes.clear();
+  countElection(state);
   refuseReads(state, "this node looks for another leader");
   resetElectionTimer(state);
   trace(state, step);

@@ -5,8 +5,9 @@ import { present } from "../base/assert.ts";
 import type { Configuration, Member } from "./configuration.ts";
 import { allVoters, configurationOf, isVoter, members } from "./configuration.ts";
 import type { Effect, Snapshot } from "./event.ts";
+import { type LatencyPeak, noLatency } from "./latency-peak.ts";
 import { RaftLog } from "./log.ts";
-import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
+import type { AppendEntriesResponse, GroupId, NodeId, RaftMessage, Role } from "./message.ts";
 import { newPreferenceWatch } from "./preference-watch.ts";
 import type { PreferenceWatch } from "./preference-watch.ts";
 import type { Heartbeat, Progress } from "./progress.ts";
@@ -20,7 +21,7 @@ export interface RaftOptions {
   readonly heartbeatMs: number;
   /**
    * Shortest time without contact with a leader before an election starts. A random time of up to the same length is
-   * added.
+   * added. An election that has begun may take longer (`election-time.ts`).
    */
   readonly electionTimeoutMs: number;
   /** Limits of one AppendEntries message. The size may be exceeded by a single large entry. */
@@ -127,6 +128,16 @@ export interface RaftState {
   formerMembers: Pick<ReadonlySet<NodeId>, "has">;
   /** Average duration of this node's writes to disk. */
   writeMs: number;
+  writePeak: LatencyPeak;
+  /** The write in progress has exceeded the caller's bound. */
+  isDiskStalled: boolean;
+  /** The latest successful answer that has left for a leader (`keep-alive.ts`). */
+  lastAcknowledgement: AppendEntriesResponse | null;
+  /**
+   * `count`: elections in which this node took part since it last saw a leader commit an entry. `term`: the latest of
+   * them. `awaitedAfterTerm`: the term in which it last postponed its campaign for another node.
+   */
+  readonly elections: { count: number; term: number; awaitedAfterTerm: number };
   fetching: boolean;
   /** The last heartbeat that has a line in this node's trace. */
   latestHeartbeat: Heartbeat | null;
@@ -203,6 +214,10 @@ export function restoreRaft(
     relaysEntries: false,
     formerMembers: new Set(),
     writeMs: 0,
+    writePeak: noLatency,
+    isDiskStalled: false,
+    lastAcknowledgement: null,
+    elections: { count: 0, term: 0, awaitedAfterTerm: 0 },
     fetching: false,
     latestHeartbeat: null,
     rowsDurable: applied.index,
@@ -277,6 +292,7 @@ export function trace(state: RaftState, step: RaftStep): void {
 }
 
 export function send(state: RaftState, message: RaftMessage): void {
+  if (message.kind === "AppendEntriesResponse" && message.success) state.lastAcknowledgement = message;
   state.effects.push({ kind: "send", message });
 }
 

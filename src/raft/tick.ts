@@ -1,6 +1,7 @@
 /** Actions that depend on time, and on the loss of a leader. */
 
 import { allVoters, hasQuorum, type Member } from "./configuration.ts";
+import { electionTimeMs, isVoteOnItsWay } from "./election-time.ts";
 import type { NodeId } from "./message.ts";
 import { askAgain, refuseReads } from "./read.ts";
 import { transferToPreferred } from "./preferred-leader.ts";
@@ -28,6 +29,7 @@ export function tick(state: RaftState): void {
  * member: all voters that it knows may have been removed, and former learners may lead the cluster without it.
  */
 function campaign(state: RaftState): void {
+  if (isVoteOnItsWay(state)) return;
   const hasFailed = state.role === "PreCandidate";
   becomePreCandidate(state);
   if (hasFailed && state.role === "PreCandidate")
@@ -90,12 +92,17 @@ function tickLeader(state: RaftState): void {
 
 /**
  * Steps down if no quorum has responded within the last two election timeouts (dissertation, 6.2). Checked once in each
- * election timeout.
+ * election timeout. The first answer of a follower needs a write, so it may take as long as an election; afterwards the
+ * follower also answers while it writes (`keep-alive.ts`).
  */
 function checkQuorum(state: RaftState): boolean {
   const { configuration } = configurationInForce(state);
-  const since = state.nowMs - state.options.electionTimeoutMs * 2;
-  const isHeard = (id: string): boolean => id === state.self || (state.progress.get(id)?.heardMs ?? -Infinity) >= since;
+  const isHeard = (id: NodeId): boolean => {
+    const progress = state.progress.get(id);
+    if (progress === undefined) return id === state.self;
+    const timeoutMs = progress.matchIndex === 0 ? electionTimeMs(state) : state.options.electionTimeoutMs;
+    return progress.heardMs >= state.nowMs - timeoutMs * 2;
+  };
   state.quorumDeadlineMs = state.nowMs + state.options.electionTimeoutMs;
   if (hasQuorum(configuration, isHeard)) return true;
   stepDown(state, "no quorum");
@@ -107,6 +114,7 @@ function checkQuorum(state: RaftState): boolean {
  * complete a write. It does not campaign either, since its caller sends no ticks until the write has ended.
  */
 export function diskStalled(state: RaftState): void {
+  state.isDiskStalled = state.pending.length > 0;
   if (state.role === "Leader") stepDown(state, "the disk stalled");
 }
 

@@ -1,6 +1,7 @@
 /** Leadership transfer (dissertation, 3.10). */
 
 import { staysVoter } from "./configuration.ts";
+import { electionTimeMs } from "./election-time.ts";
 import type { NodeId, TimeoutNowRequest } from "./message.ts";
 import { broadcastAppend, sendAppend } from "./replicate.ts";
 import { becomeCandidate } from "./role.ts";
@@ -28,7 +29,7 @@ export function startTransfer(state: RaftState, id: number, to: NodeId | null): 
   state.transfer = {
     id,
     to: target,
-    deadlineMs: state.nowMs + state.options.electionTimeoutMs * 2,
+    deadlineMs: state.nowMs + state.options.electionTimeoutMs + electionTimeMs(state),
     sent: false,
     hasAll: false,
   };

@@ -13,17 +13,16 @@ import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
 import { applyPatienceMs, type StartedWrite } from "../replica/pending-write.ts";
 import type { GroupWrite } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
+import { DiskWatch, type StallBound } from "./disk-watch.ts";
 import type { Cancel, Clock, Pending, Timers } from "./ports.ts";
 
-export interface LoopOptions {
+export interface LoopOptions extends StallBound {
   readonly storage: { write(writes: readonly GroupWrite[]): Pending<void> };
   readonly trace: Pick<TraceWriter, "flush">;
   /** A monotonic clock. */
   readonly clock: Clock;
   readonly timers: Timers;
   readonly tickMs: number;
-  /** If a write takes longer, this node gives up leadership. */
-  readonly diskStallMs: number;
   readonly send: (message: RaftMessage, clock: number) => void;
   /** Called with all outputs except messages. */
   readonly output: (group: GroupId, output: Output) => void;
@@ -46,6 +45,7 @@ export class Loop {
   /** Time of the latest event that was passed to a replica. */
   nowMs = 0;
   readonly #options: LoopOptions;
+  readonly #disk: DiskWatch;
   readonly #replicas = new Map<GroupId, Replica>();
   #messages: { message: RaftMessage; clock: number }[] = [];
   #turnAsked = false;
@@ -61,6 +61,7 @@ export class Loop {
 
   constructor(options: LoopOptions) {
     this.#options = options;
+    this.#disk = new DiskWatch(options);
   }
 
   get replicas(): ReadonlyMap<GroupId, Replica> {
@@ -112,6 +113,11 @@ export class Loop {
   /** Milliseconds since the write of the log that is in progress began; 0: there is none. */
   get writingMs(): number {
     return this.#writingSinceMs === null ? 0 : this.#options.clock() - this.#writingSinceMs;
+  }
+
+  /** How long a write of the log takes at present. */
+  get diskLatencyMs(): number {
+    return this.#disk.latencyMs(this.writingMs);
   }
 
   /** Stops processing. Calls `idle` when no write is in progress. */
@@ -202,6 +208,7 @@ export class Loop {
     if (started.length === 0) return;
     this.#writingSinceMs = now;
     this.#write(started, () => {
+      this.#disk.add(this.writingMs, this.#options.clock());
       this.#writingSinceMs = null;
     });
   }
@@ -249,8 +256,7 @@ export class Loop {
    * disk.
    */
   #tick(): void {
-    const { clock, diskStallMs } = this.#options;
-    const stalled = this.#writingSinceMs !== null && clock() - this.#writingSinceMs > diskStallMs;
+    const stalled = this.#disk.isStalled(this.writingMs);
     for (const group of this.#replicas.keys()) this.handle(group, { kind: stalled ? "disk-stalled" : "tick" });
     // Rows must be written after some time even without new events.
     this.ask();

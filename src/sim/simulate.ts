@@ -135,7 +135,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     tickMs: 10,
     diskStallMs: raft.electionTimeoutMs * 3,
     planted,
-    leases: options.leases === true ? simulatedLeases : null,
+    leases: options.leases === true ? (options.leaseTimes ?? simulatedLeases) : null,
     nodes: new Map(),
     level: options.level ?? newestLevel,
     upgrade: null,

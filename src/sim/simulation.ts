@@ -8,6 +8,7 @@ import type { FaultKind } from "./faults/fault-kinds.ts";
 import type { ScheduledFault } from "./faults/faults.ts";
 import type { ClientRequest } from "./clients/history.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
+import type { LeaseWorld } from "./node/leases.ts";
 import type { PlantedBug } from "./planted/planted-bug.ts";
 import type { ShardStats } from "./shards/shard-world.ts";
 import type { SimulationParts } from "./simulation-parts.ts";
@@ -41,6 +42,8 @@ export interface SimulationOptions {
   readonly planted?: PlantedBug | null;
   /** Whether workers hold leases and lose their VMs when these expire. Without it, they keep their VMs forever. */
   readonly leases?: boolean;
+  /** The durations of the leases. By default they are short. */
+  readonly leaseTimes?: LeaseWorld;
   /** Whether workers have little room, VMs have priorities, and some starts hang. Only with `leases`. */
   readonly scarce?: boolean;
   /** Up to this time passes before a machine begins a request about a VM, so the state changes meanwhile. */

@@ -4216,6 +4216,7 @@ export interface NodeStatusResponse {
   readonly caller: CallerStatus | null;
   readonly tree: TreeSize | null;
   readonly opened: number | null;
+  readonly diskLatencyMs: number;
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -4250,6 +4251,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
   if (message.opened !== undefined && message.opened !== null) writer.uint(256, message.opened);
+  if (message.diskLatencyMs) writer.uint(360, message.diskLatencyMs);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -4284,6 +4286,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let caller: CallerStatus | null = null;
   let tree: TreeSize | null = null;
   let opened: number | null = null;
+  let diskLatencyMs: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4380,12 +4383,15 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 256:
         opened = reader.uint();
         break;
+      case 360:
+        diskLatencyMs = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened, diskLatencyMs };
 }
 
 export interface CallerStatus {

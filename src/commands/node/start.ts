@@ -115,7 +115,8 @@ export default class NodeStart extends LocalCommand {
       helpValue: "TIME",
     }),
     "disk-stall-bound": Flags.custom<number>({ parse: async (text) => parseDuration(text) })({
-      description: "A leader whose disk write takes longer gives up leadership. [default: three election timeouts]",
+      description:
+        "A leader whose disk write takes longer gives up leadership. [default: three election timeouts; on a slow disk up to a quarter of the lease]",
       helpValue: "TIME",
     }),
     "clock-drift-bound": Flags.custom<number>({ parse: async (text) => parseDrift(text) })({

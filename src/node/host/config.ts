@@ -54,7 +54,7 @@ export interface DaemonOptions {
   readonly sources?: SettingSources;
   readonly heartbeatMs?: number;
   readonly electionTimeoutMs?: number;
-  /** If a write takes longer, a leader gives up leadership. Default: three election timeouts. */
+  /** If a write takes longer, a leader gives up leadership. Default: three election timeouts, more on a slow disk. */
   readonly diskStallMs?: number;
   /**
    * Maximum drift between the clocks of two nodes, in millionths. With it, leaders answer reads under a lease. Default:
@@ -135,6 +135,8 @@ export interface DaemonConfig {
   readonly tickMs: number;
   /** If a write takes longer, this node gives up leadership, so that a leader with a stalled disk is replaced. */
   readonly diskStallMs: number;
+  /** The bound was not configured, so it grows on a slow disk. */
+  readonly diskStallAdapts: boolean;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;
   readonly traceCheck: readonly string[] | null;
@@ -185,6 +187,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     ...leaseTimes(options),
     tickMs: Math.max(5, Math.min(20, Math.floor(heartbeatMs / 3))),
     diskStallMs,
+    diskStallAdapts: options.diskStallMs === undefined,
     bootDeadlineMs: 90_000,
     stopGraceMs: 10_000,
     traceCheck: options.traceCheck ?? null,

@@ -6,6 +6,7 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Replica } from "../../replica/replica.ts";
+import type { Loop } from "../../shell/loop.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../transport/transport.ts";
@@ -33,6 +34,7 @@ export interface StatusParts {
   readonly levels: Levels;
   readonly transport: Pick<PeerTransport, "contact">;
   readonly storage: Storage;
+  readonly loop: Pick<Loop, "diskLatencyMs">;
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly checkDuty: Pick<CheckDuty, "status">;
   readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
@@ -67,6 +69,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     walBytes,
     writeP50Ms,
     writeP99Ms,
+    diskLatencyMs: Math.floor(parts.loop.diskLatencyMs),
     traceCheck: parts.checkDuty.status,
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),

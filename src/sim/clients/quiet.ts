@@ -13,6 +13,8 @@ import { runsAsDesired } from "../../machine/model/health.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { isOver, isTask } from "../../machine/model/task-state.ts";
 import { isMember } from "../../raft/configuration.ts";
+import { electionTimeMs } from "../../raft/election-time.ts";
+import { goodDisk, isOverloaded } from "../faults/faults.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Client } from "./client.ts";
 import type { History } from "./history.ts";
@@ -43,8 +45,10 @@ export function* quietPhase(
   history: History,
 ): Generator<Pause, void> {
   for (const client of clients) client.stop();
-  const { scheduler, raft } = world;
-  const deadline = scheduler.nowMs + raft.electionTimeoutMs * leaderWithin;
+  if (isOverloaded(world.disk)) yield* requireProgress(world);
+  world.disk = goodDisk;
+  const { scheduler } = world;
+  const deadline = scheduler.nowMs + longestElectionMs(world) * leaderWithin;
   while (scheduler.nowMs < deadline && leaderOf(world) === undefined)
     yield* advance(world, scheduler.nowMs + checkIntervalMs);
   if (leaderOf(world) === undefined) {
@@ -57,6 +61,35 @@ export function* quietPhase(
   if (world.problems.length === 0)
     yield* waitUntilSettled(world, convergeWithinMs, remaining, "after every node was used");
   checkState(world, history);
+}
+
+/** Requires a leader that commits a new entry, while the disks are still overloaded. */
+function* requireProgress(world: World): Generator<Pause, void> {
+  const envelope = {
+    client: "quiet-overloaded",
+    sequence: 1,
+    acknowledged: 1,
+    command: { kind: "kv-put", key: "/quiet/overloaded", value: "" },
+  } as const;
+  let state: "due" | "asked" | "done" = "due";
+  const remaining = (): string | undefined => {
+    if (state === "done") return undefined;
+    const leader = leaderOf(world);
+    if (leader === undefined) return "there is no leader";
+    if (state === "due") {
+      state = "asked";
+      const answered = ({ kind }: Attempt): void => void (state = kind === "replied" ? "done" : "due");
+      leader.enter(() => leader.ask({ kind: "submit", envelope }, answered));
+    }
+    return "the leader has committed no write";
+  };
+  yield* waitUntilSettled(world, convergeWithinMs, remaining, "after all but the disks was healed");
+}
+
+/** Returns the election timeout of the node at which it has grown most. */
+function longestElectionMs({ nodes, raft }: World): number {
+  const timesMs = [...nodes.values()].flatMap(({ replica }) => (replica === null ? [] : electionTimeMs(replica.raft)));
+  return Math.max(raft.electionTimeoutMs, ...timesMs);
 }
 
 /** Waits until `rest` returns undefined. Records a problem if that takes too long. */

@@ -40,6 +40,11 @@ export function drawConditions(kind: FaultKind, chance: Chance): ScenarioStep | 
         do: "disks",
         quality: { minWriteMs: 2, maxWriteMs: chance.between(10, 60), stallChance: 0.01, stallMs: 1_500 },
       };
+    case "overloaded-disk": {
+      const maxWriteMs = chance.between(300, 2_000);
+      const minWriteMs = chance.pick([5, maxWriteMs / 2, maxWriteMs]);
+      return { at: 0, do: "disks", quality: { minWriteMs, maxWriteMs, stallChance: 0 } };
+    }
     case "launch-crash":
       return { at: 0, do: "launches", crashChance: 0.2 };
     default:

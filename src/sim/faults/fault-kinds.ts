@@ -28,6 +28,7 @@ export const faultKinds = [
   "guest-ends",
   "launch-crash",
   "refused",
+  "overloaded-disk",
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -57,8 +58,11 @@ export const momentKinds: Partial<Record<FaultKind, number>> = {
   refused: 3_000,
 };
 
-/** Draws a mix of kinds. Each is included with probability 0.5, and at least one. */
+/** A cluster on overloaded disks does little, so few runs have them. */
+const overloadChance = 0.04;
+
+/** Draws a mix of kinds: at least one, and each usual one with probability 0.5. */
 export function swarm(chance: Chance): readonly FaultKind[] {
-  const mix = faultKinds.filter(() => chance.happens(0.5));
+  const mix = faultKinds.filter((kind) => chance.happens(kind === "overloaded-disk" ? overloadChance : 0.5));
   return mix.length > 0 ? mix : [chance.pick(faultKinds)];
 }

@@ -16,6 +16,9 @@ import type { DiskQuality } from "../world/world.ts";
 
 export const goodDisk: DiskQuality = { minWriteMs: 0.5, maxWriteMs: 4, stallChance: 0, stallMs: 0 };
 
+/** Whether ordinary writes take long enough to disturb an election. */
+export const isOverloaded = ({ maxWriteMs }: DiskQuality): boolean => maxWriteMs >= 300;
+
 /**
  * Mean time between two faults of any kind, in milliseconds. Each seed draws from this range, so that some clusters
  * work well and others hardly make progress.
@@ -96,11 +99,14 @@ export class Faults {
   }
 }
 
-/** Ends all faults: links, disks and clocks work again, stopped nodes start, and paused nodes continue. */
+/**
+ * Ends all faults: links, disks and clocks work again, stopped nodes start, and paused nodes continue. Overloaded disks
+ * stay slow, because the cluster must work on them.
+ */
 export function healAll({ world }: SimulationParts): void {
   world.network.heal();
   world.network.quality = goodLinks;
-  world.disk = goodDisk;
+  if (!isOverloaded(world.disk)) world.disk = goodDisk;
   world.launchCrashChance = 0;
   world.upgrade?.calm();
   for (const node of world.nodes.values()) {

@@ -8,6 +8,7 @@ import { DutyLoop } from "../../shell/duty-loop.ts";
 import { LeaseLoop, type LeasedVms } from "../../shell/lease-loop.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
+import type { LeaseTimes } from "../../worker/lease/worker-lease.ts";
 import type { LeaseTerms } from "../../machine/decisions/lease-terms.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
@@ -15,6 +16,8 @@ import { shellPorts } from "./shell-ports.ts";
 export interface LeaseWorld {
   readonly terms: LeaseTerms;
   readonly policy: FailoverPolicy;
+  /** Intervals that differ from those of a daemon. */
+  readonly times?: Partial<LeaseTimes>;
 }
 
 /** Durations for clocks that run at 0.9 to 1.1 of the true rate. */
@@ -27,11 +30,11 @@ export const simulatedLeases: LeaseWorld = {
     failedAfterMs: 4_250,
     movesPerMinute: 60,
   },
+  // An answer may arrive after the next request was sent, so that late answers are tested too.
+  times: { renewEveryMs: 1_000, retryEveryMs: 1_000, retryWithoutLeaseEveryMs: 300, renewTimeoutMs: 300 },
 };
 
 const dutiesEveryMs = 100;
-/** An answer may arrive after the next request was sent, so that late answers are tested too. */
-const times = { renewEveryMs: 1_000, retryEveryMs: 1_000, retryWithoutLeaseEveryMs: 300, renewTimeoutMs: 300 };
 
 export class Leases {
   readonly #node: SimulatedNode;
@@ -39,7 +42,7 @@ export class Leases {
   readonly #duties: DutyLoop;
   readonly #departures: DepartureLoop;
 
-  constructor(node: SimulatedNode, replica: Replica, vms: LeasedVms, { terms, policy }: LeaseWorld) {
+  constructor(node: SimulatedNode, replica: Replica, vms: LeasedVms, { terms, policy, times = {} }: LeaseWorld) {
     this.#node = node;
     const trace = (step: TracedClusterStep): void => this.#record(step);
     this.#worker = new LeaseLoop({

@@ -37,6 +37,9 @@ const leaveMs = 1;
 const maxOpenRequests = 100_000;
 const expireEveryMs = 500;
 
+/** The bound for stalled writes grows as in a daemon with the default lease, although simulated leases are shorter. */
+const daemonLeaseMs = 20_000;
+
 export class SimulatedNode extends SimulatedProcess {
   readonly member: Member;
   readonly disk: NodeDisk;
@@ -182,6 +185,7 @@ export class SimulatedNode extends SimulatedProcess {
     };
     return new Loop({
       ...{ storage: this.#writes, trace: { flush }, tickMs, diskStallMs },
+      leaseMs: () => daemonLeaseMs,
       clock: () => this.clock.localMs(),
       timers: virtualTimers(this),
       send: (message, clock) => void (isAlive() && this.#send(message, clock)),

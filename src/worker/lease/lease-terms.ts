@@ -19,6 +19,12 @@ import type { MachineState } from "../../machine/state/state.ts";
 /** The lease of a daemon that stops in order to start again. */
 export const restartLeaseMs = 300_000;
 
+/** Returns the durations that the cluster has set, or else the `configured` ones of the node. */
+export function usualTerms(state: MachineState, configured: LeaseTerms): LeaseTerms {
+  const afterMs = failoverAfterOf(state);
+  return afterMs === undefined ? configured : termsFor(afterMs);
+}
+
 export class TermsKeeper {
   readonly #configured: LeaseTerms;
   /** Identifies this process of the daemon. */
@@ -36,8 +42,7 @@ export class TermsKeeper {
 
   /** Returns the durations for a daemon that keeps running. */
   usual(state: MachineState): LeaseTerms {
-    const afterMs = failoverAfterOf(state);
-    return afterMs === undefined ? this.#configured : termsFor(afterMs);
+    return usualTerms(state, this.#configured);
   }
 
   #wanted(state: MachineState): LeaseTerms {

@@ -12,6 +12,8 @@ test("the default times fit together, and leases are off by default", () => {
   expect(raft).toMatchObject({ heartbeatMs: 50, electionTimeoutMs: 300, clockDriftPpm: null });
   expect(diskStallMs).toBe(900);
   expect(parseConfig({ ...given, electionTimeoutMs: 1_000 }).diskStallMs).toBe(3_000);
+  expect(parseConfig(given).diskStallAdapts).toBe(true);
+  expect(parseConfig({ ...given, diskStallMs: 900 }).diskStallAdapts).toBe(false);
 });
 
 test.each<readonly [string, Partial<DaemonOptions>]>([
