@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { vmJson } from "../../src/cli/views/vm-view.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
+import { assertEqualDigests } from "./equal-digests.ts";
 import { atThisPace, eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";
 import { type Json, type Outcome, blixard, succeeded } from "./program.ts";
@@ -157,17 +158,15 @@ export class Cluster {
 
   /**
    * Waits until all running nodes have the same digest, configuration and commit index at the same applied index (row
-   * P1).
+   * P1). Fails at once if two of them have different digests at the same applied index.
    */
   converged(deadlineMs = 90_000, among = this.live): Promise<GroupStatus> {
     return eventually(
       async () => {
         const groups = await Promise.all(among.map((node) => node.groupStatus()));
+        assertEqualDigests(groups);
         const seen = groups.map(comparableText);
         const [one] = seen;
-        if (new Set(groups.map(({ appliedIndex }) => appliedIndex)).size > 1) throw new Error(seen.join("\n"));
-        // Waiting cannot repair different digests at the same applied index.
-        assert.equal(new Set(groups.map(({ digest }) => digest)).size, 1, seen.join("\n"));
         if (seen.some((other) => other !== one)) throw new Error(seen.join("\n"));
         return groups[0];
       },

@@ -1,6 +1,7 @@
 /** Functions that wait for conditions. These tests do not wait for fixed times. */
 
 import { spawnSync } from "node:child_process";
+import { cpus, loadavg } from "node:os";
 
 /**
  * The interval between two checks grows, so that a condition is noticed quickly, and a long wait does not slow the
@@ -9,9 +10,29 @@ import { spawnSync } from "node:child_process";
 const firstPauseMs = 20;
 const longestPauseMs = 160;
 
+const finalErrors = new WeakSet<object>();
+
+/**
+ * Runs assertions that waiting must not repair. If they fail, each `eventually` around them fails at once with their
+ * error.
+ */
+export function always(assertions: () => void): void {
+  try {
+    assertions();
+  } catch (error) {
+    finalErrors.add(error as object);
+    throw error;
+  }
+}
+
+/** Whether the error comes from `always`. Code that catches errors to try again must throw such an error on. */
+export function isFinal(error: unknown): boolean {
+  return finalErrors.has(error as object);
+}
+
 /**
  * Repeats `condition` until it returns a value other than false, null or undefined, and returns that. An error counts
- * as "not yet". At the deadline, it fails with `what` and the last error.
+ * as "not yet", unless it comes from `always`. At the deadline, it fails with `what` and the last error.
  */
 export async function eventually<T>(
   condition: () => Promise<T | false | null | undefined> | T | false | null | undefined,
@@ -26,6 +47,7 @@ export async function eventually<T>(
       if (value !== false && value !== null && value !== undefined) return value;
       reason = "";
     } catch (error) {
+      if (isFinal(error)) throw error;
       reason = `: ${error instanceof Error ? error.message : String(error)}`;
     }
     if (performance.now() - start > deadlineMs) throw new Error(`not within ${deadlineMs} ms: ${what}${reason}`);
@@ -44,19 +66,53 @@ export async function within<T>(work: Promise<T>, deadlineMs: number, what: stri
 
 /** On an idle machine, an empty program starts faster than this. */
 const idleStartMs = 60;
-let slowestStartMs = idleStartMs;
-let measuredAt = Number.NEGATIVE_INFINITY;
+/** Older measurements say nothing about the present load. */
+const recentMs = 60_000;
+/** A single start may be fast by chance, also on a busy machine. */
+const leastStarts = 3;
 
-/**
- * Converts a duration on an idle machine to one on this machine. The factor is the ratio of the slowest start of an
- * empty program so far to that on an idle machine. It is measured at most once a second.
- */
-export function atThisPace(ms: number): number {
-  const start = performance.now();
-  if (start - measuredAt >= 1_000) {
-    spawnSync(process.execPath, ["-e", "0"]);
-    measuredAt = performance.now();
-    slowestStartMs = Math.max(slowestStartMs, measuredAt - start);
+/** What `Pace` measures. */
+export interface Gauges {
+  nowMs(): number;
+  /** Starts an empty program, and waits for its end. */
+  startProgram(): void;
+  /** The number of processes that have competed for each processor in the last minute. */
+  load(): number;
+}
+
+/** How much slower than an idle machine this one has recently been. */
+export class Pace {
+  readonly #gauges: Gauges;
+  #starts: { readonly endMs: number; readonly tookMs: number }[] = [];
+
+  constructor(gauges: Gauges) {
+    this.#gauges = gauges;
   }
-  return (ms * slowestStartMs) / idleStartMs;
+
+  /** Returns the factor of the slowest recent start, or the load if that is higher. It is at least 1. */
+  factor(): number {
+    const nowMs = this.#gauges.nowMs();
+    this.#starts = this.#starts.filter(({ endMs }) => nowMs - endMs < recentMs);
+    if (this.#starts.every(({ endMs }) => nowMs - endMs >= 1_000)) this.#measure();
+    while (this.#starts.length < leastStarts) this.#measure();
+    return Math.max(1, this.#gauges.load(), ...this.#starts.map(({ tookMs }) => tookMs / idleStartMs));
+  }
+
+  #measure(): void {
+    const startMs = this.#gauges.nowMs();
+    this.#gauges.startProgram();
+    const endMs = this.#gauges.nowMs();
+    this.#starts.push({ endMs, tookMs: endMs - startMs });
+  }
+}
+
+const pace = new Pace({
+  nowMs: () => performance.now(),
+  startProgram: () => void spawnSync(process.execPath, ["-e", "0"]),
+  load: () => (loadavg()[0] ?? 0) / Math.max(1, cpus().length),
+});
+
+/** Converts a duration on an idle machine to one on this machine under its present load. Two calls may differ. */
+export function atThisPace(ms: number): number {
+  return ms * pace.factor();
 }

@@ -3,9 +3,10 @@
  * index.
  */
 
+import { strict as assert } from "node:assert";
 import { UserError } from "../../src/base/errors.ts";
 import { connectClient } from "../../src/transport/client.ts";
-import { eventually } from "./eventually.ts";
+import { always, eventually, isFinal } from "./eventually.ts";
 import type { TestNode } from "./test-node.ts";
 
 /** The changes of one entry: `key version value`, or `key version gone`. */
@@ -48,8 +49,8 @@ export class KeyWatcher {
           since: this.reached,
           follow: true,
         })) {
-          if (index < this.reached || (changes.length > 0 && index === this.reached))
-            throw new Error(`index ${index} after ${this.reached}`);
+          const isInOrder = index > this.reached || (index === this.reached && changes.length === 0);
+          always(() => assert.ok(isInOrder, `index ${index} after ${this.reached}`));
           this.reached = index;
           const texts = changes.map(({ key, version, value }) => `${key} ${version} ${value ?? "gone"}`);
           if (texts.length > 0) this.seen.push({ index, changes: texts });
@@ -80,9 +81,12 @@ export class KeyWatcher {
     await Promise.race([enough, broken]);
   }
 
+  /** Fails if the watcher has received changes out of order. Other errors come from the end of its connection. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#close();
-    await this.#work.catch(() => undefined);
+    await this.#work.catch((error: unknown) => {
+      if (isFinal(error)) throw error;
+    });
   }
 }

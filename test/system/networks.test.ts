@@ -11,7 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, inject } from "vitest";
 import { missingProgram } from "../optional-programs.ts";
 import { steadyLeader } from "./cluster.ts";
-import { eventually } from "./eventually.ts";
+import { always, eventually } from "./eventually.ts";
 import { expectSentInGraph } from "./guest-traffic.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
@@ -101,7 +101,7 @@ async function expectFindings(findings: readonly object[], through = n1): Promis
     async () => {
       const { status, json } = await through.cli("network", "status", "lan", "--json");
       expect(json.findings, JSON.stringify(json)).toMatchObject(findings);
-      expect(status).toBe(findings.length === 0 ? 0 : 1);
+      always(() => expect(status).toBe(findings.length === 0 ? 0 : 1));
       return json;
     },
     waitMs / 2,

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
 import { WritingVm } from "../chaos/writing-vm.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";
-import { eventually } from "./eventually.ts";
+import { always, eventually } from "./eventually.ts";
 import { endProcessesIn, isAlive, killIfThere, processesIn } from "./own-processes.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
@@ -55,7 +55,7 @@ async function expectAllInCopy(former = 0): Promise<{ readonly node: TestNode; r
     const content = fileOn(copy.node).toString("latin1", 0, areasMib * 2 ** 20);
     // On a busy machine, a link may be cut at any time.
     if (!isAlive(copy.server)) continue;
-    expect(flushed.missingIn(content)).toBeNull();
+    always(() => expect(flushed.missingIn(content)).toBeNull());
     return copy;
   }
 }

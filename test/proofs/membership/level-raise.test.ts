@@ -11,6 +11,8 @@ import { startDaemon, type Daemon, type DaemonOptions } from "../../../src/node/
 import { unfence } from "../../../src/node/host/offline.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
+import { assertEqualDigests } from "../../system/equal-digests.ts";
+import { eventually } from "../../system/eventually.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();
@@ -88,11 +90,12 @@ test("a cluster is raised when all members support the level, and older programs
   const n3 = await start("n3", { newestLevel: 2 });
   await until(async () => void (await n3.cluster.raiseLevel({})));
   await until(async () => expect(await levels()).toEqual([2, 2, 2]));
-  const digests = async () =>
-    Promise.all([...running.keys()].map(async (name) => (await statusOf(name)).groups[0]!)).then(
-      (groups) => new Set(groups.map(({ appliedIndex, digest }) => `${appliedIndex} ${digest}`)).size,
-    );
-  await until(async () => expect(await digests()).toBe(1));
+  const haveAppliedTheSame = async (): Promise<boolean> => {
+    const groups = await Promise.all([...running.keys()].map(async (name) => (await statusOf(name)).groups[0]!));
+    assertEqualDigests(groups);
+    return new Set(groups.map(({ appliedIndex }) => appliedIndex)).size === 1;
+  };
+  await eventually(haveAppliedTheSame, 30_000, "all nodes have applied the same");
 
   await running.get("n1")!.stop();
   running.delete("n1");
