@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect } from "vitest";
 import { Esp } from "../../src/vm/network/esp.ts";
 import { overlayObstacle } from "../../src/vm/network/overlay-support.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
@@ -30,7 +30,7 @@ async function addresses(at = node): Promise<Readonly<Record<string, string>>> {
 
 describe.skipIf(reason !== null)("addresses", () => {
   beforeAll(async () => {
-    cluster = await run.cluster(3);
+    cluster = await run.cluster(3, steadyLeader);
     for (const one of cluster.nodes) await one.json(["worker", "register", ...sizes]);
     node = cluster.nodes[0]!;
   });

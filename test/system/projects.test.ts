@@ -1,6 +1,7 @@
 /** Limits of projects (row W11), with real daemons. */
 
 import { expect, test } from "vitest";
+import { steadyLeader } from "./cluster.ts";
 import { newId } from "./every-call.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -8,7 +9,7 @@ import { useRun } from "./run.ts";
 const run = useRun();
 
 test("simultaneous requests get exactly what is left, and a lower limit stops nothing", async () => {
-  const cluster = await run.cluster(3);
+  const cluster = await run.cluster(3, steadyLeader);
   await cluster.work();
   const node = cluster.any;
   const project = async () => (await node.json(["project", "list", "--consistent"])).projects[0];

@@ -7,7 +7,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { connectClient } from "../../src/transport/client.ts";
 import { putAndHalfClose } from "../unit/transport/half-closed.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { newId } from "./every-call.ts";
@@ -20,7 +20,7 @@ describe.each(["without shards", "while shards are founded", "with one shard", "
   let count = 0;
 
   beforeAll(async () => {
-    cluster = await run.cluster(3);
+    cluster = await run.cluster(3, steadyLeader);
     if (when.startsWith("with ")) await setShards(cluster, (count = when.includes("one") ? 1 : 4), 2);
   });
   beforeEach(async () => {

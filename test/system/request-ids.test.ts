@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { connectClient } from "../../src/transport/client.ts";
+import { steadyLeader } from "./cluster.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
@@ -19,7 +20,7 @@ async function answerOf(work: Promise<object>): Promise<unknown> {
 }
 
 test("a repeated request of any kind gets its first answer, and another request with the same id is refused", async () => {
-  const cluster = await run.cluster(2);
+  const cluster = await run.cluster(2, steadyLeader);
   const clients = cluster.nodes.map(({ address }) => connectClient(address, { timeoutMs: 30_000 }));
   const [one, other] = clients as [(typeof clients)[0], (typeof clients)[0]];
   const request = (client: string, opened: number | null = null) => ({ client, sequence: 1, acknowledged: 1, opened });

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
 import { checkLinearizability } from "../../src/verify/history/linearizability.ts";
 import { listedTogether, writtenTogether } from "./batch-history.ts";
+import { steadyLeader } from "./cluster.ts";
 import { newId } from "./every-call.ts";
 import { useRun } from "./run.ts";
 import { setShards } from "./sharded-cluster.ts";
@@ -14,7 +15,7 @@ const [leastBatches, leastListings] = [100, 50];
 
 test("while batches follow each other without a pause, every daemon lists them whole", async () => {
   // Each shard has three of the four nodes, so some listings ask other daemons.
-  const cluster = await run.cluster(4);
+  const cluster = await run.cluster(4, steadyLeader);
   await setShards(cluster, 2);
   const history: HistoryOperation[] = [];
   const listings = cluster.nodes.map(() => 0);
