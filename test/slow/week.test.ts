@@ -1,6 +1,7 @@
 /**
  * A week of a small site (row X2): VMs that have every feature at once go through every command, and through reboots,
  * a partition, a power cut and the death of a machine. `week/inspection.ts` says what must hold after each step.
+ * The daemons have default settings. `week/conditions.ts` can make the machine busy or the disks slow.
  */
 
 import { afterAll, expect } from "vitest";
@@ -12,6 +13,7 @@ import { missingForSmallMachines } from "../system/small-machine.ts";
 import { story } from "../system/story.ts";
 import { audit, deleteEverything } from "./week/closing.ts";
 import { clusterWork } from "./week/cluster-work.ts";
+import { leastStretch, weekKind } from "./week/conditions.ts";
 import { failures } from "./week/failures.ts";
 import { founding } from "./week/founding.ts";
 import { missingForShares } from "./week/guests.ts";
@@ -23,6 +25,7 @@ import { vmWork } from "./week/vm-work.ts";
 const reason =
   missingForQemu("qemu-nbd") ??
   missingProgram("ip", "nft", "busybox") ??
+  (weekKind === "slow-disks" ? missingProgram("gcc") : null) ??
   missingForShares() ??
   missingForSmallMachines();
 if (reason !== null) process.stdout.write(`no week is lived: ${reason}\n`);
@@ -33,7 +36,10 @@ let inspection: Inspection;
 
 afterAll(() => site?.end());
 
-const step = story("VMs with every feature live through a week", { skip: reason !== null });
+const step = story("VMs with every feature live through a week", {
+  skip: reason !== null,
+  stepMs: 3_600_000 * leastStretch,
+});
 
 step("the machines are cabled", () => {
   site = new Site(run.directory);

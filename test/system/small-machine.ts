@@ -30,6 +30,8 @@ export class SmallMachine {
   readonly host: string;
   /** The time after which its daemon takes its turn in the permanent check. */
   checkAfter = "1h";
+  /** Further variables for its daemon. */
+  environment: Readonly<Record<string, string>> = {};
   readonly #network: string;
   readonly #directory: string;
   #init: ChildProcess | null = null;
@@ -77,7 +79,7 @@ export class SmallMachine {
   /** Starts a daemon, and resolves when it answers. Its data directory is `id` in that of the run. */
   async startDaemon(flags: readonly string[], id = this.name, listen = this.address): Promise<void> {
     const place = ["--id", id, "--listen", listen, "--data-dir", join(this.#directory, id)];
-    const environment = { BLIXARD_CHECK_AFTER: this.checkAfter };
+    const environment = { BLIXARD_CHECK_AFTER: this.checkAfter, ...this.environment };
     const started = await blixard(["node", "start", ...place, "--daemon", "--json", ...flags], {
       under: this.under,
       environment,

@@ -4,9 +4,11 @@ import { expect } from "vitest";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
 import { expectKeys } from "./cluster-work.ts";
+import { stretched } from "./conditions.ts";
 import { expectNetwork, join, register } from "./founding.ts";
 import { guestsOf } from "./guests.ts";
 import { until } from "./inspection.ts";
+import { leaseKillsIn } from "./living-daemons.ts";
 import type { Site } from "./site.ts";
 import type { Step } from "./step.ts";
 import { runSchedule, thirdWorker } from "./vm-work.ts";
@@ -19,6 +21,7 @@ const guestsOn = (site: Site, { name }: SmallMachine): readonly string[] =>
   guestsOf(site).flatMap(({ vm, machine }) => (machine === name ? [vm] : []));
 
 async function reboot(site: Site, machine: SmallMachine): Promise<void> {
+  site.living.remove(machine.name);
   await until("the node may stop", () => site.give("node stop --safely", machine));
   if (guestsOn(site, machine).length > 0) await endVms(site, machine);
   await site.switchOff(machine);
@@ -94,8 +97,12 @@ async function cutOff(site: Site): Promise<void> {
   site.absent = machine;
   await takeOver(site, db);
   expect(guestsOn(site, machine)).toEqual(["pc"]);
+  // This also shows that the week would notice such a kill on another machine.
+  await until("the kill is logged", async () => expect(leaseKillsIn(site.living.logOf(machine.name))).not.toEqual([]));
   expect((await site.give("vm status db", machine)).observed).not.toBe("running");
-  expect(await site.outcome("cluster health --timeout 8s", machine)).toMatchObject({ json: { health: "no quorum" } });
+  expect(await site.outcome(`cluster health --timeout ${stretched(8_000)}ms`, machine)).toMatchObject({
+    json: { health: "no quorum" },
+  });
 }
 
 async function reconnect(site: Site): Promise<void> {

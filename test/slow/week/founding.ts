@@ -28,6 +28,7 @@ async function formCluster(site: Site): Promise<void> {
   await site.give(`login ${first.address} --token ${token} --context site`);
   for (const machine of others) await join(site, machine);
   await site.give("cluster wait --formed 3 --leader");
+  site.relyOnMembers();
   for (const machine of site.members) await register(site, machine);
 }
 

@@ -3,15 +3,17 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { eventually } from "../../system/eventually.ts";
+import { eventually, isFinal } from "../../system/eventually.ts";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
+import { stretched, weekKind } from "./conditions.ts";
 import { guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Site, waitMs } from "./site.ts";
 
 const addresses = { db: "10.100.0.2", pc: "10.100.0.3" } as const;
 /** The check has a low priority, so on a busy machine it gets little time. */
 const checkMs = 600_000;
+const slowDiskWarning = /disk.*slow|slow.*disk/;
 const vms = ["db", "pc"] as const;
 type Vm = (typeof vms)[number];
 
@@ -25,11 +27,12 @@ export interface Changes {
 }
 
 /** Repeats assertions until they hold. The pause keeps a long wait from taking the processor from the cluster. */
-export function until<T>(what: string, assertions: () => Promise<T>, deadlineMs = waitMs): Promise<T> {
+export function until<T>(what: string, assertions: () => Promise<T>, deadlineMs = waitMs()): Promise<T> {
   const attempt = async (): Promise<{ readonly value: T }> => {
     try {
       return { value: await assertions() };
     } catch (error) {
+      if (isFinal(error)) throw error;
       await delay(1_000);
       const { message, actual } = error as Error & { readonly actual?: unknown };
       throw new Error(`${message}\n${JSON.stringify(actual) ?? ""}`, { cause: error });
@@ -72,6 +75,12 @@ export class Inspection {
     if (settings !== true) expect(exported, "the settings").toEqual(this.#settings);
     this.#settings = exported;
     await this.#verdict(written, losesLines === true);
+    this.#site.relyOnMembers();
+  }
+
+  /** The time limit of a command that asks all members. It waits for an absent one. */
+  get #surveyTimeout(): string {
+    return `--timeout ${stretched(this.#site.absent === null ? 60_000 : 8_000)}ms`;
   }
 
   async #statuses(): Promise<Record<Vm, Json>> {
@@ -127,9 +136,10 @@ export class Inspection {
 
   async #health(): Promise<void> {
     const site = this.#site;
-    const { status, json } = await site.outcome(`cluster health --timeout ${site.absent === null ? "60s" : "8s"}`);
+    const { status, json } = await site.outcome(`cluster health ${this.#surveyTimeout}`);
     const unwell = json.peers.filter(({ state }: Json) => state !== "formed").map(({ name }: Json) => name);
-    const found = { status, health: json.health, unwell: [...new Set(unwell)], warnings: json.warnings };
+    const unexplained = json.warnings.filter((text: string) => weekKind === "usual" || !slowDiskWarning.test(text));
+    const found = { status, health: json.health, unwell: [...new Set(unwell)], warnings: unexplained };
     if (site.absent === null) return expect(found).toEqual({ status: 0, health: "healthy", unwell: [], warnings: [] });
     const { name } = site.absent;
     const exposed = Object.values(await this.#statuses()).filter(({ secondCopy }) => secondCopy.worker === name);
@@ -144,14 +154,14 @@ export class Inspection {
   async #verdict(written: readonly Json[], mayHaveGaps: boolean): Promise<void> {
     const site = this.#site;
     const judge = async (): Promise<Json> => {
-      const { json } = await site.outcome(`cluster verify --timeout ${site.absent === null ? "60s" : "8s"}`);
+      const { json } = await site.outcome(`cluster verify ${this.#surveyTimeout}`);
       const hasReached = ({ state, nodes }: Json): boolean =>
         state === "following" &&
         written.every(({ node, seq }) => nodes.some((one: Json) => one.node === node && one.seq >= seq));
       if (json.checks.some((check: Json) => check.state === "violation" || hasReached(check))) return json.checks;
       throw new Error(JSON.stringify({ written, ...json }));
     };
-    const checks = await until("the permanent check has judged the step", judge, checkMs);
+    const checks = await until("the permanent check has judged the step", judge, stretched(checkMs));
     expect(checks.filter(({ state }: Json) => state === "violation")).toEqual([]);
     if (!mayHaveGaps) expect(checks.filter(({ hasGaps }: Json) => hasGaps)).toEqual([]);
   }

@@ -3,41 +3,35 @@
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { findCommand } from "../../../src/program/program.ts";
-import { atThisPace } from "../../system/eventually.ts";
 import { makeNetwork } from "../../system/machine-network.ts";
-import { type Json, type Outcome, succeeded } from "../../system/program.ts";
+import { type Json, type Outcome, blixard, succeeded } from "../../system/program.ts";
 import { SmallMachine } from "../../system/small-machine.ts";
+import { Conditions, stretched } from "./conditions.ts";
+import { LivingDaemons } from "./living-daemons.ts";
 import { Workstation } from "./workstation.ts";
 
 /** The time limit of each command and each wait. It only ends a test that hangs. */
-export const waitMs = 200_000;
+export const waitMs = (): number => stretched(200_000);
 
-/** Errors of a command that has met an election, or a daemon that a busy machine delays. It had no effect. */
+/** Errors of a command that has met an election, or a machine that is off. It had no effect. */
 const passing = ["NO_LEADER", "UNREACHABLE"];
 const mayRepeat = ({ json }: Outcome): boolean => passing.includes(json?.error?.code) && json.error.retrySafe;
 
 /** The first three form the cluster. The others join it at the end of the week. */
 const names = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
-/** The week waits for the end of two leases. A busy machine does not renew short ones in time. */
-function daemonFlags(): readonly string[] {
-  const pace = Math.min(2.5, atThisPace(1));
-  const [lease, budget, failover] = [14_000, 1_500, 16_500].map((ms) => `${Math.ceil(ms * pace)}ms`);
-  const leases = `--worker-lease ${lease} --kill-budget ${budget} --failover-after ${failover}`;
-  return `--heartbeat 400ms --election-timeout 2s ${leases}`.split(" ");
-}
-
 export class Site {
   readonly directory: string;
   readonly machines: readonly SmallMachine[];
   readonly workstation: Workstation;
+  readonly living: LivingDaemons;
   /** The ids of the commands that have succeeded. */
   readonly given = new Set<string>();
   /** The machines that belong to the cluster. */
   members: readonly SmallMachine[];
   /** The member that is off or cut off. */
   absent: SmallMachine | null = null;
-  readonly #flags = daemonFlags();
+  readonly #conditions: Conditions;
   readonly #prefix = `blixard-week-${process.pid}`;
   readonly #removeNetwork: () => void;
 
@@ -51,6 +45,13 @@ export class Site {
     this.#removeNetwork = makeNetwork({ ...hosts, [desk]: deskHost });
     this.members = this.machines.slice(0, 3);
     this.workstation = new Workstation(desk, directory);
+    this.living = new LivingDaemons(directory);
+    this.#conditions = new Conditions(directory);
+  }
+
+  /** From now on, the present members must answer and keep their VMs, until a step stops one or cuts it off. */
+  relyOnMembers(): void {
+    for (const { name } of this.present) this.living.add(name);
   }
 
   /** The members that the operator can reach. */
@@ -70,9 +71,16 @@ export class Site {
 
   /** Gives a command at the workstation, or as root `on` a machine. Spaces separate its words. */
   async outcome(line: string, on?: SmallMachine): Promise<Outcome> {
-    const patience = line.includes("--timeout") ? [] : ["--timeout", `${waitMs}ms`];
+    const timeoutMs = waitMs();
+    const patience = line.includes("--timeout") ? [] : ["--timeout", `${timeoutMs}ms`];
     const { id, args } = this.#wordsOf(line, ["--json", ...patience], on);
-    const outcome = await (on === undefined ? this.workstation.cli(args) : on.cli(...args));
+    const deadlineMs = timeoutMs * 1.2;
+    const outcome = await (on === undefined
+      ? this.workstation.cli(args, deadlineMs)
+      : blixard(args, { under: on.under, environment: { BLIXARD_ADDR: on.address }, deadlineMs }));
+    this.living.expectNoKills();
+    // A machine that is cut off gets no answer from living daemons.
+    if (on !== this.absent) this.living.expectNoneCalledSilent(outcome);
     if (outcome.status === 0) this.given.add(id);
     return outcome;
   }
@@ -81,7 +89,7 @@ export class Site {
   async give(line: string, on?: SmallMachine): Promise<Json> {
     const start = performance.now();
     let outcome = await this.outcome(line, on);
-    while (mayRepeat(outcome) && performance.now() - start < waitMs) outcome = await this.outcome(line, on);
+    while (mayRepeat(outcome) && performance.now() - start < waitMs()) outcome = await this.outcome(line, on);
     const { json, stdout } = succeeded(outcome);
     return json ?? stdout.match(/.+/g)?.map((text) => JSON.parse(text) as Json) ?? [];
   }
@@ -100,6 +108,7 @@ export class Site {
     } finally {
       command.kill("SIGKILL");
     }
+    this.living.expectNoneCalledSilent({ command: line, stdout: "", stderr: output });
   }
 
   #wordsOf(line: string, flags: readonly string[], on?: SmallMachine): { id: string; args: readonly string[] } {
@@ -112,14 +121,16 @@ export class Site {
     return { id, args: [...id.split(":"), ...flags, ...asked, ...context, ...rest] };
   }
 
-  /** Boots a machine, and starts its daemon. */
+  /** Boots a machine, and starts its daemon with default settings. */
   async switchOn(machine: SmallMachine): Promise<void> {
     await machine.switchOn();
     // The network namespace has outlived the last boot.
     machine.do("nft flush ruleset");
     this.setCable(machine, "up");
     machine.checkAfter = "3s";
-    await machine.startDaemon(this.#flags);
+    machine.environment = this.#conditions.environment;
+    // This flag limits the wait of the command, and is no setting of the daemon.
+    await machine.startDaemon(["--timeout", "200s"]);
     this.given.add("node:start");
   }
 
@@ -130,11 +141,13 @@ export class Site {
   }
 
   setCable(machine: SmallMachine, state: "up" | "down"): void {
+    if (state === "down") this.living.remove(machine.name);
     const port = `port${this.machines.indexOf(machine)}`;
     execFileSync("ip", ["-n", `${this.#prefix}-n1-bridge`, "link", "set", port, state]);
   }
 
   async end(): Promise<void> {
+    this.#conditions.end();
     this.workstation.end();
     await Promise.all(this.machines.map((machine) => machine.switchOff()));
     this.#removeNetwork();

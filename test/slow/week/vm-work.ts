@@ -23,13 +23,13 @@ async function useGuests(site: Site): Promise<void> {
     }),
   );
   await site.during(`vm vnc pc --socket ${site.path("vnc.sock")}`, async (_, output) => {
-    await eventually(() => output().includes("vnc.sock"), waitMs, "the screen is served");
+    await eventually(() => output().includes("vnc.sock"), waitMs(), "the screen is served");
     const viewer = connect(site.path("vnc.sock"));
     expect(String((await once(viewer, "data"))[0])).toMatch(/^RFB /);
     viewer.destroy();
   });
   await site.during("web", async (_, output) => {
-    const [url] = await eventually(() => /http:\S+/.exec(output()), waitMs, "the page is served");
+    const [url] = await eventually(() => /http:\S+/.exec(output()), waitMs(), "the page is served");
     expect(await site.workstation.page(url)).toMatch(/<html/);
   });
   for (const vm of ["db", "pc"]) {

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { within } from "../../system/eventually.ts";
-import { type Outcome, deadlineMs, parseJson, programFile, programUnderTest } from "../../system/program.ts";
+import { type Outcome, parseJson, programFile, programUnderTest } from "../../system/program.ts";
+import { stretched } from "./conditions.ts";
 
 export class Workstation {
   readonly #network: string;
@@ -32,7 +33,7 @@ export class Workstation {
   }
 
   /** Runs a command that reads no input and ends by itself. */
-  cli(args: readonly string[]): Promise<Outcome> {
+  cli(args: readonly string[], deadlineMs: number): Promise<Outcome> {
     const command = `blixard ${args.join(" ")}`;
     const outcome = this.#last.then(async (): Promise<Outcome> => {
       const start = performance.now();
@@ -51,7 +52,8 @@ export class Workstation {
 
   /** Returns the page at a URL. */
   async page(url: string): Promise<string> {
-    const wget = [this.#network, "busybox", "timeout", "60", "busybox", "wget", "-q", "-O", "-", url];
+    const seconds = String(stretched(60));
+    const wget = [this.#network, "busybox", "timeout", seconds, "busybox", "wget", "-q", "-O", "-", url];
     return (await promisify(execFile)("nsenter", wget)).stdout;
   }
 
