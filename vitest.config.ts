@@ -1,10 +1,11 @@
 import { readdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { BaseSequencer, type Reporter, type TestSpecification } from "vitest/node";
 import { defineConfig } from "vitest/config";
+import { cacheDirectory } from "./test/cache-directory.ts";
 import { ProofCache } from "./test/proofs/cache/proof-cache.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
+import { FileTimes } from "./test/times/file-times.ts";
 
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
 const isolated = [
@@ -16,38 +17,6 @@ const isolated = [
   "test/unit/node/host/v8-flags.test.ts",
   "test/unit/node/notifier.test.ts",
 ];
-
-/** The slowest files run first, in this order, so that all processors are busy until the end. */
-const longest = [
-  "models/shipped-instances",
-  "simulation/planted",
-  "clusters/failover",
-  "clusters/vm-life",
-  "system/kvm",
-  "system/upgrade",
-  "system/several-machines",
-  "system/networks",
-  "system/output",
-  "system/package",
-  "system/web-server",
-  "system/level-raise",
-  "system/chaos-second-copy",
-  "system/chaos-disk-moves",
-  "system/chaos",
-  "system/former-commands",
-  "system/bound-vms",
-  "system/bound-vms-assertions",
-  "system/keys-killed",
-  "system/level-raise-killed",
-  "system/second-copy",
-  "system/copy-repair",
-  "system/bridge",
-  "system/disk-moves",
-  "system/migration",
-  "system/machine-restart",
-  "system/vm-backup",
-  "system/scheduled-backups",
-].map((name) => `/${name}.test.ts`);
 
 /** Tests that compute. */
 const computing = {
@@ -69,12 +38,12 @@ const withDaemons = {
 
 /** Only `npm run test:proofs` without further arguments uses the cache. */
 function openProofCache(): ProofCache | null {
-  const { BLIXARD_PROOF_CACHE: chosen, XDG_CACHE_HOME: caches } = process.env;
+  const chosen = process.env["BLIXARD_PROOF_CACHE"];
   if (process.argv.slice(2).join(" ") !== "run --project=proofs" || chosen === "off") return null;
   const files = readdirSync(join(import.meta.dirname, "test/proofs"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".test.ts"))
     .map((path) => `test/proofs/${path}`);
-  return new ProofCache(import.meta.dirname, files, join(caches || join(homedir(), ".cache"), "blixard/proofs"));
+  return new ProofCache(import.meta.dirname, files, cacheDirectory("proofs"));
 }
 
 // Vitest evaluates this file once for each project.
@@ -90,17 +59,22 @@ const projects = [
   { name: "quick-isolated", include: isolated, ...computing, isolate: true },
   { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing },
   // With more files at once, idle daemons and needless elections take the processors from the tests.
+  { name: "system", include: tiers.system.files, ...withDaemons, maxWorkers: 3, sequence: { groupOrder: 3 } },
   {
-    ...{ name: "system", include: tiers.system.files, ...withDaemons },
-    ...{ runner: "test/system/late-runner.ts", maxWorkers: 3, sequence: { groupOrder: 3 } },
+    name: "proofs",
+    include: tiers.proofs.files,
+    exclude: [...(proofCache?.known.keys() ?? [])],
+    ...computing,
+    maxWorkers: 2,
+    sequence: { groupOrder: 1 },
   },
   {
-    ...{ name: "proofs", include: tiers.proofs.files, exclude: [...(proofCache?.known.keys() ?? [])], ...computing },
-    ...{ maxWorkers: 2, sequence: { groupOrder: 1 } },
-  },
-  {
-    ...{ name: "slow", include: slowTests.files, ...withDaemons },
-    ...{ hookTimeout: 1_200_000, maxWorkers: 1, sequence: { groupOrder: 2 } },
+    name: "slow",
+    include: slowTests.files,
+    ...withDaemons,
+    hookTimeout: 1_200_000,
+    maxWorkers: 1,
+    sequence: { groupOrder: 2 },
   },
 ];
 
@@ -114,13 +88,13 @@ process.env["BLIXARD_ISOLATE_GUESTS"] = "1";
 // A command without --addr must not find the daemon of another test.
 process.env["BLIXARD_FIND_DAEMON"] = "no";
 
+const fileTimes = new FileTimes(import.meta.dirname);
+
+/** In each project the slowest files run first, so that all processors are busy until the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ project, moduleId }: TestSpecification): number => {
-      const place = longest.findIndex((name) => moduleId.endsWith(name));
-      return projects.findIndex(({ name }) => name === project.name) * 1_000 + (place < 0 ? longest.length : place);
-    };
-    return (await super.sort(files)).sort((one, other) => rank(one) - rank(other));
+    const rank = ({ project }: TestSpecification): number => projects.findIndex(({ name }) => name === project.name);
+    return fileTimes.longestFirst(files).sort((one, other) => rank(one) - rank(other));
   }
 }
 
@@ -158,8 +132,9 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     environment: "node",
+    setupFiles: ["test/times/processor-time.ts"],
     // Tests that pass print nothing. Failed tests print where their data is.
-    reporters: ["default", earlyFailures, otherTiers, ...(proofCache === null ? [] : [proofCache])],
+    reporters: ["default", earlyFailures, otherTiers, fileTimes, ...(proofCache === null ? [] : [proofCache])],
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,

@@ -3,7 +3,14 @@
 # Git repository, where npm builds it. Each installation is used outside the checkout. They run at once, which also shows that demos can run side by side.
 # The native part of sqlite3 is taken from the checkout, since compiling it takes minutes. Two ways are offered a binary that cannot be loaded,
 # as on a machine with an older C library, and must compile it.
+#
+#   test/installations.sh [WAY...]    only these ways; by default all
 set -eu -o pipefail
+all_ways=(project global without-sqlite unfit-binary fresh-clone git)
+[ $# -gt 0 ] || set -- "${all_ways[@]}"
+for way; do
+  [[ " ${all_ways[*]} " = *" $way "* ]] || { echo "error: there is no way $way; choose from ${all_ways[*]}" >&2 && exit 2; }
+done
 checkout=$(cd "$(dirname "$0")/.." && pwd)
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
@@ -149,13 +156,17 @@ start() {
 
 offer_sqlite_binary
 archive=$place/$(cd "$checkout" && npm pack --silent --pack-destination "$place" | tail -1)
-start project in_project "$archive"
-start global globally "$archive"
-start without-sqlite without_sqlite "$archive"
-start unfit-binary with_unfit_binary "$archive"
-(make_repository)
-start fresh-clone in_fresh_clone
-start git in_project "git+file://$place/repository"
+for way; do
+  case $way in fresh-clone | git) [ -d "$place/repository" ] || (make_repository) ;; esac
+  case $way in
+    project) start project in_project "$archive" ;;
+    global) start global globally "$archive" ;;
+    without-sqlite) start without-sqlite without_sqlite "$archive" ;;
+    unfit-binary) start unfit-binary with_unfit_binary "$archive" ;;
+    fresh-clone) start fresh-clone in_fresh_clone ;;
+    git) start git in_project "git+file://$place/repository" ;;
+  esac
+done
 failed=0
 for name in "${!ways[@]}"; do
   if wait "${ways[$name]}"; then echo "$name: $(tail -1 "$place/$name.log")"; else

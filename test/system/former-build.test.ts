@@ -1,7 +1,17 @@
 /** Tests with a small repository whose build takes half a second. */
 
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -35,8 +45,9 @@ function repository(name: string): { readonly root: string; readonly release: st
   mkdirSync(join(root, "node_modules/a-package"), { recursive: true });
   writeFileSync(join(root, "package.json"), '{ "type": "module" }');
   writeFileSync(join(root, "bin/build.js"), buildScript);
+  writeFileSync(join(root, "package-lock.json"), "{}");
   git(root, "init", "--quiet");
-  git(root, "add", "bin", "package.json");
+  git(root, "add", "bin", "package.json", "package-lock.json");
   git(root, "commit", "--quiet", "-m", "Release");
   const release = git(root, "rev-parse", "--short", "HEAD");
   writeFileSync(join(root, "bin/build.js"), "process.exit(1)");
@@ -44,10 +55,12 @@ function repository(name: string): { readonly root: string; readonly release: st
   return { root, release, kept: join(root, "node_modules/.cache/blixard-former") };
 }
 
+const archivesOf = (root: string): string => `${root}-archives`;
+
 /** Requests the build from a separate process. */
 function ask(release: string, root: string): { readonly child: ChildProcess; readonly answer: Promise<FormerBuild> } {
   const module = new URL("../upgrade/former-build.ts", import.meta.url).href;
-  const script = `import { formerBuild } from ${JSON.stringify(module)}; console.log(JSON.stringify(await formerBuild(${JSON.stringify(release)}, ${JSON.stringify(root)})));`;
+  const script = `import { formerBuild } from ${JSON.stringify(module)}; console.log(JSON.stringify(await formerBuild(${JSON.stringify(release)}, ${JSON.stringify(root)}, ${JSON.stringify(archivesOf(root))})));`;
   const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
   });
@@ -67,7 +80,7 @@ test("simultaneous requests give one build of a release, with the packages of th
   const directory = join(kept, release);
   expect(answers).toEqual([{ directory }, { directory }]);
   expect(readFileSync(join(directory, "dist/program"), "utf8")).toBe("built");
-  expect(await formerBuild(release, root)).toEqual({ directory });
+  expect(await formerBuild(release, root, archivesOf(root))).toEqual({ directory });
   expect(readdirSync(kept)).toEqual([release]);
   expect(readFileSync(join(root, "node_modules/builds"), "utf8")).toMatch(/^(with packages\n){1,2}$/);
 });
@@ -79,9 +92,30 @@ test("an interrupted build is repeated", async () => {
   child.kill("SIGKILL");
   await answer;
   expect(existsSync(join(kept, release))).toBe(false);
-  const { directory = "" } = await formerBuild(release, root);
+  const { directory = "" } = await formerBuild(release, root, archivesOf(root));
   expect(readFileSync(join(directory, "dist/program"), "utf8")).toBe("built");
   expect(readdirSync(kept)).toEqual([release]);
+});
+
+test("a fresh clone needs no build, unless its packages differ or the archive is damaged", async () => {
+  const { root, release } = repository("first");
+  const archives = archivesOf(root);
+  await formerBuild(release, root, archives);
+  const isBuiltIn = async (name: string, lock = "{}"): Promise<boolean> => {
+    const clone = join(base, name);
+    git(base, "clone", "--quiet", root, name);
+    mkdirSync(join(clone, "node_modules"));
+    writeFileSync(join(clone, "package-lock.json"), lock);
+    const { directory = "" } = await formerBuild(release, clone, archives);
+    expect(readFileSync(join(directory, "dist/program"), "utf8")).toBe("built");
+    expect(realpathSync(join(directory, "node_modules"))).toBe(realpathSync(join(clone, "node_modules")));
+    return existsSync(join(clone, "node_modules/builds"));
+  };
+  expect(await isBuiltIn("same")).toBe(false);
+  truncateSync(join(archives, readdirSync(archives)[0]!), 100);
+  expect(await isBuiltIn("damaged")).toBe(true);
+  expect(await isBuiltIn("other-packages", '{ "packages": {} }')).toBe(true);
+  expect(readdirSync(archives)).toHaveLength(1);
 });
 
 test("a missing commit is reported with advice, and a failed build is an error", async () => {
@@ -91,5 +125,5 @@ test("a missing commit is reported with advice, and a failed build is an error",
   expect(missing).toContain(
     `this clone has no commit ${release}; fetch the whole history with \`git fetch --unshallow\``,
   );
-  await expect(formerBuild("HEAD", root)).rejects.toThrow("bin/build.js failed");
+  await expect(formerBuild("HEAD", root, archivesOf(root))).rejects.toThrow("bin/build.js failed");
 });

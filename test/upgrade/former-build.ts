@@ -4,13 +4,18 @@
  *
  * Each process builds in its own directory and renames it when the build is complete. An interrupted build is therefore
  * never used, and parallel builds do not disturb each other. A process that finds another one building waits for it.
+ *
+ * A fresh clone takes the build from an archive in the user's cache. The archive lacks the link to `node_modules`, so
+ * no checkout depends on another.
  */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { cacheDirectory } from "../cache-directory.ts";
 
 /** The first release. */
 export const level1Commit = "dafe35a";
@@ -33,13 +38,17 @@ const longestBuildMs = 15 * 60_000;
 const removal = { recursive: true, force: true, maxRetries: 20, retryDelay: 100 } as const;
 
 /** Returns the directory with the build of `commit` from the repository at `root`. Throws if the build fails. */
-export async function formerBuild(commit: string = level1Commit, root: string = ownRoot): Promise<FormerBuild> {
+export async function formerBuild(
+  commit: string = level1Commit,
+  root: string = ownRoot,
+  archives: string = cacheDirectory("former"),
+): Promise<FormerBuild> {
   const target = join(root, "node_modules/.cache/blixard-former", commit);
   while (!existsSync(target)) {
     const missing = whyMissing(commit, root);
     if (missing !== null) return { missing };
     if (othersBuilding(target).length > 0) await sleep(100);
-    else build(commit, root, target);
+    else build(commit, root, target, archives);
   }
   return { directory: target };
 }
@@ -82,21 +91,55 @@ function isAlive(pid: number): boolean {
   }
 }
 
-function build(commit: string, root: string, target: string): void {
+function build(commit: string, root: string, target: string, archives: string): void {
   const own = `${target}.${process.pid}`;
   rmSync(own, removal);
   mkdirSync(own, { recursive: true });
   try {
     // If two processes begin at the same time, the one with the lower id continues.
     if (othersBuilding(target).some((pid) => pid < process.pid)) return;
-    run("git", ["archive", "--format=tar", `--output=${join(own, "archive.tar")}`, commit], root);
-    run("tar", ["-xf", "archive.tar"], own);
-    rmSync(join(own, "archive.tar"));
+    const archive = join(archives, archiveName(commit, root));
+    const isBuilt = spawnSync("tar", ["-xzf", archive], { cwd: own }).status === 0;
+    if (!isBuilt) unpackSources(commit, root, own);
     symlinkSync(relative(own, join(root, "node_modules")), join(own, "node_modules"));
-    run(process.execPath, ["bin/build.js"], own);
+    if (!isBuilt) {
+      run(process.execPath, ["bin/build.js"], own);
+      saveArchive(own, archive);
+    }
     moveInto(target, own);
   } finally {
     rmSync(own, removal);
+  }
+}
+
+function unpackSources(commit: string, root: string, directory: string): void {
+  // A damaged archive may have left files.
+  for (const name of readdirSync(directory)) rmSync(join(directory, name), removal);
+  run("git", ["archive", "--format=tar", `--output=${join(directory, "archive.tar")}`, commit], root);
+  run("tar", ["-xf", "archive.tar"], directory);
+  rmSync(join(directory, "archive.tar"));
+}
+
+/** A build contains code of the present packages, and code caches for this version of Node.js. */
+function archiveName(commit: string, root: string): string {
+  const id = run("git", ["rev-parse", `${commit}^{commit}`], root).trim();
+  const hash = createHash("sha256").update(`${process.version} ${process.arch}\n`);
+  hash.update(readFileSync(join(root, "package-lock.json")));
+  return `${id}-${hash.digest("hex").slice(0, 16)}.tar.gz`;
+}
+
+/** Replaces the other archives of the same commit. */
+function saveArchive(directory: string, archive: string): void {
+  const archives = dirname(archive);
+  const [id = ""] = basename(archive).split("-");
+  const unfinished = `${archive}.${process.pid}`;
+  try {
+    mkdirSync(archives, { recursive: true });
+    for (const name of readdirSync(archives)) if (name.startsWith(id)) rmSync(join(archives, name), { force: true });
+    run("tar", ["--exclude=./node_modules", "-czf", unfinished, "."], directory);
+    renameSync(unfinished, archive);
+  } catch {
+    // Without a writable cache, the next clone builds again.
   }
 }
 
@@ -109,10 +152,11 @@ function moveInto(target: string, own: string): void {
   }
 }
 
-function run(program: string, args: readonly string[], cwd: string): void {
+function run(program: string, args: readonly string[], cwd: string): string {
   const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
   if (status !== 0)
     throw new Error(`${program} ${args.join(" ")} failed in ${cwd}: ${error?.message ?? `${stdout}${stderr}`}`);
+  return stdout;
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {

@@ -12,6 +12,8 @@ const isCode = (path: string): boolean => /\.[cm]?[jt]s$/.test(path);
 const isGenerated = (name: string): boolean => ["node_modules", "dist", "dist.next", ".git"].includes(name);
 /** What follows a quotation mark, up to the next one, a blank or a variable. No path in the repository has these. */
 const quoted = /(?<=["'`])[^"'`\s$]+/g;
+/** Variables that change the fixed seeds of a test. The tests that draw new seeds are never cached. */
+const selectsSeeds = /^BLIXARD_(?!NEW_)\w*SEEDS$/;
 
 export class Inputs {
   readonly #root: string;
@@ -49,9 +51,11 @@ export class Inputs {
     return [...found].sort();
   }
 
-  /** Returns one hash of all inputs, the locked packages, the compiler options and the version of Node.js. */
+  /** Hashes all inputs, the selected seeds, the packages, the compiler options and the version of Node.js. */
   hash(testFile: string): string {
-    const environment = [process.versions.node.split(".")[0], this.#packages(), this.#text("tsconfig.json")];
+    const seeds = Object.entries(process.env).filter(([name]) => selectsSeeds.test(name));
+    const node = process.versions.node.split(".")[0];
+    const environment = [node, this.#packages(), this.#text("tsconfig.json"), seeds.sort()];
     const hash = createHash("sha256").update(JSON.stringify(environment));
     for (const path of this.of(testFile)) hash.update(`${path} ${this.#hashOf(path)}\n`);
     return hash.digest("hex").slice(0, 32);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Inputs } from "./inputs.ts";
 import { ProofCache } from "./proof-cache.ts";
 
@@ -88,6 +88,19 @@ test("a file comes from the cache only with the inputs with which it has passed,
   running.record(file, 3);
   write("src/one/second.ts", "changed");
   expect(known()).toEqual({ [other]: 3 });
+});
+
+test("a file with fixed seeds comes from the cache, but only with the seeds with which it has passed", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const [fixed, drawn] = ["test/a/fixed.test.ts", "test/a/drawn.test.ts"];
+  write(fixed, "process.env.BLIXARD_DISK_SEEDS ?? 2");
+  write(drawn, "process.env.BLIXARD_SEED ?? Date.now()");
+  const open = (): ProofCache => new ProofCache(root, [fixed, drawn], join(root, "node_modules/cache"));
+  for (const path of [fixed, drawn]) open().record(path, 1);
+  vi.stubEnv("BLIXARD_NEW_SEEDS", "7");
+  expect([...open().known.keys()]).toEqual([fixed]);
+  vi.stubEnv("BLIXARD_DISK_SEEDS", "3,4");
+  expect([...open().known.keys()]).toEqual([]);
 });
 
 test("the inputs of proofs include the specification, the samples, and the code that they check", () => {

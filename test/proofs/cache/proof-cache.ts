@@ -8,8 +8,11 @@ import { join } from "node:path";
 import type { Reporter, TestModule } from "vitest/node";
 import { Inputs } from "./inputs.ts";
 
-/** A test whose code matches draws new cases in each run. */
-const randomCases = /BLIXARD_\w*SEED|fast-check|Math\.random|randomInt/;
+/**
+ * A test whose code matches draws new cases in each run. Variables such as BLIXARD_SEEDS only select fixed cases, and
+ * are part of the hash.
+ */
+const randomCases = /BLIXARD_(?:SEED|NEW_SEEDS)\b|fast-check|Math\.random|randomInt/;
 
 export class ProofCache implements Reporter {
   /** The files that have passed with their present inputs, with the number of their tests. */
