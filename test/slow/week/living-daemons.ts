@@ -41,7 +41,10 @@ export function silentMachinesIn({ stdout, stderr }: Pick<Outcome, "stdout" | "s
 
 /** Returns the lines of a daemon's log that say that the end of a lease has killed a VM. */
 export function leaseKillsIn(log: string): readonly string[] {
-  return log.split("\n").filter((line) => /the lease has ended.*"vms":[1-9]|"how":"lease-expired"/.test(line));
+  return log.split("\n").filter((line) => {
+    const { message, vms, how } = parseJson(line) ?? {};
+    return how === "lease-expired" || (String(message).startsWith("the lease has ended") && vms > 0);
+  });
 }
 
 export class LivingDaemons {

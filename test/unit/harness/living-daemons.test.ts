@@ -32,7 +32,7 @@ function oneDaemon(): { readonly living: LivingDaemons; readonly log: (line: obj
   onTestFinished(() => rmSync(directory, { recursive: true }));
   mkdirSync(join(directory, "n1"));
   const log = (line: object): void => appendFileSync(join(directory, "n1/daemon.log"), `${JSON.stringify(line)}\n`);
-  log({ msg: "started" });
+  log({ message: "started" });
   return { living: new LivingDaemons(directory), log };
 }
 
@@ -47,13 +47,13 @@ test("only a living daemon must not be called silent, and no wait hides that", a
 });
 
 test.for([
-  { msg: "the lease has ended, so all VMs here are ended", vms: 1 },
-  { msg: "VM ended", vm: "db", how: "lease-expired" },
-])("'$msg' counts only while the daemon is undisturbed", (kill) => {
+  { vms: 1, message: "the lease has ended, so all VMs here are ended" },
+  { message: "VM ended", vm: "db", how: "lease-expired" },
+])("'$message' counts only while the daemon is undisturbed", (kill) => {
   const { living, log } = oneDaemon();
   log(kill);
   living.add("n1");
-  log({ msg: "VM ended", vm: "db", how: "host-kill" });
+  log({ message: "VM ended", vm: "db", how: "host-kill" });
   living.expectNoKills();
   log(kill);
   expect(() => living.remove("n1")).toThrow("VMs that were killed on n1");
