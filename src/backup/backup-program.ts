@@ -1,9 +1,14 @@
 /** The program that writes one backup for a daemon (`node/worker/backup-process.ts`). Its argument is the address. */
 
-import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { DaemonSession, unattendedRequestMs } from "../cli/session/daemon-session.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 
-const daemon = new DaemonSession({ address: process.argv[2] ?? "", timeoutMs: null, notify });
+const daemon = new DaemonSession({
+  address: process.argv[2] ?? "",
+  timeoutMs: null,
+  requestMs: unattendedRequestMs,
+  notify,
+});
 await writeLine(JSON.stringify(await runJobOfDaemon(daemon)));
 process.exit(0);

@@ -5,7 +5,7 @@
 
 import { createInterface } from "node:readline";
 import { exitStatus, UserError } from "../base/errors.ts";
-import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { DaemonSession, unattendedRequestMs } from "../cli/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { Progress } from "../cli/terminal/progress.ts";
@@ -32,7 +32,12 @@ const lines = input[Symbol.asyncIterator]();
 async function carryOut({ restore, ...target }: TargetTask): Promise<TargetLine> {
   if (restore === undefined) return { kind: "files", files: await listTarget(target) };
   const notes = await restoreFromTarget(target, restore, {
-    daemon: new DaemonSession({ address: process.argv[2] ?? "", timeoutMs: null, notify }),
+    daemon: new DaemonSession({
+      address: process.argv[2] ?? "",
+      timeoutMs: null,
+      requestMs: unattendedRequestMs,
+      notify,
+    }),
     progress: new SentProgress(),
     async permit(spec) {
       await send({ kind: "asks", spec });

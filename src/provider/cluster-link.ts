@@ -2,7 +2,6 @@
 
 import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../cli/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
 import { connectInTurn, type Destination, findDestination } from "../client/destination.ts";
 import { NodeConnections } from "../client/node-connections.ts";
 import type { CallOptions, Connection } from "../transport/client.ts";
@@ -25,8 +24,6 @@ export const providerAttributes: readonly Attribute[] = [
 export type ClusterLink = (timeoutMs?: number) => DaemonSession;
 
 const updateMs = 2_000;
-/** A busy node may not accept a connection in time, and a failed apply costs more than the wait. */
-const mostAttempts = 8;
 
 export async function linkFor(config: Values): Promise<ClusterLink> {
   if (!isKnown(config))
@@ -61,17 +58,8 @@ function roaming(destination: Destination, timeoutMs: number): Connection {
     new Proxy<Calls>(
       {},
       {
-        get: (_, method: string) => (request: unknown, options?: CallOptions) => {
-          const send = (attempt: number): Promise<unknown> =>
-            nodes
-              .lend(async (node) => (node[service] as Calls)[method]?.(request, { ...options, mayMove: true }))
-              // Such a request has changed nothing, and the session would take the error as final.
-              .catch((error: unknown) => {
-                if (userErrorOf(error)?.code !== "UNREACHABLE" || attempt === mostAttempts) throw error;
-                return send(attempt + 1);
-              });
-          return send(1);
-        },
+        get: (_, method: string) => (request: unknown, options?: CallOptions) =>
+          nodes.lend(async (node) => (node[service] as Calls)[method]?.(request, { ...options, mayMove: true })),
       },
     );
   const services = (["cluster", "kv", "vm", "worker", "image"] as const).map((name) => [name, callsOf(name)]);

@@ -1,12 +1,9 @@
 /** The work for one call of the client: its sessions with the cluster, and its warnings. */
 
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession, WriteOptions } from "../cli/session/daemon-session.ts";
+import { type DaemonSession, unattendedRequestMs, type WriteOptions } from "../cli/session/daemon-session.ts";
 import type { ClusterLink } from "./cluster-link.ts";
 import type { Values } from "./values.ts";
-
-/** A request is repeated for this long, which covers an election also on busy machines. */
-const requestMs = 60_000;
 
 export const consistent = { read: { consistent: true } } as const;
 
@@ -36,11 +33,11 @@ export class Operation {
     return session;
   }
 
-  readonly read: DaemonSession["read"] = (ask) => this.daemon.read(ask, requestMs);
+  readonly read: DaemonSession["read"] = (ask) => this.daemon.read(ask, unattendedRequestMs);
 
   /** Ctrl-C does not end a write, so that the state has its outcome. */
   readonly write: DaemonSession["write"] = (ask, options: WriteOptions = {}) =>
-    this.daemon.write(ask, { defaultMs: requestMs, ...options });
+    this.daemon.write(ask, { defaultMs: unattendedRequestMs, ...options });
 
   warn(summary: string, detail = ""): void {
     this.warnings.push({ summary, detail });

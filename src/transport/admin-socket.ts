@@ -10,6 +10,7 @@ import { isUnspecified } from "../base/loopback-address.ts";
 import { makeOwnDirectory } from "../system/own-directory.ts";
 import { findHomeDirectory, homeDirectory } from "../system/user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
+import { machineSilenceMs } from "./channel.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
 import { insecure } from "./credentials.ts";
 import { checkServerOwner } from "./server-owner.ts";
@@ -130,7 +131,8 @@ export function portSecurity(): Security {
 
 /** Connects to a daemon as a command does: through the Unix socket if there is one on this machine. */
 export function connectCommand(address: string, options: Omit<ClientOptions, "socket">): Connection {
-  const connectTo = (other: string, timeoutMs: number): Connection => connectCommand(other, { ...options, timeoutMs });
+  const connectTo = (other: string, timeoutMs: number): Connection =>
+    connectCommand(other, { ...options, timeoutMs, acceptMs: machineSilenceMs });
   return {
     ...connectClient(address, { security: portSecurity(), ...options, socket: findSocket(address) }),
     connectTo,

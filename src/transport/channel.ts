@@ -3,6 +3,7 @@
  * also has the limits and timeouts that other connections use.
  */
 
+import type { Socket } from "node:net";
 import { type ChannelOptions, Client } from "@grpc/grpc-js";
 import type { NodeId } from "../raft/message.ts";
 import { dialTarget, parseAddress } from "./address.ts";
@@ -13,8 +14,23 @@ import type { Security } from "./security.ts";
 export const maxMessageBytes = 4 * 1024 * 1024;
 /** Maximum size of the value or body in a message; the rest is reserved for its other fields. */
 export const largestBodyBytes = maxMessageBytes - 64 * 1024;
-/** grpc-js has no connect timeout, so the caller gives up a channel that is not ready after this time. */
-export const connectTimeoutMs = 2000;
+/** If a daemon is silent for this time, a client tries the next one as well. It does not give up the first. */
+export const nextAddressAfterMs = 2_000;
+/**
+ * Detects a machine that is off or cut off. Its kernel accepts a connection however busy the daemon is, and TCP sends
+ * at least three requests in this time.
+ */
+export const machineSilenceMs = 5_000;
+/** Guards against a hang: the time for a daemon that has accepted a connection to send anything. */
+export const hungDaemonMs = 20_000;
+
+/**
+ * Returns the part of the time of a call that is left for the response to reach the client. A busy machine needs much
+ * of it, and without the response the client could only say that the daemon did not answer.
+ */
+export function responseReserveMs(timeoutMs: number): number {
+  return Math.min(500, timeoutMs / 10);
+}
 
 /** Message limits and keepalive settings for clients and servers. */
 const commonOptions: ChannelOptions = {
@@ -41,30 +57,38 @@ const channelOptions: ChannelOptions = {
   "grpc.service_config_disable_resolution": 1,
 };
 
-/** Interval of the pings on a stream that a daemon has opened to a peer. A silent peer is detected within 1.5 s. */
+/**
+ * Interval of the pings on a stream that a daemon has opened to a peer. A silent peer is detected within 1.5 s. If it
+ * was only slow, it costs a new connection: Raft and forwarded requests repeat what was lost.
+ */
 export const peerSilenceMs = 500;
 /** Seconds of silence after which a daemon closes a connection that a peer has opened. */
 export const peerGoneS = 4;
-/** After this time without data, a daemon that calls another one as a client tries another member. */
-export const daemonSilenceMs = 5_000;
 /**
- * Keepalive timeout of commands. It can be long, since each call has a deadline. With a shorter one, a command would
- * disconnect from a busy daemon and not learn the outcome of its request.
+ * Detects a failed worker during the copy of a disk, for which the writes of a guest may wait. After this time without
+ * an answer to a ping, the outcome of a call is unknown.
  */
-const commandSilenceMs = 20_000;
+export const daemonSilenceMs = 5_000;
 
 /** Flow-control window of clients. With HTTP/2's default of 64 KiB, large responses would wait for window updates. */
 const windowBytes = 1024 * 1024;
 
-/**
- * Creates a channel to `address`, which connects when it is first used. Throws `UserError` if the address is malformed.
- * `socket` is the path of a Unix socket that is used instead.
- */
+export interface ChannelSettings {
+  /** Keepalive timeout. With a short one, a command would leave a busy daemon and not learn the outcome of its request. */
+  readonly silenceMs?: number | undefined;
+  /** The node that must answer. */
+  readonly node?: NodeId | undefined;
+  /** Path of a Unix socket that is used instead of the address. */
+  readonly socket?: string | undefined;
+  /** Called for each connection that the other machine has accepted, before any handshake. */
+  readonly onAccepted?: (socket: Socket) => void;
+}
+
+/** Creates a channel to `address`, which connects when it is first used. Throws `UserError` if the address is malformed. */
 export function openChannel(
   address: string,
   security: Security,
-  silenceMs = commandSilenceMs,
-  { node, socket }: { readonly node?: NodeId | undefined; readonly socket?: string | undefined } = {},
+  { silenceMs = hungDaemonMs, node, socket, onAccepted = () => {} }: ChannelSettings = {},
 ): Client {
   const target = socket === undefined ? dialTarget(parseAddress(address)) : `unix:${socket}`;
   const options = {
@@ -72,5 +96,5 @@ export function openChannel(
     "grpc.keepalive_timeout_ms": silenceMs,
     "grpc-node.flow_control_window": windowBytes,
   };
-  return new Client(target, createChannelCredentials(security, node), options);
+  return new Client(target, createChannelCredentials(security, node, onAccepted), options);
 }

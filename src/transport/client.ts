@@ -12,11 +12,11 @@ import {
   connectivityState,
   status,
 } from "@grpc/grpc-js";
-import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, secretField, writeCaller } from "./caller.ts";
-import { connectTimeoutMs, openChannel } from "./channel.ts";
+import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs, openChannel } from "./channel.ts";
+import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
 import { insecure } from "./credentials.ts";
 import { requestSection } from "./volume-sections.ts";
 import { openVolumeStream } from "./volume-stream.ts";
@@ -40,12 +40,14 @@ export interface ClientOptions {
   readonly security?: Security;
   /** The node that must answer, if the connection is encrypted. Default: any node of the cluster. */
   readonly node?: NodeId;
-  /** Path of the Unix socket of the daemon. If it does not answer, the client connects to the address. */
+  /** Path of the Unix socket of the daemon. If it refuses, the client connects to the address. */
   readonly socket?: string | undefined;
   /** Addresses of other nodes that can answer as well. They are tried in this order. */
   readonly others?: readonly string[];
   /** Time without data after which the connection is closed. */
-  readonly silenceMs?: number;
+  readonly silenceMs?: number | undefined;
+  /** Time for the other machine to accept the connection. Default: that of the call. */
+  readonly acceptMs?: number;
   /** The client for whom a node makes the calls. */
   readonly client?: Caller | undefined;
   /** For the web process: it uses only `socket`. `secret`: that of the login for which it makes the calls. */
@@ -55,8 +57,8 @@ export interface ClientOptions {
 export interface CallOptions {
   readonly timeoutMs?: number;
   /**
-   * If the daemon falls silent or the connection breaks, the call fails at once and later calls go to the `others`. A
-   * connection moves only once, so that a slow network does not use up the time of a command.
+   * If the connection breaks, or the daemon falls silent and one of the `others` answers, the call fails at once and
+   * later calls go there. A connection moves only once, so that a slow network does not use up the time of a command.
    */
   readonly mayMove?: boolean;
 }
@@ -95,7 +97,7 @@ export interface Connection {
   readonly task: Calls<typeof taskMethods> & Streams<typeof taskMethods>;
   readonly worker: Calls<typeof workerMethods>;
   readonly image: Calls<typeof imageMethods> & Streams<typeof imageMethods>;
-  /** Connects to another daemon of the cluster in the same way. */
+  /** Connects to another daemon of the cluster in the same way. A machine that is off does not use up the time. */
   connectTo(address: string, timeoutMs: number): Connection;
   /** Opens the connection over which the disk of a VM comes in a live migration. It does not end with `close`. */
   openDisk(move: Init<VmCarryRequest>): Duplex;
@@ -132,8 +134,19 @@ const probePauseMs = 1_000;
 const adviceAboutDaemon =
   "Start it with `systemctl start blixard` or `blixard node start`, or name another with --addr. If you have no cluster yet, run `blixard init`.";
 const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
+const adviceIfBusy = "The daemon is busy or hangs. Give more time with --timeout, or name another with --addr.";
 const adviceAboutNode =
   "The request needs this node. See `blixard cluster health`; start its daemon, or wait until its VMs have failed over.";
+
+/** The time was over before a daemon answered or refused the connection. The request was not sent. */
+export class NoAnswer extends UserError {
+  constructor({ target, isAccepted }: Attempt, next = isAccepted ? adviceIfBusy : adviceIfSilent) {
+    const reason = isAccepted ? "it has accepted the connection, but it does not answer" : "it does not answer";
+    super("UNREACHABLE", `no daemon can be reached at ${target.address}: ${reason}`, {
+      next: `The request was not sent. ${next}`,
+    });
+  }
+}
 
 /**
  * Creates a client for the daemon at `address`. It connects when it is first used. Throws `UserError` if the address is
@@ -161,7 +174,7 @@ export function connectClient(address: string, options: ClientOptions): Connecti
     image: callsOf(imageMethods, line),
     connectTo(other, timeoutMs) {
       if (options.web !== undefined) throw new UserError("UNREACHABLE", "the web console reaches only its own daemon");
-      return connectClient(other, { ...same, timeoutMs });
+      return connectClient(other, { ...same, timeoutMs, acceptMs: machineSilenceMs });
     },
     openDisk: (move) => openVolumeStream(address, options, move),
     close: () => line.close(),
@@ -184,46 +197,32 @@ function callsOf<Methods extends object>(methods: Methods, line: Line): Calls<Me
   return calls as Calls<Methods> & Streams<Methods>;
 }
 
-/** A place at which a daemon may answer. */
-interface Target {
-  readonly address: string;
-  readonly open: () => Client;
-}
-
 /** One channel, and the translation of its errors. */
 class Line {
   readonly #timeoutMs: number;
-  /** Tried one after the other, until one of them is connected. */
-  readonly #targets: Target[];
+  readonly #acceptMs: number | undefined;
   readonly #metadata = new Metadata();
   readonly #needsOneNode: boolean;
-  #target: Target;
-  #client: Client;
-  #connected = false;
-  /** False after a move, and after `close`. */
-  #mayMove = true;
+  #race: ChannelRace;
+  /** False without other addresses, after a move, and after `close`. */
+  #mayMove: boolean;
   /** The calls that a move ends. */
   readonly #movable = new Set<ClientUnaryCall>();
+  /** Set while there are such calls. */
+  #stopWatching: (() => void) | undefined;
   /** Why the server was not accepted at the last attempt to connect. grpc-js passes on only the text of an error. */
   #refusal: UserError | undefined;
 
-  constructor(
-    address: string,
-    { timeoutMs, security = insecure, node, socket, others = [], silenceMs, client, web }: ClientOptions,
-  ) {
+  constructor(address: string, options: ClientOptions) {
+    const { timeoutMs, acceptMs, security = insecure, node, client, web } = options;
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
     if (web?.secret != null) this.#metadata.set(secretField, web.secret);
     this.#timeoutMs = timeoutMs;
+    this.#acceptMs = acceptMs;
     this.#needsOneNode = node !== undefined;
-    const targets = (web === undefined ? [address, ...others] : []).map((to): Target => {
-      return { address: to, open: () => openChannel(to, this.#notingRefusals(security), silenceMs, { node }) };
-    });
-    if (socket !== undefined)
-      targets.unshift({ address, open: () => openChannel(address, insecure, silenceMs, { socket }) });
-    const [first, ...more] = targets;
-    this.#target = present(first, "there is an address");
-    this.#client = this.#target.open();
-    this.#targets = more;
+    const targets = targetsOf(address, options, this.#notingRefusals(security));
+    this.#mayMove = targets.length > 1;
+    this.#race = new ChannelRace(targets);
   }
 
   async call<Request, Response>(
@@ -232,21 +231,22 @@ class Line {
     { timeoutMs = this.#timeoutMs, mayMove = false }: CallOptions = {},
   ): Promise<Response> {
     const deadline = Date.now() + timeoutMs;
-    await this.#connect(deadline);
+    const attempt = this.#race.winner ?? (await this.#connect(timeoutMs));
     const { path, requestSerialize, responseDeserialize } = method;
-    const [client, address] = [this.#client, this.#address];
-    const isMovable = mayMove && this.#connected && this.#canMove();
+    const race = this.#race;
+    const wasConnected = attempt === race.winner;
+    const isMovable = mayMove && wasConnected && this.#mayMove;
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, response?: Response): void => {
-        stopWatching?.();
-        this.#movable.delete(call);
+        if (this.#movable.delete(call) && this.#movable.size === 0) this.#endWatch();
         if (error === null) return resolve(response as Response);
         const isLost = isMovable && isConnectionLost(error);
-        if (isLost) this.#move();
-        const hasMoved = isLost && client !== this.#client;
-        reject(hasMoved ? connectionLost(address, method) : this.#explain(error, method, timeoutMs));
+        if (isLost && this.#mayMove) this.#moveTo(race.rematch());
+        const { address } = attempt.target;
+        if (isLost && race !== this.#race) reject(connectionLost(address, method));
+        else reject(this.#explain(error, method, { address, wasConnected, timeoutMs }));
       };
-      const call = client.makeUnaryRequest(
+      const call = attempt.client.makeUnaryRequest(
         path,
         requestSerialize,
         responseDeserialize,
@@ -255,8 +255,9 @@ class Line {
         { deadline },
         done,
       );
-      if (isMovable) this.#movable.add(call);
-      const stopWatching = isMovable ? watchSilence(client, () => this.#move()) : undefined;
+      if (!isMovable) return;
+      this.#movable.add(call);
+      this.#stopWatching ??= watchSilence(attempt.client, () => this.#tryOthers());
     });
   }
 
@@ -266,10 +267,12 @@ class Line {
     { timeoutMs = Infinity, signal }: StreamOptions = {},
   ): AsyncGenerator<Response> {
     const deadline = Date.now() + timeoutMs;
-    await this.#connect(deadline);
+    const connectMs = timeoutMs === Infinity ? Math.max(this.#timeoutMs, hungDaemonMs) : timeoutMs;
+    const attempt = this.#race.winner ?? (await this.#connect(connectMs, signal));
     signal?.throwIfAborted();
+    const sending = { address: attempt.target.address, wasConnected: attempt === this.#race.winner, timeoutMs };
     const { path, requestSerialize, responseDeserialize } = method;
-    const call = this.#client.makeServerStreamRequest(
+    const call = attempt.client.makeServerStreamRequest(
       path,
       requestSerialize,
       responseDeserialize,
@@ -284,7 +287,7 @@ class Line {
     try {
       for await (const chunk of call) yield chunk as Response;
     } catch (error) {
-      throw isServiceError(error) ? this.#explain(error, method, timeoutMs) : error;
+      throw isServiceError(error) ? this.#explain(error, method, sending) : error;
     } finally {
       signal?.removeEventListener("abort", cancel);
       cancel();
@@ -293,37 +296,16 @@ class Line {
 
   close(): void {
     this.#mayMove = false;
-    this.#client.close();
+    this.#endWatch();
+    this.#race.close();
   }
 
-  /**
-   * Waits until the channel is connected or has failed. After a refused connection it resolves, and the call itself
-   * fails with the reason.
-   */
-  #connect(deadline: number): Promise<void> {
-    const client = this.#client;
-    const patienceEnd = Math.min(deadline, Date.now() + connectTimeoutMs);
-    const channel = client.getChannel();
-    return new Promise((resolve, reject) => {
-      const check = (): void => {
-        // Another call has replaced the channel.
-        if (client !== this.#client) return resolve(this.#connect(deadline));
-        const state = channel.getConnectivityState(true);
-        this.#connected ||= state === connectivityState.READY;
-        if (!this.#connected && state === connectivityState.TRANSIENT_FAILURE && this.#tryNext())
-          return resolve(this.#connect(deadline));
-        if (this.#connected || state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) {
-          resolve();
-          return;
-        }
-        channel.watchConnectivityState(state, patienceEnd, (error) => {
-          if (error === undefined || client !== this.#client) check();
-          else if (Date.now() < deadline && this.#tryNext()) resolve(this.#connect(deadline));
-          else reject(this.#unreachable("it does not answer", adviceIfSilent));
-        });
-      };
-      check();
-    });
+  /** After a refused connection it resolves, too, and the call itself fails with the reason. */
+  async #connect(timeoutMs: number, signal?: AbortSignal): Promise<Attempt> {
+    const { kind, attempt } = await this.#race.wait({ timeoutMs, acceptMs: this.#acceptMs, signal });
+    if (kind === "silent") throw new NoAnswer(attempt, this.#needsOneNode ? adviceAboutNode : undefined);
+    if (kind === "closed") throw this.#unreachable(attempt.target.address, "the client was closed before it connected");
+    return attempt;
   }
 
   #notingRefusals(security: Security): Security {
@@ -339,42 +321,37 @@ class Line {
     };
   }
 
-  /** Returns false if there is no other target. */
-  #tryNext(): boolean {
-    const next = this.#targets.shift();
-    if (next === undefined) return false;
-    this.#client.close();
-    this.#target = next;
-    this.#client = next.open();
-    return true;
+  /** Moves when another daemon answers. Until then the calls stay where they are. Returns a function that ends this. */
+  #tryOthers(): () => void {
+    const race = this.#race.rematch();
+    void race.wait({ timeoutMs: Infinity }).then(({ kind }) => kind === "connected" && this.#moveTo(race));
+    return () => {
+      if (race !== this.#race) race.close();
+    };
   }
 
-  #canMove(): boolean {
-    return this.#mayMove && this.#targets.some(({ address }) => address !== this.#address);
-  }
-
-  /** Leaves a daemon that was connected. It is tried again if no other one can be reached. */
-  #move(): void {
-    if (!this.#canMove()) return;
+  #moveTo(race: ChannelRace): void {
+    if (!this.#mayMove) return;
     this.#mayMove = false;
-    this.#connected = false;
-    this.#targets.push(this.#target);
-    this.#tryNext();
+    this.#race.close();
+    this.#race = race;
+    this.#endWatch();
     for (const call of this.#movable) call.cancel();
   }
 
-  get #address(): string {
-    return this.#target.address;
+  #endWatch(): void {
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
   }
 
-  #explain(error: ServiceError, method: AnyMethod, timeoutMs: number): UserError {
+  #explain(error: ServiceError, method: AnyMethod, { address, wasConnected, timeoutMs }: Sending): UserError {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
-    if (!this.#connected) return this.#refusal ?? this.#unreachable(reasonOf(error.details));
+    if (!wasConnected) return this.#refusal ?? this.#unreachable(address, reasonOf(error.details));
     const isRead = isRepeatable(method);
     switch (error.code) {
       case status.DEADLINE_EXCEEDED:
-        return this.#timedOut(timeoutMs, isRead);
+        return timedOut(address, timeoutMs, isRead);
       case status.RESOURCE_EXHAUSTED: {
         const next = isRead
           ? "Request less data at once, or upgrade the daemon if its version is older."
@@ -385,7 +362,7 @@ class Line {
         const next = "Update the older of the two.";
         return new UserError(
           "NOT_IMPLEMENTED",
-          `the daemon at ${this.#address} has a version that does not support this request`,
+          `the daemon at ${address} has a version that does not support this request`,
           { next },
         );
       }
@@ -393,22 +370,40 @@ class Line {
         // Errors of the daemon were handled above. So this status comes from gRPC and means that the connection broke
         // (UNAVAILABLE, CANCELLED, INTERNAL).
         const reason = `the connection broke before the answer came (${error.details})`;
-        return isRead ? this.#unreachable(reason) : unknownOutcome(this.#address, reason);
+        return isRead ? this.#unreachable(address, reason) : unknownOutcome(address, reason);
       }
     }
   }
 
-  #unreachable(reason: string, advice = adviceAboutDaemon): UserError {
-    const next = this.#needsOneNode ? adviceAboutNode : advice;
-    return new UserError("UNREACHABLE", `no daemon can be reached at ${this.#address}: ${reason}`, { next });
+  #unreachable(address: string, reason: string): UserError {
+    const next = this.#needsOneNode ? adviceAboutNode : adviceAboutDaemon;
+    return new UserError("UNREACHABLE", `no daemon can be reached at ${address}: ${reason}`, { next });
   }
+}
 
-  #timedOut(timeoutMs: number, isRead: boolean): UserError {
-    const message = `the daemon at ${this.#address} did not answer within ${Math.ceil(timeoutMs)} ms`;
-    if (isRead) return new UserError("TIMEOUT", message, { next: "Try again, or give more time with --timeout." });
-    const next = "Check whether the change was made before you repeat it.";
-    return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
-  }
+/** How a call was sent. */
+interface Sending {
+  readonly address: string;
+  readonly wasConnected: boolean;
+  readonly timeoutMs: number;
+}
+
+function targetsOf(address: string, options: ClientOptions, security: Security): readonly Target[] {
+  const { node, socket, others = [], silenceMs, web } = options;
+  const bySocket: OpenChannel = (onAccepted) => openChannel(address, insecure, { silenceMs, socket, onAccepted });
+  const localRoutes = socket === undefined ? [] : [bySocket];
+  if (web !== undefined) return [{ address, routes: localRoutes }];
+  return [...new Set([address, ...others])].map((to) => {
+    const byPort: OpenChannel = (onAccepted) => openChannel(to, security, { silenceMs, node, onAccepted });
+    return { address: to, routes: to === address ? [...localRoutes, byPort] : [byPort] };
+  });
+}
+
+function timedOut(address: string, timeoutMs: number, isRead: boolean): UserError {
+  const message = `the daemon at ${address} did not answer within ${Math.ceil(timeoutMs)} ms`;
+  if (isRead) return new UserError("TIMEOUT", message, { next: "Try again, or give more time with --timeout." });
+  const next = "Check whether the change was made before you repeat it.";
+  return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
 }
 
 export function isRepeatable(method: AnyMethod): boolean {
@@ -433,26 +428,31 @@ function connectionLost(address: string, method: AnyMethod): UserError {
 }
 
 /**
- * Asks the daemon again and again who it is, and calls `onSilence` if no answer comes. Returns a function that ends
- * this. The keepalive of the channel cannot serve, because it would also end calls that cannot be repeated.
+ * Asks the daemon again and again who it is. Calls `onSilence` if the answer is late, and the function that this
+ * returns if the answer still comes. Returns a function that ends all this. The keepalive of the channel cannot serve,
+ * because it would also end calls that cannot be repeated.
  */
-function watchSilence(client: Client, onSilence: () => void): () => void {
+function watchSilence(client: Client, onSilence: () => () => void): () => void {
   const { path, requestSerialize, responseDeserialize } = clusterMethods.identify;
   let probe: ClientUnaryCall | undefined;
+  let lateTimer: NodeJS.Timeout | undefined;
+  let onSilenceEnd: (() => void) | undefined;
   let isWatching = true;
-  const answered = (error: ServiceError | null): void => {
-    if (!isWatching) return;
-    if (error?.code === status.DEADLINE_EXCEEDED) onSilence();
-    else timer.refresh();
+  const answered = (): void => {
+    clearTimeout(lateTimer);
+    onSilenceEnd?.();
+    onSilenceEnd = undefined;
+    if (isWatching) probeTimer.refresh();
   };
-  const timer = setTimeout(() => {
+  const probeTimer = setTimeout(() => {
     if (client.getChannel().getConnectivityState(false) === connectivityState.SHUTDOWN) return;
-    const limit = { deadline: Date.now() + connectTimeoutMs };
-    probe = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, limit, answered);
+    probe = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, answered);
+    lateTimer = setTimeout(() => (onSilenceEnd = onSilence()), nextAddressAfterMs);
   }, probePauseMs);
   return () => {
     isWatching = false;
-    clearTimeout(timer);
+    clearTimeout(probeTimer);
+    answered();
     probe?.cancel();
   };
 }

@@ -1,7 +1,7 @@
 /** Security of connections. This is the only place that decides how they are protected. */
 
 import { type OnReadOpts, type Server, type Socket, connect, createServer } from "node:net";
-import { ChannelCredentials, credentials } from "@grpc/grpc-js";
+import type { ChannelCredentials } from "@grpc/grpc-js";
 import { unreachable } from "../base/assert.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, local } from "./caller.ts";
@@ -120,14 +120,18 @@ export function isRevoked(security: Security, caller: Caller): boolean {
 }
 
 /** Credentials with which a client of grpc-js connects to a server. `node`: the node that must answer. */
-export function createChannelCredentials(security: Security, node?: NodeId): ChannelCredentials {
+export function createChannelCredentials(
+  security: Security,
+  node: NodeId | undefined,
+  onAccepted: (socket: Socket) => void,
+): ChannelCredentials {
   const keys = keysFor(security, node);
-  if (security.kind === "tls" && keys !== null)
-    return new ConnectorCredentials(true, tlsConnector(security, keys, node));
-  const { checkServer } = security;
-  if (checkServer === undefined) return credentials.createInsecure();
-  return new ConnectorCredentials(false, async (socket) => {
-    await checkServer(socket.on("error", () => {}));
+  const encrypt = security.kind === "tls" && keys !== null ? tlsConnector(security, keys, node) : undefined;
+  return new ConnectorCredentials(encrypt !== undefined, async (socket) => {
+    onAccepted(socket.on("error", () => {}));
+    if (socket.destroyed) throw new Error("the connection closed");
+    if (encrypt !== undefined) return encrypt(socket);
+    await security.checkServer?.(socket);
     return socket;
   });
 }

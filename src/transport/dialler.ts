@@ -10,6 +10,7 @@ import { PeerStream, type PeerStreamEvents, type StreamEnd } from "./peer-stream
 import type { Security } from "./security.ts";
 
 export interface DialLimits {
+  /** Time for each step of the handshake. An attempt that exceeds it is repeated, and proves nothing about the peer. */
   readonly connectTimeoutMs: number;
   readonly firstBackoffMs: number;
   readonly maxBackoffMs: number;
@@ -128,10 +129,19 @@ export class Dialler {
     });
     const stream = new PeerStream(dialled, "dialled", this.#events);
     this.stream = stream;
-    const { connectTimeoutMs } = this.#limits;
-    this.#timer = setTimeout(() => {
-      stream.abort(status.DEADLINE_EXCEEDED, `no greeting within ${connectTimeoutMs} ms`);
-    }, connectTimeoutMs);
+    this.#awaitGreeting(dialled, stream);
     this.#opened(stream);
+  }
+
+  #awaitGreeting(dialled: DialledStream, stream: PeerStream): void {
+    const { connectTimeoutMs } = this.#limits;
+    const before = dialled.handshakeStep;
+    const check = (): void => {
+      if (this.stream !== stream || this.state !== "connecting") return;
+      if (dialled.handshakeStep !== before) this.#awaitGreeting(dialled, stream);
+      else stream.abort(status.DEADLINE_EXCEEDED, `no greeting within ${connectTimeoutMs} ms`);
+    };
+    // After this process has stalled, timers run before data that has arrived meanwhile. So read first.
+    this.#timer = setTimeout(() => setImmediate(check), connectTimeoutMs);
   }
 }

@@ -11,7 +11,8 @@ export function knock(host: string, port: number, withinMs: number): Promise<"ac
       resolve(answer);
     };
     socket.once("connect", () => end("accepted"));
-    socket.once("timeout", () => end("none"));
+    // After this process has stalled, timers run before an answer that has arrived meanwhile. So read first.
+    socket.once("timeout", () => setImmediate(end, "none"));
     socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "none"));
   });
 }

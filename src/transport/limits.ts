@@ -7,6 +7,7 @@
 
 import { readFileSync } from "node:fs";
 import type { Caller } from "./caller.ts";
+import { hungDaemonMs } from "./channel.ts";
 
 export interface Limits {
   /** Concurrent TLS handshakes. Each takes milliseconds of the thread that runs Raft. */
@@ -15,7 +16,7 @@ export interface Limits {
   readonly waitingHandshakes: number;
   /** Handshakes per second with addresses at which no member is. */
   readonly handshakesPerSecond: number;
-  /** Time for the first byte of a connection, and for a handshake. */
+  /** Time for the first byte of a connection, and for a handshake while no other one waits. */
   readonly handshakeMs: number;
   /** Connections of strangers. */
   readonly strangers: number;
@@ -35,7 +36,7 @@ export const defaultLimits: Limits = {
   handshakes: 16,
   waitingHandshakes: 64,
   handshakesPerSecond: 50,
-  handshakeMs: 5_000,
+  handshakeMs: hungDaemonMs,
   strangers: 1024,
   strangersPerAddress: 64,
   strangerRequestBytes: 16 * 1024,

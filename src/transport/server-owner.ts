@@ -6,7 +6,6 @@
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
-import { connectTimeoutMs } from "./channel.ts";
 import { isFromHere } from "./local-caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";
 import type { CheckServer } from "./security.ts";
@@ -19,7 +18,8 @@ export interface Trust {
 }
 
 const owners = new SocketOwners();
-const pollMs = 10;
+const firstPauseMs = 10;
+const longestPauseMs = 250;
 
 /** Returns a check that accepts processes of trusted users on this machine. */
 export function checkServerOwner({ uid: trusted, next }: Trust): CheckServer {
@@ -35,19 +35,20 @@ export function checkServerOwner({ uid: trusted, next }: Trust): CheckServer {
     }
     const uid = await ownerOf(socket, ends);
     if (uid === 0 || uid === process.geteuid?.() || uid === trusted) return;
-    if (uid === "unaccepted") throw new Error("it does not answer");
     if (uid === null) throw refusal("UNREACHABLE", "the owner of the program there cannot be determined", next(uid));
     throw refusal("UNAUTHENTICATED", `the program there belongs to the user with id ${uid}`, next(uid));
   };
 }
 
-/** The owner of the listening socket would prove nothing: it may have changed since the connection was made. */
-async function ownerOf(socket: Socket, ends: Ends): ReturnType<SocketOwners["find"]> {
-  const endMs = performance.now() + connectTimeoutMs;
-  for (;;) {
+/**
+ * Waits until the server takes the connection from the kernel, or until the caller gives up and closes the socket. The
+ * owner of the listening socket would prove nothing: it may have changed since the connection was made.
+ */
+async function ownerOf(socket: Socket, ends: Ends): Promise<number | null> {
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
     const uid = await owners.find(ends);
     if (socket.destroyed) throw new Error("the connection closed");
-    if (uid !== "unaccepted" || performance.now() > endMs) return uid;
-    await delay(pollMs);
+    if (uid !== "unaccepted") return uid;
+    await delay(pauseMs);
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Stream of a client session. It tries one daemon after another until one opens the session, and reconnects when the
- * stream breaks.
+ * Stream of a client session. It uses the first daemon that opens the session, and reconnects when the stream breaks.
+ * While a daemon is slow to answer, the next one is tried as well.
  */
 
 import { UserError } from "../base/errors.ts";
 import { parseAddress } from "./address.ts";
-import { connectTimeoutMs, peerSilenceMs } from "./channel.ts";
+import { nextAddressAfterMs, peerSilenceMs } from "./channel.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import {
   type SessionRequest,
@@ -52,17 +52,16 @@ export class SessionLine {
   readonly #events: SessionLineEvents;
   // The session limits the requests in flight, so the outbox needs no limit.
   readonly #outbox = new Outbox({ count: Infinity, bytes: Infinity }, encodeBatch);
-  #attempt = 0;
+  /** The streams by their address: the attempts, or the one stream that is up. */
+  readonly #streams = new Map<string, DialledStream>();
   /** Failed attempts since a stream was last open. */
   #failures = 0;
-  /** Index of the next address; it advances with every failure. */
+  /** Index of the next address; it advances with every attempt. */
   #cursor = 0;
-  #call: DialledStream | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #closed = false;
 
   constructor(addresses: readonly string[], security: Security, name: string, events: SessionLineEvents) {
-    this.#addresses = addresses;
+    this.#addresses = [...new Set(addresses)];
     this.#security = security;
     this.#name = name;
     this.#events = events;
@@ -75,79 +74,85 @@ export class SessionLine {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#drop();
+    clearTimeout(this.#timer);
+    for (const address of this.#streams.keys()) this.#drop(address);
   }
 
+  /** Tries the next address for which no attempt is in progress. */
   #dial(): void {
-    const attempt = ++this.#attempt;
-    const address = this.#addresses[this.#cursor % this.#addresses.length] ?? "";
-    const call = new DialledStream({
+    const inTurn = [...this.#addresses.slice(this.#cursor), ...this.#addresses.slice(0, this.#cursor)];
+    const address = inTurn.find((one) => !this.#streams.has(one));
+    if (address === undefined) return;
+    this.#cursor = this.#addresses.indexOf(address) + 1;
+    const stream = new DialledStream({
       address: parseAddress(address),
       security: this.#security,
       path: kvMethods.session.path,
       silenceMs: peerSilenceMs,
     });
-    this.#call = call;
+    this.#streams.set(address, stream);
     const broke = (error?: Error): void => {
-      if (attempt === this.#attempt) this.#onConnectionLost(error);
+      if (this.#streams.get(address) === stream) this.#onConnectionLost(address, error);
     };
-    call.listen({
-      message: (bytes) => {
-        if (attempt === this.#attempt) this.#receive(attempt, bytes);
-      },
+    stream.listen({
+      message: (bytes) => this.#receive(address, stream, bytes),
       ended: broke,
       failed: (reason) => broke(fromStatus(reason)),
     });
-    this.#timer = setTimeout(broke, connectTimeoutMs);
-    call.write(encode(writeSessionRequest, { operation: { kind: "open", value: this.#name } }));
+    this.#dialAfter(nextAddressAfterMs);
+    stream.write(encode(writeSessionRequest, { operation: { kind: "open", value: this.#name } }));
   }
 
-  #receive(attempt: number, bytes: Buffer): void {
-    try {
-      const response = decode(readSessionResponse, bytes);
-      this.#handle(response);
-      for (const further of response.more) if (attempt === this.#attempt) this.#handle(further);
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error;
-      this.#onConnectionLost(error);
-    }
-  }
-
-  #handle(response: SessionResponse): void {
-    if (this.isUp) return this.#events.response(response);
-    const { result } = response;
-    if (result?.kind === "error") return this.#onConnectionLost(fromDetail(result.value));
-    if (result?.kind !== "opened") throw new WireError("the daemon did not open the session");
+  #dialAfter(delayMs: number): void {
     clearTimeout(this.#timer);
-    this.isUp = true;
-    this.#failures = 0;
-    this.#outbox.attach(this.#call);
-    this.#events.up(response.appliedIndex);
-  }
-
-  #onConnectionLost(error?: Error): void {
-    if (this.#closed) return;
-    this.#drop();
-    if (error instanceof UserError && final.has(error.code)) {
-      this.#events.failed(error);
-      return;
-    }
-    // Try each other address at once, then all of them again after a delay.
-    this.#failures += 1;
-    this.#cursor += 1;
-    const rounds = Math.floor(this.#failures / this.#addresses.length);
-    const delayMs = rounds === 0 ? 0 : Math.min(maxBackoffMs, firstBackoffMs * 2 ** Math.min(rounds - 1, 16));
     this.#timer = setTimeout(() => this.#dial(), delayMs);
   }
 
-  #drop(): void {
-    this.#attempt += 1;
-    this.isUp = false;
+  #receive(address: string, stream: DialledStream, bytes: Buffer): void {
+    try {
+      const response = decode(readSessionResponse, bytes);
+      this.#handle(address, stream, response);
+      for (const further of response.more) this.#handle(address, stream, further);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.#onConnectionLost(address, error);
+    }
+  }
+
+  #handle(address: string, stream: DialledStream, response: SessionResponse): void {
+    if (this.#streams.get(address) !== stream) return;
+    if (this.isUp) return this.#events.response(response);
+    const { result } = response;
+    if (result?.kind === "error") return this.#onConnectionLost(address, fromDetail(result.value));
+    if (result?.kind !== "opened") throw new WireError("the daemon did not open the session");
     clearTimeout(this.#timer);
+    for (const other of this.#streams.keys()) if (other !== address) this.#drop(other);
+    this.isUp = true;
+    this.#failures = 0;
+    this.#cursor = this.#addresses.indexOf(address) + 1;
+    this.#outbox.attach(stream);
+    this.#events.up(response.appliedIndex);
+  }
+
+  #onConnectionLost(address: string, error?: Error): void {
+    if (error instanceof UserError && final.has(error.code)) {
+      this.close();
+      this.#events.failed(error);
+      return;
+    }
+    this.#drop(address);
+    // Try each other address at once, then all of them again after a delay.
+    this.#failures += 1;
+    const rounds = Math.floor(this.#failures / this.#addresses.length);
+    this.#dialAfter(rounds === 0 ? 0 : Math.min(maxBackoffMs, firstBackoffMs * 2 ** Math.min(rounds - 1, 16)));
+  }
+
+  #drop(address: string): void {
+    const stream = this.#streams.get(address);
+    this.#streams.delete(address);
+    this.isUp = false;
     this.#outbox.attach(undefined);
     this.#outbox.clear();
-    this.#call?.abort();
-    this.#call = undefined;
+    stream?.abort();
   }
 }

@@ -184,10 +184,7 @@ export class OperatorRound {
   }
 
   async #give(words: readonly string[], through: TestNode, mustSucceed = (): boolean => false): Promise<Outcome> {
-    const attempt = (): Promise<Outcome> => through.cli(withFlags(words, ["--timeout", "30s"]));
-    const first = await attempt();
-    // A command waits only 2 s for its connection, which is not always enough on a busy machine.
-    const outcome = mustSucceed() && first.stderr.includes(": it does not answer\n") ? await attempt() : first;
+    const outcome = await through.cli(withFlags(words, ["--timeout", "30s"]));
     const { status, stderr, stdout, tookMs } = outcome;
     const counts = (this.#commands[findCommand(words).id ?? ""] ??= { done: 0, given: 0 });
     counts.given += 1;

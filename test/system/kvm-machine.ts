@@ -101,15 +101,7 @@ export class KvmMachine {
   async cli(name: NodeName, args: readonly string[]): Promise<Pick<Outcome, "stdout" | "stderr" | "json">> {
     const command = [programFile, ...args].map(quoted).join(" ");
     const line = `BLIXARD_ADDR=${addresses[name]} ${command} >stdout 2>stderr || { cat stderr stdout; false; }`;
-    // A command waits 2 s for its connection. On a starved host that may be too short even by the slow clock.
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await this.shell(line);
-        break;
-      } catch (error) {
-        if (attempt === 5 || !/no daemon can be reached.*repeated safely/s.test(String(error))) throw error;
-      }
-    }
+    await this.shell(line);
     const [stdout = "", stderr = ""] = ["stdout", "stderr"].map((file) => this.#read(file));
     return { stdout, stderr, json: parseJson(stdout) };
   }

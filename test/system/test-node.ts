@@ -176,21 +176,10 @@ export class TestNode {
    * be reached from another one.
    */
   async json(args: readonly string[]): Promise<Json> {
-    if (this.launchOptions.isolated !== true) return this.#patiently(() => answerOf(args, this.address));
+    if (this.launchOptions.isolated !== true) return answerOf(args, this.address);
     const outcome = succeeded(await this.cli([...args, "--json"]));
     if (outcome.json === null) throw new Error(`${outcome.command} printed no JSON:\n${outcome.stdout}`);
     return outcome.json;
-  }
-
-  /** A client waits only 2 s for its connection, which a busy machine can exceed. It has then sent nothing. */
-  async #patiently<T>(attempt: () => Promise<T>, attemptsLeft = 2): Promise<T> {
-    try {
-      return await attempt();
-    } catch (error) {
-      const wasSilent = String(error).includes(`no daemon can be reached at ${this.address}: it does not answer`);
-      if (!wasSilent || attemptsLeft === 0) throw error;
-      return this.#patiently(attempt, attemptsLeft - 1);
-    }
   }
 
   /** Returns the status of the group according to this daemon. */
@@ -205,17 +194,15 @@ export class TestNode {
    * Makes a direct request, for what tests ask repeatedly. All these requests share a connection, because a new one
    * takes more processor time than a request.
    */
-  ask<T>(request: (client: Connection) => Promise<T>): Promise<T> {
-    return this.#patiently(async () => {
-      const client = (this.#client ??= connectClient(this.address, { timeoutMs: 60_000 }));
-      try {
-        return await request(client);
-      } catch (error) {
-        // Another request may have made a new connection already.
-        if (client === this.#client) this.#disconnect();
-        throw error;
-      }
-    });
+  async ask<T>(request: (client: Connection) => Promise<T>): Promise<T> {
+    const client = (this.#client ??= connectClient(this.address, { timeoutMs: 60_000 }));
+    try {
+      return await request(client);
+    } catch (error) {
+      // Another request may have made a new connection already.
+      if (client === this.#client) this.#disconnect();
+      throw error;
+    }
   }
 
   #disconnect(): void {

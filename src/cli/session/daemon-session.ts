@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
-import type { CallOptions, Connection, StreamOptions } from "../../transport/client.ts";
+import { type CallOptions, type Connection, NoAnswer, type StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";
 import { appliedIndex } from "./any-call.ts";
 import { type Clock, realClock } from "./clock.ts";
@@ -19,11 +19,15 @@ import { type Notify, WaitReport } from "./wait-report.ts";
 /** Default time limits of a request and of a wait for a state. */
 export const defaultRequestMs = 10_000;
 export const defaultWaitMs = 60_000;
+/** The time limit of a request in a program for which no user waits. It covers an election on busy machines. */
+export const unattendedRequestMs = 60_000;
 
 export interface SessionOptions {
   readonly address: string;
   /** The time limit of the whole command from `--timeout`; null: each request has its default limit. */
   readonly timeoutMs: number | null;
+  /** The default limit of each request. */
+  readonly requestMs?: number;
   /** The user has not given this limit, so it does not end a wait that makes progress. */
   readonly isDefaultLimit?: boolean;
   /** Shows the user the reason for a wait. */
@@ -57,6 +61,7 @@ export class DaemonSession {
   readonly address: string;
   readonly #connection: Connection;
   readonly #timeoutMs: number | null;
+  readonly #defaultRequestMs: number;
   readonly #isDefaultLimit: boolean;
   readonly #clock: Clock;
   #startMs: number;
@@ -67,12 +72,13 @@ export class DaemonSession {
   constructor(options: SessionOptions) {
     const { address, timeoutMs, notify, clock = realClock, connect = connectCommand } = options;
     this.#isDefaultLimit = options.isDefaultLimit === true;
+    this.#defaultRequestMs = options.requestMs ?? defaultRequestMs;
     this.address = address;
     this.#timeoutMs = timeoutMs;
     this.#clock = clock;
     this.#startMs = clock.now();
     this.#notify = notify;
-    this.#connection = connect(address, { timeoutMs: timeoutMs ?? defaultRequestMs });
+    this.#connection = connect(address, { timeoutMs: timeoutMs ?? this.#defaultRequestMs });
   }
 
   /** For calls that need neither retries nor a request id from this class. */
@@ -83,7 +89,7 @@ export class DaemonSession {
   /** Sends a request that changes nothing, as often as needed. */
   async read<T>(
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,
-    defaultMs = defaultRequestMs,
+    defaultMs = this.#defaultRequestMs,
   ): Promise<T> {
     return this.#send("read", ask, this.#requestMs(defaultMs));
   }
@@ -95,7 +101,7 @@ export class DaemonSession {
    */
   async write<T>(
     ask: (daemon: Connection, request: RequestId, options: CallOptions) => Promise<T>,
-    { client = randomUUID(), defaultMs = defaultRequestMs, keys = [] }: WriteOptions = {},
+    { client = randomUUID(), defaultMs = this.#defaultRequestMs, keys = [] }: WriteOptions = {},
   ): Promise<T> {
     const request: RequestId = { client, sequence: 1, acknowledged: 1, opened: null };
     const endMs = this.#clock.now() + this.#requestMs(defaultMs);
@@ -112,7 +118,7 @@ export class DaemonSession {
   /** Sends a change without a request id. It is sent again only if the first attempt certainly had no effect. */
   async once<T>(
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,
-    defaultMs = defaultRequestMs,
+    defaultMs = this.#defaultRequestMs,
   ): Promise<T> {
     this.#mayMove = false;
     return this.#send("once", ask, this.#requestMs(defaultMs));
@@ -134,7 +140,7 @@ export class DaemonSession {
       isRenewed: this.#isDefaultLimit,
     };
     const checkOnce = async (timeoutMs: number): Promise<CheckResult<T>> => {
-      const seen = await check(this.#connection, { timeoutMs: Math.min(timeoutMs, defaultRequestMs) });
+      const seen = await check(this.#connection, { timeoutMs: Math.min(timeoutMs, this.#defaultRequestMs) });
       // Later requests of the command need time, too.
       if (this.#isDefaultLimit && !seen.done && seen.showsProgress) this.#startMs = this.#clock.now();
       return seen;
@@ -152,6 +158,7 @@ export class DaemonSession {
     try {
       yield* open(this.#connection, { timeoutMs: Math.ceil(this.#requestMs(0) + graceMs) });
     } catch (error) {
+      if (error instanceof NoAnswer) throw error;
       // The end of one stream of a command may break another one, so each error at that time has the same cause.
       if (!(error instanceof UserError) || this.#leftMs(0) + graceMs > timerErrorMs) throw error;
       throw new UserError("TIMEOUT", `${this.#tooLong()}, and was ended (daemon at ${this.address})`, { next });

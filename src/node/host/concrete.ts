@@ -22,7 +22,7 @@ import { storedBytes } from "../../trace/removal.ts";
 import { smallFilesMs, TraceUpkeep } from "../../trace/upkeep.ts";
 import { type FileUpkeep, openTraceWriter } from "../../trace/writer.ts";
 import type { Caller } from "../../transport/caller.ts";
-import { daemonSilenceMs, maxMessageBytes } from "../../transport/channel.ts";
+import { daemonSilenceMs, machineSilenceMs, maxMessageBytes } from "../../transport/channel.ts";
 import { connectClient } from "../../transport/client.ts";
 import type { Connection } from "../../transport/client.ts";
 import { startPeerTransport } from "../../transport/peer.ts";
@@ -331,7 +331,9 @@ export function dial(
   node?: NodeId,
   client?: Caller,
 ): Connection {
-  const options = { timeoutMs, security, silenceMs: daemonSilenceMs, client };
+  // A call for a client is as patient as the client itself.
+  const silenceMs = client === undefined ? daemonSilenceMs : undefined;
+  const options = { timeoutMs, security, silenceMs, acceptMs: machineSilenceMs, client };
   return connectClient(address, node === undefined ? options : { ...options, node });
 }
 

@@ -1,7 +1,7 @@
 /** Connection by which a node joins a cluster. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Connection } from "../../transport/client.ts";
+import { type Connection, NoAnswer } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
@@ -32,6 +32,7 @@ export async function dialSeed(
 /** Returns the error for people: a node that answers, but is in another cluster or in none, is not unreachable. */
 export async function explainSeed(address: string, error: unknown): Promise<unknown> {
   if (!(error instanceof UserError) || error.code !== "UNREACHABLE") return error;
+  if (error instanceof NoAnswer) return tryAnotherSeed(error);
   const seed = dial(address, explainMs, insecure);
   const { clusterId } = await seed.cluster.identify({}).catch(() => ({ clusterId: null }));
   seed.close();
@@ -40,7 +41,11 @@ export async function explainSeed(address: string, error: unknown): Promise<unkn
       next: "Join at a member.",
     });
   if (error.message.includes(foreignCluster)) return foreignError(address);
-  return new UserError(error.code, error.message, { next: "Join at another member, with the same token." });
+  return tryAnotherSeed(error);
+}
+
+function tryAnotherSeed({ code, message }: UserError): UserError {
+  return new UserError(code, message, { next: "Join at another member, with the same token." });
 }
 
 /** Asks the seed to add this node, also over a new connection after the first one broke. */

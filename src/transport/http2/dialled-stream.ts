@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { Metadata, status } from "@grpc/grpc-js";
 import { type Address, formatAddress } from "../address.ts";
 import { type Caller, stranger } from "../caller.ts";
+import { hungDaemonMs } from "../channel.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { openSocket } from "../credentials.ts";
 import { FrameWriter } from "./frame-writer.ts";
@@ -38,7 +39,10 @@ export interface Dial {
   readonly node?: NodeId | undefined;
   /** Path of the gRPC method. */
   readonly path: string;
-  /** After this time without data the other side gets a ping, and has the same time to answer. */
+  /**
+   * After this time without data the other side gets a ping, and has the same time to answer. For its first data it has
+   * `hungDaemonMs`, because a handshake costs a busy machine much more than a ping.
+   */
   readonly silenceMs: number;
   /** Bytes that the other side may send ahead. Default: 1 MiB. */
   readonly window?: number;
@@ -63,7 +67,10 @@ export class DialledStream implements MessageStream, IncomingEvents {
   readonly #inlet: MessageInlet;
   readonly #timer: NodeJS.Timeout;
   #events: StreamEvents | undefined;
-  #heard = true;
+  readonly #startMs = performance.now();
+  #isSecured = false;
+  #hasAnswered = false;
+  #heard = false;
   #asked = false;
   /** The connection is closed or closing. */
   #closed = false;
@@ -94,6 +101,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
     this.#socket.on("error", (error: NodeJS.ErrnoException) => {
       this.#fail({ ...unavailable(error.message || String(error)), nobodyListens: error.code === "ECONNREFUSED" });
     });
+    this.#socket.once("secureConnect", () => (this.#isSecured = true));
     this.#socket.on("close", () => this.#fail(unavailable("the connection closed")));
     this.#timer = setInterval(() => this.#tick(), silenceMs).unref();
     this.#writer.write(preface);
@@ -106,6 +114,12 @@ export class DialledStream implements MessageStream, IncomingEvents {
     );
     this.#writer.write(numberFrame(frameType.windowUpdate, 0, window - firstWindow));
     this.#writer.write(headerFrames(stream, 0, headerBlock(requestFields(path, this.remote))));
+  }
+
+  /** The latest step of the handshake that the other side has completed. */
+  get handshakeStep(): "none" | "tls" | "http2" {
+    if (this.#hasAnswered) return "http2";
+    return this.#isSecured ? "tls" : "none";
   }
 
   listen(events: StreamEvents): void {
@@ -188,6 +202,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
 
   #read(chunk: Buffer): void {
     if (this.#closed) return;
+    this.#hasAnswered = true;
     this.#heard = true;
     try {
       this.#frames.read(chunk);
@@ -202,11 +217,11 @@ export class DialledStream implements MessageStream, IncomingEvents {
    * the next.
    */
   #tick(): void {
-    if (this.#socket.connecting) return;
+    if (!this.#hasAnswered && performance.now() - this.#startMs < hungDaemonMs) return;
     if (this.#heard) {
       this.#heard = false;
       this.#asked = false;
-    } else if (this.#asked) {
+    } else if (this.#asked || !this.#hasAnswered) {
       // After this process was suspended, timers run before data that has arrived meanwhile. So read first.
       setImmediate(() => this.#heard || this.#fail(unavailable("the other side does not answer")));
     } else {

@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import { Client, Metadata, type ServiceError, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
@@ -115,16 +113,6 @@ test("a time limit is shown in whole milliseconds", async () => {
   const client = await served({ kv: { get: () => new Promise(() => {}) } });
   expect((await errorOf(client.vm.list({}))).code).toBe("NOT_IMPLEMENTED");
   expect((await errorOf(client.kv.get({ key: "k" }, { timeoutMs: 49.941171 }))).message).toMatch(/within 50 ms$/);
-});
-
-test("if the port is open and the daemon is silent, the advice is not to start it", async () => {
-  const silent = createServer((socket) => socket.on("error", () => undefined).resume()).listen(0, "127.0.0.1");
-  onTestFinished(() => void silent.close());
-  await once(silent, "listening");
-  const client = clientOf(`127.0.0.1:${(silent.address() as AddressInfo).port}`, 100);
-  const { code, message, place } = await errorOf(client.vm.list({}));
-  expect([code, message]).toEqual(["UNREACHABLE", expect.stringMatching(/it does not answer$/)]);
-  expect(place.next).toMatch(/^Its machine may be busy/);
 });
 
 test("no call that a viewer may make has an unknown outcome", async () => {

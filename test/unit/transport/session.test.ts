@@ -11,6 +11,7 @@ import { writeSessionRequest } from "../../../src/transport/messages.generated.t
 import { putAndHalfClose } from "./half-closed.ts";
 import { rawClient, requestFields } from "./http2/raw-client.ts";
 import { type ServerOfTest, errorOf, handlersOf, startServer, until } from "./loopback.ts";
+import { startSlowDaemon } from "./slow-daemon.ts";
 
 type Answer = (request: SessionRequest, stream: SessionStream) => void;
 
@@ -156,6 +157,17 @@ test("if the first daemon is not running, the client uses the second", async () 
   await dead.close();
   const daemon = await startDaemon(echo);
   expect(await session([dead.address, daemon.address]).put("a", "1")).toEqual({ index: 1, version: 1 });
+});
+
+test("a slow daemon opens the session although the next one was tried as well", async () => {
+  const [first, second] = [await startSlowDaemon(), await startSlowDaemon()];
+  const answer = session([first.address, second.address]).get("k");
+  await until(() => expect(second.connections).toHaveLength(1));
+  first.resume((await startDaemon(echo)).address);
+  expect((await answer).item?.key).toBe("k");
+  expect(first.connections).toHaveLength(1);
+  second.discard();
+  await until(() => expect(second.connections[0]?.closed).toBe(true));
 });
 
 test("the client connects again to a daemon that restarts", async () => {
