@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Flags } from "@oclif/core";
 import { ListCommand } from "../cli/session/list-command.ts";
+import { isBusy } from "../cli/views/shard-health.ts";
 import { type Sample, type TopOrder, top } from "../cli/views/top-view.ts";
 import { quickSurveyMs, surveyNodes } from "../cli/work/node-survey.ts";
 
@@ -20,15 +21,16 @@ export default class Top extends ListCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(Top);
     const daemon = this.daemon(flags);
+    const watch = !flags.once && !flags.json && process.stdout.isTTY;
+    // A member that is down must not delay each refresh, and a busy one must get its time.
+    let mostMs = watch ? quickSurveyMs : Infinity;
     const sample = async (): Promise<Sample> => {
-      const nodes = await daemon.read((asked, options) =>
-        surveyNodes(asked, options, { withUse: true, mostMs: quickSurveyMs }),
-      );
+      const nodes = await daemon.read((asked, options) => surveyNodes(asked, options, { withUse: true, mostMs }));
+      if (nodes.some(({ id }) => isBusy(nodes, id))) mostMs *= 2;
       return { timeMs: performance.now(), nodes };
     };
     let before = await sample();
     await delay(sampledForMs);
-    const watch = !flags.once && !flags.json && process.stdout.isTTY;
     await this.show({ ...flags, watch }, async () => {
       const after = await sample();
       const { workers } = await daemon.read((asked, options) => asked.worker.list({}, options));

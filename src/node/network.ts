@@ -221,8 +221,8 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     copyKeeper: executor.copyKeeper,
     builtIn: builtInOf(config),
     vmHere,
-    askOwner: async ({ owner, uuid }) =>
-      owner === id ? vmHere(uuid) : askVmHere(network().transport, trace, owner, uuid),
+    askOwner: async ({ owner, uuid }, mostMs) =>
+      owner === id ? vmHere(uuid) : askVmHere(network().transport, trace, owner, uuid, mostMs),
     drivers: () => [...probes].filter(([, { available }]) => available).map(([driver]) => driver),
     withoutKvm: probes.get("qemu")?.withoutKvm ?? null,
   };

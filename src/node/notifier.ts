@@ -13,6 +13,7 @@ import { deliverBy } from "./host/notify-process.ts";
 import { oneTimeEnvelope } from "./requests/one-time-envelope.ts";
 import type { Requests } from "./requests/requests.ts";
 import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/member-survey.ts";
+import { ownCommitMs } from "./requests/time-limits.ts";
 
 export interface NotifierParts extends SurveyParts {
   readonly config: Pick<DaemonConfig, "notifyCommand">;
@@ -25,7 +26,6 @@ export interface NotifierParts extends SurveyParts {
 
 const lookEveryMs = 1_000;
 const surveyEveryMs = 600_000;
-const submitMs = 5_000;
 
 /** What a leader knows in one term. */
 class Term {
@@ -101,7 +101,7 @@ export class Notifier {
   }
 
   #submit(command: NotifyCommand): Promise<unknown> {
-    return this.#parts.requests.execute(oneTimeEnvelope(command), submitMs);
+    return this.#parts.requests.execute(oneTimeEnvelope(command), ownCommitMs);
   }
 
   /** What fails is due again at a later call. */

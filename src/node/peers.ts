@@ -223,15 +223,20 @@ export async function askAboutShard(
   return answer;
 }
 
+/** Longer than the link to a silent peer lasts, so a worker that answers pings is not taken for silent. */
+const vmHereMs = 3_000;
+
 /** Asks the worker of a VM for data about it. Returns empty data if it does not answer in time. */
 export async function askVmHere(
   transport: PeerTransport,
   trace: TraceWriter,
   owner: NodeId,
   uuid: string,
+  mostMs = Infinity,
 ): Promise<VmHere> {
   try {
-    const body = await transport.forward(owner, "meta", encode({ clock: trace.clock, vmHere: uuid }), 500);
+    const question = encode({ clock: trace.clock, vmHere: uuid });
+    const body = await transport.forward(owner, "meta", question, Math.min(vmHereMs, mostMs));
     const { clock: _, ...here } = decode<VmHere & { clock: number }>(body);
     return here;
   } catch {

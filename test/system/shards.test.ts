@@ -128,7 +128,7 @@ step("without a majority of the shard, VMs can be created, and a write names the
   await node.json(["worker", "register"]);
   for (const one of killed) await one.kill9();
   await node.json(["vm", "create", "web", "--driver", "process", "--wait"]);
-  // The daemon answers 50 ms before the deadline of the command. On a busy machine, this answer can come too late.
+  // The daemon answers 500 ms before the deadline of the command. On a busy machine, this answer can come too late.
   const answered = async () => {
     const outcome = await node.cli(["kv", "put", "/a", "1", "--timeout", "5s"]);
     return !outcome.stderr.includes(`the daemon at ${node.address} did not answer`) && outcome;

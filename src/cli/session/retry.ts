@@ -4,6 +4,7 @@
  */
 
 import { type ErrorCode, UserError } from "../../base/errors.ts";
+import { responseReserveMs } from "../../transport/channel.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { userErrorOf } from "./failure.ts";
@@ -49,7 +50,8 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
       if (error === null) throw thrown;
       mayBeDone ||= kind === "write" && unknown.has(error.code);
       const backoffMs = Math.min(longestBackoffMs, firstBackoffMs * 2 ** Math.min(tries, 10));
-      const timeIsUp = clock.now() + backoffMs >= endMs;
+      // A daemon gives up so long before the deadline. An attempt in that time would only replace its reason.
+      const timeIsUp = clock.now() + Math.max(backoffMs, responseReserveMs(timeoutMs)) >= endMs;
       if (timeIsUp || !mayRepeat(kind, error, wasReached || tries > 0))
         throw verdict(error, mayBeDone, timeIsUp, timeoutMs);
       if (error.code !== lastCode) onWait(error);

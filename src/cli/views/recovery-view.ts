@@ -2,6 +2,7 @@
 
 import { counted } from "../../base/counted.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
+import { hungDaemonMs, machineSilenceMs } from "../../transport/channel.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Evidence, Founded, Merged, ShardSource } from "../../node/host/offline.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -16,14 +17,13 @@ export interface OtherMember {
   readonly answers: boolean;
 }
 
-const askMs = 1_000;
-
 /** Asks every other member of the configuration. An answer of another node or another cluster does not count. */
 export async function askOthers({ members, nodeId, clusterId }: Evidence): Promise<readonly OtherMember[]> {
   const others = members.filter(({ id }) => id !== nodeId);
   return Promise.all(
     others.map(async ({ id, name, address, role }) => {
-      const client = connectCommand(address, { timeoutMs: askMs });
+      // A member that is only busy must be found: with it, the recovery could split the cluster.
+      const client = connectCommand(address, { timeoutMs: hungDaemonMs, acceptMs: machineSilenceMs });
       try {
         const answer = await client.cluster.identify({});
         return { name, address, role, answers: answer.nodeId === id && answer.clusterId === clusterId };

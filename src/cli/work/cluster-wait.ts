@@ -1,6 +1,7 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import { commitIndices } from "../../base/stop-refusal.ts";
+import { machineSilenceMs } from "../../transport/channel.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, MissingCopies, NotifyTargetView, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -56,10 +57,16 @@ export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): P
   let mostMs = quickSurveyMs;
   return daemon.wait(async (asked, options) => {
     const survey = await surveyCluster(asked, options, { mostMs });
-    if (survey.nodes.some(({ isLate }) => isLate)) mostMs *= 2;
-    targets ??= commitIndices(survey.nodes);
-    return checkGoals(survey, goals, targets);
+    const nodes = mostMs < machineSilenceMs ? survey.nodes.map(withoutVerdict) : survey.nodes;
+    if (nodes.some(({ isLate }) => isLate)) mostMs *= 2;
+    targets ??= commitIndices(nodes);
+    return checkGoals({ ...survey, nodes }, goals, targets);
   }, goalText(goals));
+}
+
+/** A member that has missed a quick survey may only be busy. */
+function withoutVerdict(node: ReachedNode): ReachedNode {
+  return node.isLate === true ? { ...node, failure: "it has not answered yet" } : node;
 }
 
 /** Returns whether the goals are reached. The number of voters concerns only `meta`. */

@@ -33,8 +33,8 @@ export interface SurveyOptions {
 
 /** The time of each member in a survey that must be quick. */
 export const quickSurveyMs = 1_000;
-/** Members get this share of the time of the request. The command needs the rest for its other requests. */
-const timeShare = 1 / 3;
+/** A busy member may need this time, so it gets up to two thirds of a short time limit. */
+const busyMemberMs = 7_000;
 /** After this time without an answer, the daemon is asked, too. */
 const headStartMs = 300;
 
@@ -46,7 +46,7 @@ export async function surveyNodes(
   options: CallOptions,
   { withUse = false, isWanted = () => true, mostMs = Infinity }: SurveyOptions = {},
 ): Promise<readonly ReachedNode[]> {
-  const timeoutMs = Math.ceil(Math.min(mostMs, Math.max(quickSurveyMs, (options.timeoutMs ?? 0) * timeShare)));
+  const timeoutMs = Math.ceil(Math.min(mostMs, memberTimeOf(options.timeoutMs ?? 0)));
   const own = await asked.cluster.nodeStatus({ withUse }, options);
   const { nodeId: id, name, address } = own;
   const members = membersOf(own.groups[0]);
@@ -58,6 +58,12 @@ export async function surveyNodes(
         member.id === id ? { ...member, status: own, failure: null } : reach(asked, member, withUse, timeoutMs),
       ),
   );
+}
+
+/** Returns the time of each member. The command needs the rest of `requestMs` for its other requests. */
+function memberTimeOf(requestMs: number): number {
+  const thirdMs = requestMs / 3;
+  return Math.max(quickSurveyMs, thirdMs, Math.min(busyMemberMs, 2 * thirdMs));
 }
 
 type Member = Pick<ReachedNode, "id" | "name" | "address" | "memberRole">;

@@ -14,9 +14,10 @@ import { surveyNodes } from "./node-survey.ts";
 import { isShard } from "../views/shard-health.ts";
 
 /**
- * Time for a voter to apply what was committed at the first look. Under load, a voter is always a few entries behind.
+ * Time for a voter to apply what was committed at the first look. Under load, a voter is always a few entries behind,
+ * and on a slow disk each of its writes takes seconds.
  */
-const catchUpMs = 3_000;
+const catchUpMs = 8_000;
 const pauseMs = 100;
 
 /**

@@ -28,20 +28,24 @@ export interface LeasesOptions {
 }
 
 const noRoomPauseMs = 2_000;
-/** Without a quorum, a longer wait would only use up the present lease. */
-const restartLeaseWithinMs = 3_000;
+/** The wait for the lease of a restart. Without a leader, a longer one would only use up the present lease. */
+const leastRestartWaitMs = 3_000;
+/** With a leader, the grant may be waiting for slow disks. */
+const longestRestartWaitMs = 10_000;
 
 export class Leases {
   readonly duties: DutyLoop;
   readonly worker: LeaseLoop;
   readonly #executor: LocalExecutor;
   readonly #log: Log;
+  readonly #replica: LeasesOptions["replica"];
   #stopped = false;
 
   constructor(options: LeasesOptions) {
     const { self, config, replica, requests, executor, log, failoverCount } = options;
     this.#executor = executor;
     this.#log = log;
+    this.#replica = replica;
     const trace = (step: TracedClusterStep): void => {
       if (this.#stopped) return;
       options.trace.append(replica.raft.group, step);
@@ -65,7 +69,9 @@ export class Leases {
 
   /** Gets a lease that lasts until this daemon has started again. */
   async prepareRestart(): Promise<void> {
-    if (await promiseOf(this.worker.prepareRestart(restartLeaseWithinMs))) return;
+    const spareMs = this.#replica.raft.leader === null ? 0 : (this.worker.leftMs() ?? 0) / 2;
+    const waitMs = Math.max(leastRestartWaitMs, Math.min(longestRestartWaitMs, spareMs));
+    if (await promiseOf(this.worker.prepareRestart(waitMs))) return;
     const leftMs = this.worker.leftMs();
     this.#log.warn("the cluster has granted no longer lease for the restart; VMs end with the present one", { leftMs });
   }

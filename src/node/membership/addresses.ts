@@ -17,9 +17,10 @@ import { dial, insecure, knock, securityByPin } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 const answerMs = 3_000;
-const recordMs = 5_000;
+const recordPauseMs = 5_000;
 
 /** A member by name or id, and the address that an admin gives it. */
 export interface WantedAddress {
@@ -127,14 +128,14 @@ export class StoredAddresses {
     this.#isRecording = true;
     this.#record(requests)
       .catch((error: unknown) => log.warn("the new addresses are not recorded yet", { error: String(error) }))
-      .finally(() => setTimeout(() => (this.#isRecording = false), recordMs).unref());
+      .finally(() => setTimeout(() => (this.#isRecording = false), recordPauseMs).unref());
   }
 
   async #record(requests: Requests): Promise<void> {
-    await requests.linearize(recordMs);
+    await requests.linearize(ownCommitMs);
     const changes = this.#open(committedOf(this.#replica));
-    if (changes.length > 0) await requests.change({ kind: "readdress", changes }, recordMs);
-    await requests.linearize(recordMs);
+    if (changes.length > 0) await requests.change({ kind: "readdress", changes }, ownCommitMs);
+    await requests.linearize(ownCommitMs);
     await this.#identity.change({ addressChanges: undefined });
   }
 

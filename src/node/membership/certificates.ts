@@ -35,6 +35,7 @@ import type { Clock } from "../../shell/ports.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 /** Questions between nodes about keys. */
 export type KeyQuestion =
@@ -67,7 +68,6 @@ export interface CertificatesOptions {
   readonly transport: () => PeerTransport;
 }
 
-const answerWithinMs = 5_000;
 const retryAfterMs = 1_000;
 const retryPauseMs = 100;
 /** A node whose clock is wrong would otherwise renew its certificate again and again. */
@@ -184,18 +184,20 @@ export class Certificates {
     while (clock() < deadline) {
       if (!this.#isUncertified) return;
       const step = this.#nextStep() ?? requests.nextChange(retryPauseMs);
-      await step.catch(async (error: unknown) => {
+      const ended = step.catch(async (error: unknown) => {
         if (isLasting(error)) throw error;
         log.debug("the keys are not complete yet", { error: String(error) });
         await requests.nextChange(retryPauseMs);
       });
+      // A step may take longer than the caller waits.
+      await Promise.race([ended, requests.nextChange(retryPauseMs)]);
     }
   }
 
   /** Answers a question of another node, which has proved its identity. */
   async answer(from: NodeId, question: KeyQuestion): Promise<unknown> {
-    if (question.kind === "found") return this.found(answerWithinMs).then(() => null);
-    if (question.kind === "rotate") return this.rotate(question.finish, answerWithinMs).then(() => null);
+    if (question.kind === "found") return this.found(ownCommitMs).then(() => null);
+    if (question.kind === "rotate") return this.rotate(question.finish, ownCommitMs).then(() => null);
     if (question.kind === "certify") {
       const key = Buffer.from(question.publicKey, "base64");
       return this.#certify(from, createPublicKey({ key, format: "der", type: "spki" }));
@@ -387,7 +389,7 @@ export class Certificates {
     const { pin, certificate, sealedKey } = known;
     // This authority is there already, so the entry changes nothing. A read would not wait for uncommitted entries.
     await this.#execute({ kind: "authority-add", pin, certificate, sealedKey, after: pin });
-    await requests.linearize(answerWithinMs);
+    await requests.linearize(ownCommitMs);
     const [signing = known, ...former] = listAuthorities(replica.machine);
     return [signing, ...former];
   }
@@ -434,14 +436,14 @@ export class Certificates {
     const { trace, transport } = this.#options;
     trace.flush();
     const body = Buffer.from(JSON.stringify({ clock: trace.clock, keyQuestion }));
-    const reply = await transport().forward(node, "meta", body, answerWithinMs);
+    const reply = await transport().forward(node, "meta", body, ownCommitMs);
     const { clock, answer } = JSON.parse(Buffer.from(reply).toString()) as { clock: number; answer: Answer };
     trace.observe(clock);
     return answer;
   }
 
   async #execute(command: Command): Promise<void> {
-    await this.#options.requests.execute(oneTimeEnvelope(command), answerWithinMs);
+    await this.#options.requests.execute(oneTimeEnvelope(command), ownCommitMs);
   }
 }
 

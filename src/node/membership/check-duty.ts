@@ -30,6 +30,7 @@ export interface CheckDutyOptions {
 }
 
 const longestPauseMs = 10_000;
+/** Detects a failed checker. If it was only slow, the traces are checked twice for a while. */
 const askMs = 3_000;
 const transferMs = 60_000;
 /** The time between checkpoints, as a multiple of `checkAfterMs`. */

@@ -35,6 +35,7 @@ import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
 import type { Security } from "../../transport/security.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { addMember } from "./add-member.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 /** Identity of this node. */
 export interface Self {
@@ -379,7 +380,7 @@ export class Membership {
     this.#forgetting = true;
     const command: Command = { kind: "worker-remove", node: gone.worker.node };
     requests
-      .execute(oneTimeEnvelope(command), 5_000)
+      .execute(oneTimeEnvelope(command), ownCommitMs)
       .catch((error: unknown) =>
         log.debug("worker not forgotten yet", { worker: gone.worker.node, error: String(error) }),
       )

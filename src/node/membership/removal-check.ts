@@ -14,6 +14,7 @@ import { dial } from "../host/concrete.ts";
 import type { MembershipOptions } from "./membership.ts";
 import { wrongAddress } from "./own-address.ts";
 
+/** Silence proves nothing: the next member is asked, and later all of them again. */
 const answerWithinMs = 2_000;
 const askAgainMs = 1_000;
 

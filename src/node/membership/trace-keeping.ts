@@ -16,6 +16,7 @@ import type { Clock } from "../../shell/ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface TraceKeepingOptions {
   readonly self: NodeId;
@@ -27,7 +28,6 @@ export interface TraceKeepingOptions {
   readonly clock: Clock;
 }
 
-const submitTimeoutMs = 5_000;
 /** Pause after a failed report, for example without a leader. */
 const pauseMs = 30_000;
 
@@ -65,7 +65,7 @@ export class TraceKeeping {
     const { self: node, name, notices, clock } = this.#options;
     this.#isReporting = true;
     try {
-      await promiseOf(this.#session.submit({ kind: "trace-use", node, name, percent }, submitTimeoutMs));
+      await promiseOf(this.#session.submit({ kind: "trace-use", node, name, percent }, ownCommitMs));
       if (notices.unreported === percent) notices.unreported = null;
     } catch {
       // The log of the daemon has the same warning, and the next attempt follows.

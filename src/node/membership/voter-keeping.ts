@@ -12,6 +12,7 @@ import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "../../shell/voter-plan.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };
@@ -20,7 +21,6 @@ export interface VoterKeepingOptions {
   readonly log: Log;
 }
 
-const changeWithinMs = 5_000;
 const changeTexts = { promote: "promoted to voter", demote: "made a learner", prefer: "preferred as leader" } as const;
 
 export class VoterKeeping {
@@ -51,8 +51,8 @@ export class VoterKeeping {
     const { length } = configuration.voters;
     // While a voter is being replaced, one more votes. So write down their number before. An older cluster keeps it.
     if (change.kind !== "prefer" && hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
-      return setVoters(requests, { count: length, isHeld: false }, changeWithinMs);
-    await requests.change(change, changeWithinMs);
+      return setVoters(requests, { count: length, isHeld: false }, ownCommitMs);
+    await requests.change(change, ownCommitMs);
     const name = members(configuration).find(({ id }) => id === change.id)?.name;
     log.info(changeTexts[change.kind], { member: change.id, name });
   }

@@ -14,6 +14,7 @@ import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { certifyWebAuthority, certifyWebServer, createKeyPair, hashOfKey, seal, unseal } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface WebKeyParts {
   readonly replica: Replica;
@@ -24,7 +25,6 @@ export interface WebKeyParts {
 }
 
 const renewAfterMs = 30 * 86_400_000;
-const submitMs = 5_000;
 const mostFileBytes = 1024 * 1024;
 
 /** Returns the names and addresses at which browsers may reach these nodes. */
@@ -78,7 +78,7 @@ export class WebKeys {
     const authority = { certificate: certificate.raw.toString("base64"), sealedKey, names };
     await requests.execute(
       oneTimeEnvelope({ kind: "web-authority", authority, after: before?.index ?? null }),
-      submitMs,
+      ownCommitMs,
     );
   }
 

@@ -8,13 +8,14 @@ import type { Caller } from "../../transport/caller.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import { ownCommitMs } from "../requests/time-limits.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 type RecordedCall = Pick<CallContext, "caller" | "deadlineMs">;
 type RecordParts = Pick<ServiceParts, "clusterId" | "replica" | "requests">;
 
-const localPatienceMs = 1_000;
-const userPatienceMs = 5_000;
+/** A call that may continue without its record waits no longer. The entry can still be committed later. */
+const optionalRecordMs = 1_000;
 
 /**
  * Records that the caller does `what` with `subject`, such as `vm-exec` with a VM. Without a quorum, the call of a user
@@ -35,7 +36,7 @@ export async function recordAccess(
   const mayFail = always || caller.kind === "local";
   if (mayFail && leader === null && role !== "Leader") return;
   const envelope = oneTimeEnvelope({ kind: "access", what, subject, node: self }, clientIdOf(caller, randomUUID()));
-  const patienceMs = Math.min(timeoutOf(context), mayFail ? localPatienceMs : userPatienceMs);
+  const patienceMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
   await requests.execute(envelope, patienceMs).catch((error: unknown) => {
     if (mayFail) return;
     throw new UserError(

@@ -19,6 +19,7 @@ import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
+/** Protects safety: a machine that answers in this time is not declared dead. Its kernel answers, not its daemon. */
 const knockMs = 1_500;
 
 /** Binds a new VM whose volume has one copy, unless its `failover` is given: no other worker could start it. */

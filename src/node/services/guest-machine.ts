@@ -27,8 +27,8 @@ export async function guestField(
   for (let attempt = 1; ; attempt++) {
     const { guest, pid, isAdopting = false } = await askOwner(vm);
     if (guest !== undefined) return { guest: { ...guest, generation: vm.generation } };
-    const isComing = (isAdopting || pid !== 0) && performance.now() < endMs;
-    if (attempt >= attempts && !isComing) return { guest: null };
+    const isComing = isAdopting || pid !== 0;
+    if (performance.now() >= endMs || (attempt >= attempts && !isComing)) return { guest: null };
     await delay(pauseMs);
   }
 }

@@ -21,7 +21,7 @@ import { LoginQueue } from "./login-queue.ts";
 import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
-import { type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { memberTimeOf, type ServiceParts, timeoutOf } from "./service-parts.ts";
 import { webCallerOf } from "./web-limits.ts";
 
 export interface LoginParts extends ServiceParts {
@@ -42,16 +42,14 @@ export type LoginHandlers = Pick<
   | "logout"
 >;
 
-/** A follower may not have applied a login that another node has just opened. */
-const catchUpMs = 1_000;
-
 export function loginHandlers(parts: LoginParts): LoginHandlers {
   const { replica, requests } = parts;
   const logins = new Logins(parts, monotonicClock);
   const holder = (secret: string) => webCallerOf(replica.machine, secret);
   return {
-    async checkLogin({ secret }) {
-      if (holder(secret) === undefined) await requests.linearize(catchUpMs).catch(() => undefined);
+    async checkLogin({ secret }, context) {
+      // A follower may not have applied a login that another node has just opened.
+      if (holder(secret) === undefined) await requests.linearize(memberTimeOf(context)).catch(() => undefined);
       const { name, role } = holder(secret) ?? {};
       if (name !== undefined && role !== undefined) return { name, role };
       throw new UserError("UNAUTHENTICATED", "the login or token is not valid, or has ended", {

@@ -19,7 +19,15 @@ import { needsSurvey, pendingMachines, roundWait } from "../../worker/duties/rou
 import { settingProblem } from "../../worker/round-turn.ts";
 import { type SurveyedMember, surveyMembers, type SurveyParts } from "./member-survey.ts";
 import { movePlanView, planned, type PlanParts } from "./move-plans.ts";
-import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import {
+  type Asked,
+  hashedEnvelope,
+  memberTimeOf,
+  readAs,
+  requireLevel,
+  type ServiceParts,
+  timeoutOf,
+} from "./service-parts.ts";
 
 export type MaintenanceHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -38,16 +46,16 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
   };
   const execute = async (asked: Asked, command: RoundCommand, context: CallContext) => {
     await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
-    return statusOf(parts, false);
+    return statusOf(parts, false, context);
   };
   return {
     async planMaintenance(asked, context) {
       await prepare(context);
-      return (await planOf(parts, asked)).plan;
+      return (await planOf(parts, asked, context)).plan;
     },
     async startMaintenance(asked, context) {
       await prepare(context);
-      const { plan, machines } = await planOf(parts, asked);
+      const { plan, machines } = await planOf(parts, asked, context);
       // Only the log can tell a second round from a repeated request.
       const [problem] = runningRound(parts.replica.machine) === undefined ? plan.problems : [];
       if (problem !== undefined)
@@ -59,7 +67,7 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
       return execute(asked, { kind: "maintenance-stop" }, context);
     },
     async getMaintenance({ read, withWait }, context) {
-      return { freshness: await readAs(parts, read, context), ...(await statusOf(parts, withWait)) };
+      return { freshness: await readAs(parts, read, context), ...(await statusOf(parts, withWait, context)) };
     },
   };
 }
@@ -75,11 +83,11 @@ function settingsOf({ run, reboot, ifNotLive, stepTimeoutMs }: MaintenanceReques
   return { ...(run !== "" && { run }), reboot, fallback, stepTimeoutMs: stepTimeoutMs || defaultStepTimeoutMs };
 }
 
-async function planOf(parts: Parts, asked: MaintenanceRequest) {
+async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallContext) {
   const { machine, raft } = parts.replica;
   const settings = settingsOf(asked);
   const only = asked.only.map(parts.resolveNode);
-  const survey = await surveyMembers(parts);
+  const survey = await surveyMembers(parts, memberTimeOf(context));
   const chosen = survey.filter(({ id }) => only.length === 0 || only.includes(id));
   const all = chosen.map(({ id, name }): RoundMachine => ({ node: id, name: name as Name }));
   const machines = pendingMachines(machine, { machines: all, done: [] }, raft.leader);
@@ -123,9 +131,10 @@ function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly
   return names.sort();
 }
 
-async function statusOf(parts: Parts, withWait: boolean): Promise<Init<MaintenanceStatus>> {
+async function statusOf(parts: Parts, withWait: boolean, context: CallContext): Promise<Init<MaintenanceStatus>> {
   const running = runningRound(parts.replica.machine);
-  const survey = withWait && running !== undefined && needsSurvey(running) ? await surveyMembers(parts) : [];
+  const survey =
+    withWait && running !== undefined && needsSurvey(running) ? await surveyMembers(parts, memberTimeOf(context)) : [];
   const { machine: state, raft } = parts.replica;
   const round = state.rounds.get(roundKey);
   if (round === undefined) return { state: "none" };

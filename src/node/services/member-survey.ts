@@ -4,6 +4,7 @@ import type { SurveyedNode } from "../../base/stop-refusal.ts";
 import { members } from "../../raft/configuration.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
+import { hungDaemonMs } from "../../transport/channel.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { DialNode } from "../host/concrete.ts";
 
@@ -16,10 +17,11 @@ export interface SurveyedMember extends SurveyedNode {
   readonly status: NodeStatusResponse | null;
 }
 
-const answerMs = 3_000;
-
-/** Returns the members by name. It never rejects. */
-export function surveyMembers({ replica, dialNode }: SurveyParts): Promise<readonly SurveyedMember[]> {
+/** Returns the members by name. It never rejects. `answerMs` is the time of each member. */
+export function surveyMembers(
+  { replica, dialNode }: SurveyParts,
+  answerMs = hungDaemonMs,
+): Promise<readonly SurveyedMember[]> {
   const all = [...members(configurationInForce(replica.raft).configuration)];
   const ask = async ({ id, name }: (typeof all)[number]): Promise<SurveyedMember> => {
     const member = dialNode(id, answerMs);

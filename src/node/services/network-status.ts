@@ -17,7 +17,7 @@ import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../worker/netw
 import type { DialNode } from "../host/concrete.ts";
 import type { Encryption } from "../worker/encryption.ts";
 import type { LocalNetworks, NetworkHere } from "../worker/local-networks.ts";
-import { requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 export interface NetworkStatusParts extends ServiceParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -31,7 +31,7 @@ interface Part extends Pick<NetworkWorker, "pid" | "probes"> {
   readonly findings: readonly Init<NetworkStatusResponse["findings"][number]>[];
 }
 
-/** Without a quorum, the state that a node has must do. */
+/** Without a quorum, the state that a node has must do. A network that it does not know yet gets more time. */
 const catchUpMs = 1_000;
 
 export async function networkStatus(
@@ -41,7 +41,10 @@ export async function networkStatus(
 ): Promise<Init<NetworkStatusResponse>> {
   requireLevel(parts, overlayLevel, "there are networks");
   const name = parseName(asked.name, "network name");
-  await parts.requests.linearize(Math.min(catchUpMs, timeoutOf(context))).catch(() => undefined);
+  const isKnown = parts.replica.machine.networks.get(name) !== undefined;
+  await parts.requests
+    .linearize(Math.min(isKnown ? catchUpMs : Infinity, memberTimeOf(context)))
+    .catch(() => undefined);
   const { machine } = parts.replica;
   const network = machine.networks.get(name);
   if (network === undefined)

@@ -9,6 +9,7 @@ import type { Freshness, Read, RequestId } from "../../transport/messages.genera
 import { messageText } from "./message-text.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
+import { hungDaemonMs, responseReserveMs } from "../../transport/channel.ts";
 import type { Caller } from "../../transport/caller.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";
@@ -28,12 +29,14 @@ export interface ServiceParts {
   readonly shards: Shards;
 }
 
-/** Time reserved for the response to reach the client before its deadline. */
-const answerReserveMs = 50;
-
 /** Returns the time limit for work on a call. */
 export function timeoutOf(context: Pick<CallContext, "deadlineMs">): number {
-  return Math.max(1, context.deadlineMs - Math.min(answerReserveMs, context.deadlineMs / 10));
+  return Math.max(1, context.deadlineMs - responseReserveMs(context.deadlineMs));
+}
+
+/** Returns the time for a member whose answer a call can do without. The call needs the rest for its other work. */
+export function memberTimeOf(context: Pick<CallContext, "deadlineMs">): number {
+  return Math.ceil(Math.min(hungDaemonMs, timeoutOf(context) / 2));
 }
 
 /** A request that changes the state and therefore has an id. */

@@ -98,7 +98,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly overlay: LocalOverlay;
   readonly builtIn: () => Promise<BuiltInImage | null>;
   readonly vmHere: (uuid: string) => VmHere;
-  readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
+  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
   readonly withoutKvm: KvmObstacle | null;

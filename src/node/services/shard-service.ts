@@ -11,11 +11,9 @@ import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { recoveryOf } from "../../shell/shards/shard-recovery.ts";
 import { recordAccess } from "./access-record.ts";
-import { hashedEnvelope, requireLevel, timeoutOf, type ServiceParts } from "./service-parts.ts";
+import { hashedEnvelope, memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 export type ShardHandlers = Pick<ServiceHandlers["cluster"], "setShards" | "recoverShard">;
-
-const survivorsWithinMs = 3_000;
 
 export function shardHandlers(parts: ServiceParts): ShardHandlers {
   const { replica, requests, shards } = parts;
@@ -35,7 +33,7 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
       requireLevel(parts, shardLevel, "its keys can be in shards");
       await requests.linearize(timeoutOf(context));
       const record = shardNamed(replica.machine, asked.group);
-      const survivors = await shards.survivors(record, Math.min(survivorsWithinMs, timeoutOf(context) / 2));
+      const survivors = await shards.survivors(record, memberTimeOf(context));
       const command = recoveryOf(record, survivors, replica.raft.self, asked.empty);
       if (!asked.dryRun) {
         const envelope = hashedEnvelope(parts, asked, command, context);

@@ -8,12 +8,9 @@ import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { isSameSnapshot } from "../host/concrete.ts";
 import { type PlacedSnapshot, RemoteSnapshots } from "../worker/remote-snapshots.ts";
-import { timeoutOf } from "./service-parts.ts";
+import { memberTimeOf } from "./service-parts.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { callOwner } from "./vm-streams.ts";
-
-/** A worker that takes longer to list its snapshots counts as unreachable. */
-const answerMs = 5_000;
 
 export interface FoundSnapshot extends PlacedSnapshot {
   readonly nodeName: string;
@@ -53,11 +50,7 @@ async function listAt(
   const { uuid } = vm;
   if (node === parts.self) return (await parts.snapshots.list(uuid)).map((one) => ({ ...one, uuid, node }));
   try {
-    return await new RemoteSnapshots(parts.dialNode).list(
-      node,
-      uuid,
-      Math.ceil(Math.min(answerMs, timeoutOf(context) / 2)),
-    );
+    return await new RemoteSnapshots(parts.dialNode).list(node, uuid, memberTimeOf(context));
   } catch (error) {
     if (!(error instanceof UserError) || error.code !== "NOT_IMPLEMENTED" || node !== vm.owner) throw error;
     // A daemon of an earlier release lists only the snapshots of its own VMs.

@@ -5,12 +5,12 @@ import type { NodeId } from "../../machine/model/records.ts";
 import type { PieceReader } from "../../trace/piece-reader.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { TracePart, TraceRequest } from "../../transport/messages.generated.ts";
+import { hungDaemonMs } from "../../transport/channel.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DialNode } from "../host/concrete.ts";
 
 /** A reader asks again and again, and a new connection costs more than many requests. So it is kept for this time. */
 const idleMs = 30_000;
-const connectMs = 5_000;
 
 interface KeptConnection {
   readonly connection: Connection;
@@ -64,7 +64,7 @@ export class TraceReading {
   }
 
   #connect(node: NodeId): KeptConnection {
-    const connection = this.#dialNode(node, connectMs);
+    const connection = this.#dialNode(node, hungDaemonMs);
     if (connection === null) throw new UserError("NOT_FOUND", `no member has the id ${node}`);
     const kept = { connection, readers: 0 };
     this.#kept.set(node, kept);

@@ -12,7 +12,7 @@ import { type RangeName, rangeNames, ranges } from "../../usage/series.ts";
 import type { DialNode } from "../host/concrete.ts";
 import type { UsageKeeper } from "../worker/usage-keeper.ts";
 import { workerId } from "../worker/usage-sampler.ts";
-import { requireCluster, type ServiceParts, timeoutOf } from "./service-parts.ts";
+import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 export interface UsageParts extends ServiceParts {
   readonly self: { readonly id: NodeId };
@@ -30,9 +30,6 @@ interface Subject {
   readonly node: NodeId;
   readonly vm?: VmRecord;
 }
-
-/** A page must not wait long for a worker that hangs. */
-const answerMs = 5_000;
 
 export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => NodeId): UsageHandlers {
   const { replica, requests, usage } = parts;
@@ -82,7 +79,7 @@ async function usageOf(parts: UsageParts, subject: Subject, asked: UsageRequest,
   try {
     if (node === parts.self.id || asked.localId !== "")
       return { ...empty, ...(await localUsage(parts, subject, worker, range, empty.fromMs)) };
-    const connection = parts.dialNode(node, Math.min(answerMs, timeoutOf(context) / 2), context.caller);
+    const connection = parts.dialNode(node, memberTimeOf(context), context.caller);
     if (connection === null) throw new UserError("UNREACHABLE", "its address is not known");
     const request = { name: empty.name, range, localId: vm?.uuid ?? node };
     return await connection[vm === undefined ? "worker" : "vm"].usage(request).finally(() => connection.close());

@@ -106,7 +106,7 @@ async function issueToken(
     timeoutOf(context),
   );
   const token = formatToken({ name: asked.name, secret, pin });
-  const link = await welcomeLink(parts, asked.name, secret);
+  const link = await welcomeLink(parts, asked.name, secret, context);
   if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
   // This is a repeated request, whose first response was lost together with the secret.
   const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };

@@ -43,7 +43,7 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly snapshots: Snapshots;
   readonly copyKeeper: Pick<CopyKeeper, "serve">;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
-  readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
+  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }
 
 /** Returns what this node knows about the process of a VM, without a request to its worker. */

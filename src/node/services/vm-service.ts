@@ -37,7 +37,7 @@ import { refuseMigrationFromVolume } from "./volume-refusals.ts";
 import { ExecInputs } from "./exec-input.ts";
 import { guestField } from "./guest-machine.ts";
 import { requireResources } from "./host-access.ts";
-import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
+import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import type { Asked } from "./service-parts.ts";
 import { slicesOf } from "./slices.ts";
 import type { VmHere } from "../peers.ts";
@@ -137,7 +137,7 @@ export async function getNamed(
 ): Promise<Init<VmResponse>> {
   await readAs(parts, read, context);
   const vm = vmNamed(parts, name);
-  const here = await parts.askOwner(vm);
+  const here = await parts.askOwner(vm, memberTimeOf(context));
   const isSilent = here.hasData === undefined && vm.owner !== "";
   const silence = isSilent ? (await silences(parts, timeoutOf(context)))(vm.owner) : {};
   return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, { ...here, ...silence });

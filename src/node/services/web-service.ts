@@ -12,14 +12,22 @@ import { signingPin } from "../../machine/state/query.ts";
 import { type Member, allVoters } from "../../raft/configuration.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import type * as messages from "../../transport/messages.generated.ts";
-import type { ServiceHandlers } from "../../transport/service.ts";
+import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DialNode } from "../host/concrete.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { WebDuty } from "../membership/web-duty.ts";
 import { certificateOf } from "../membership/web-keys.ts";
 import { OidcProvider } from "./oidc-provider.ts";
-import { type ServiceParts, hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
+import {
+  hashedEnvelope,
+  memberTimeOf,
+  readAs,
+  requireCluster,
+  requireLevel,
+  type ServiceParts,
+  timeoutOf,
+} from "./service-parts.ts";
 
 export interface WebParts extends ServiceParts {
   readonly webDuty: Pick<WebDuty, "status">;
@@ -29,12 +37,10 @@ export interface WebParts extends ServiceParts {
 
 export type WebHandlers = Pick<ServiceHandlers["cluster"], "getWeb" | "setWeb">;
 
-const answerMs = 3_000;
-
 export function webHandlers(parts: WebParts): WebHandlers {
   const { replica, requests, certificates } = parts;
   return {
-    getWeb: async () => (requireCluster(parts), statusOf(parts)),
+    getWeb: async (_asked, context) => (requireCluster(parts), statusOf(parts, context)),
     async setWeb(asked, context) {
       await readAs(parts, { consistent: true }, context);
       requireLevel(parts, webLevel, "voters serve the web console");
@@ -55,16 +61,22 @@ export function webHandlers(parts: WebParts): WebHandlers {
 }
 
 /** Returns the address at which a user sets a password with a token; empty if nobody serves the console. */
-export async function welcomeLink(parts: WebParts, name: string, secret: string): Promise<string> {
+export async function welcomeLink(
+  parts: WebParts,
+  name: string,
+  secret: string,
+  context: CallContext,
+): Promise<string> {
   const { isOn, urls = [] } = webSettingsOf(parts.replica.machine);
   if (!isOn) return "";
-  const url = urls[0] ?? (parts.webDuty.status.url || (await serversOf(parts)).find((server) => server.url)?.url);
+  const url =
+    urls[0] ?? (parts.webDuty.status.url || (await serversOf(parts, context)).find((server) => server.url)?.url);
   return url === undefined ? "" : `${url}/welcome#${name}.${secret}`;
 }
 
-async function statusOf(parts: WebParts): Promise<Init<messages.WebStatus>> {
+async function statusOf(parts: WebParts, context: CallContext): Promise<Init<messages.WebStatus>> {
   const { machine } = parts.replica;
-  const servers = webSettingsOf(machine).isOn ? await serversOf(parts) : [];
+  const servers = webSettingsOf(machine).isOn ? await serversOf(parts, context) : [];
   const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(machine);
   const authority = files === null ? machine.web.get(webKey)?.authority : undefined;
   return {
@@ -75,10 +87,13 @@ async function statusOf(parts: WebParts): Promise<Init<messages.WebStatus>> {
   };
 }
 
-function serversOf({ replica, dialNode, webDuty }: WebParts): Promise<readonly Partial<messages.WebServer>[]> {
+function serversOf(
+  { replica, dialNode, webDuty }: WebParts,
+  context: CallContext,
+): Promise<readonly Partial<messages.WebServer>[]> {
   const settingsIndex = replica.machine.web.get(webKey)?.settingsIndex ?? 0;
   const ask = async ({ id, name }: Member): Promise<Partial<messages.WebServer>> => {
-    const member = id === replica.raft.self ? null : dialNode(id, answerMs);
+    const member = id === replica.raft.self ? null : dialNode(id, memberTimeOf(context));
     const asked = member?.cluster.nodeStatus({}).finally(() => member.close());
     const web = id === replica.raft.self ? webDuty.status : (await asked?.catch(() => undefined))?.web;
     if (web === undefined || web === null) return { name, state: "unknown" };

@@ -19,7 +19,7 @@ export interface HealthParts extends Pick<ServiceParts, "replica"> {
 
 const unknownHealth: HealthOf = () => ({ health: "unknown", silentMs: 0 });
 
-/** Returns the health of all workers. It is unknown if the leader does not answer in time, so listings stay fast. */
+/** Returns the health of all workers. It is unknown if the leader does not answer in time. */
 export async function healthByNode(parts: HealthParts, timeoutMs: number): Promise<HealthOf> {
   const { raft } = parts.replica;
   if (raft.role === "Leader") return parts.health;

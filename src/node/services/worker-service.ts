@@ -31,7 +31,7 @@ import { refuseOccupied, refuseSnapshotLoss } from "../membership/occupied-worke
 import type { VmHere } from "../peers.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
-import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
+import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import type { Asked, ServiceParts } from "./service-parts.ts";
 import { reservationView, workerNames, workerView } from "./views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
@@ -40,7 +40,6 @@ import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/snaps
 
 /** Guests are idle most of the time, and the kernel shares the processors among those that are not. */
 const cpusPerProcessor = 4;
-const healthTimeoutMs = 1_000;
 const stayingLimit = 20;
 
 export interface WorkerServiceParts extends ServiceParts, HealthParts {
@@ -96,7 +95,7 @@ export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["
     },
     async list({ read }, context) {
       const fresh = await readAs(parts, read, context);
-      const healthOf = await healthByNode(parts, healthTimeoutMs);
+      const healthOf = await healthByNode(parts, memberTimeOf(context));
       return {
         freshness: fresh,
         workers: listWorkers(replica.machine).map((worker) => ({

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type RequestKind, withRetries } from "../../../../src/cli/session/retry.ts";
 import { type ErrorCode, UserError } from "../../../../src/base/errors.ts";
+import { timeoutOf } from "../../../../src/node/services/service-parts.ts";
 import { FakeClock } from "../fake-clock.ts";
 
 /** Fails with these codes in order, then succeeds. With `forever`, it repeats the last code. */
@@ -43,6 +44,19 @@ describe("a request", () => {
       expect(clock.timeMs).toBeGreaterThan(8000);
     },
   );
+
+  test("keeps the reason of a daemon that has given up just before the deadline", async () => {
+    const clock = new FakeClock();
+    const timeouts: number[] = [];
+    const attempt = async (timeoutMs: number): Promise<never> => {
+      timeouts.push(timeoutMs);
+      await clock.sleep(timeoutOf({ deadlineMs: timeoutMs }));
+      throw new UserError("NO_QUORUM", "no majority has answered");
+    };
+    const result = withRetries(attempt, { kind: "write", timeoutMs: 10_000, clock });
+    await expect(result).rejects.toMatchObject({ code: "NO_QUORUM" });
+    expect([timeouts, clock.timeMs]).toEqual([[10_000], 9_500]);
+  });
 
   test("fails at once if nothing listens at the address", async () => {
     const { run, timeouts } = scripted(["UNREACHABLE"], true);
