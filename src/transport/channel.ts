@@ -74,7 +74,7 @@ export const daemonSilenceMs = 5_000;
 const windowBytes = 1024 * 1024;
 
 export interface ChannelSettings {
-  /** Keepalive timeout. With a short one, a command would leave a busy daemon and not learn the outcome of its request. */
+  /** Keepalive timeout. With a short one, a command would leave a busy daemon before it learns the outcome. */
   readonly silenceMs?: number | undefined;
   /** The node that must answer. */
   readonly node?: NodeId | undefined;
@@ -84,7 +84,7 @@ export interface ChannelSettings {
   readonly onAccepted?: (socket: Socket) => void;
 }
 
-/** Creates a channel to `address`, which connects when it is first used. Throws `UserError` if the address is malformed. */
+/** Creates a channel, which connects when it is first used. Throws `UserError` if the address is malformed. */
 export function openChannel(
   address: string,
   security: Security,

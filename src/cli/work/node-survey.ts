@@ -46,7 +46,7 @@ export async function surveyNodes(
   options: CallOptions,
   { withUse = false, isWanted = () => true, mostMs = Infinity }: SurveyOptions = {},
 ): Promise<readonly ReachedNode[]> {
-  const timeoutMs = Math.ceil(Math.min(mostMs, memberTimeOf(options.timeoutMs ?? 0)));
+  const timeoutMs = Math.ceil(Math.min(mostMs, surveyTimeOf(options.timeoutMs ?? 0)));
   const own = await asked.cluster.nodeStatus({ withUse }, options);
   const { nodeId: id, name, address } = own;
   const members = membersOf(own.groups[0]);
@@ -61,7 +61,7 @@ export async function surveyNodes(
 }
 
 /** Returns the time of each member. The command needs the rest of `requestMs` for its other requests. */
-function memberTimeOf(requestMs: number): number {
+export function surveyTimeOf(requestMs: number): number {
   const thirdMs = requestMs / 3;
   return Math.max(quickSurveyMs, thirdMs, Math.min(busyMemberMs, 2 * thirdMs));
 }

@@ -9,7 +9,7 @@ import type { NodeId } from "../../raft/message.ts";
 import type { DialNode } from "../host/concrete.ts";
 import { isSame } from "./passwords.ts";
 
-/** Detects a failed console. If its node was only slow, the holder of a valid ticket keeps the login at another node. */
+/** Detects a failed console. If its node was only slow, a login with a valid ticket moves needlessly. */
 const answerMs = 3_000;
 
 /** `login` is the hash of the secret. All voters have `sealKey`. */

@@ -2,7 +2,12 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
-import { type ReachedNode, surveyNodes, type SurveyOptions } from "../../../../src/cli/work/node-survey.ts";
+import {
+  type ReachedNode,
+  surveyNodes,
+  type SurveyOptions,
+  surveyTimeOf,
+} from "../../../../src/cli/work/node-survey.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import type { NodeStatusResponse } from "../../../../src/transport/messages.generated.ts";
 import type { CallContext } from "../../../../src/transport/service.ts";
@@ -40,6 +45,12 @@ test("the time of a member grows with that of the request", async () => {
   const reportsTime: Route = async ({ deadlineMs }) => ({ nodeId: "n2", uptimeSeconds: deadlineMs / 1_000 });
   for (const direct of [reportsTime, refuses])
     expect((await surveyed(direct, reportsTime))?.status?.uptimeSeconds).toBeGreaterThan(5);
+});
+
+test("a busy member gets most of a short time limit, and a third of a long one", () => {
+  expect([3_000, 10_000, 15_000, 60_000].map((ms) => Math.round(surveyTimeOf(ms)))).toEqual([
+    2_000, 6_667, 7_000, 20_000,
+  ]);
 });
 
 test("a member that refuses is down, and one that hangs is late", async () => {

@@ -33,7 +33,7 @@ const command = '{"kind":"access","what":"vm-exec","subject":"web","node":"a"}';
 test("calls of users and administrators are recorded, but not those of nodes, and none before the level", async () => {
   const { sent, call } = nodeWith({});
   for (const caller of [anna, local, { kind: "node", id: "b" } as const]) await call(caller);
-  expect(sent).toEqual([`u17 ${command} 5000`, `local ${command} 1000`]);
+  expect(sent).toEqual([`u17 ${command} 30000`, `local ${command} 1000`]);
   const former = nodeWith({ level: auditLevel - 1 });
   await former.call(anna);
   expect(former.sent).toEqual([]);
