@@ -1,5 +1,6 @@
 /** On the leader: keeps the incidents up to date, and sends their changes to the targets. */
 
+import { ownCommitMs } from "../base/time-limits.ts";
 import type { NotifyCommand, TargetRecord } from "../machine/model/incident-record.ts";
 import { parseName } from "../machine/model/names.ts";
 import { type IncidentChange, changesAfter } from "../machine/state/incidents.ts";
@@ -13,7 +14,6 @@ import { deliverBy } from "./host/notify-process.ts";
 import { oneTimeEnvelope } from "./requests/one-time-envelope.ts";
 import type { Requests } from "./requests/requests.ts";
 import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/member-survey.ts";
-import { ownCommitMs } from "./requests/time-limits.ts";
 
 export interface NotifierParts extends SurveyParts {
   readonly config: Pick<DaemonConfig, "notifyCommand">;

@@ -7,10 +7,10 @@ import { type Stats, lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync, s
 import { join } from "node:path";
 import { UserError } from "../base/errors.ts";
 import { isUnspecified } from "../base/loopback-address.ts";
+import { machineSilenceMs } from "../base/time-limits.ts";
 import { makeOwnDirectory } from "../system/own-directory.ts";
 import { findHomeDirectory, homeDirectory } from "../system/user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
-import { machineSilenceMs } from "./channel.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
 import { insecure } from "./credentials.ts";
 import { checkServerOwner } from "./server-owner.ts";

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import { type Client, connectivityState } from "@grpc/grpc-js";
 import { present } from "../base/assert.ts";
-import { nextAddressAfterMs } from "./channel.ts";
+import { nextAddressAfterMs } from "../base/time-limits.ts";
 
 /** Opens a channel, which reports each socket that the other machine has accepted. */
 export type OpenChannel = (onAccepted: (socket: Socket) => void) => Client;

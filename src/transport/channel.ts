@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 import { type ChannelOptions, Client } from "@grpc/grpc-js";
+import { hungDaemonMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { dialTarget, parseAddress } from "./address.ts";
 import { createChannelCredentials } from "./credentials.ts";
@@ -14,23 +15,6 @@ import type { Security } from "./security.ts";
 export const maxMessageBytes = 4 * 1024 * 1024;
 /** Maximum size of the value or body in a message; the rest is reserved for its other fields. */
 export const largestBodyBytes = maxMessageBytes - 64 * 1024;
-/** If a daemon is silent for this time, a client tries the next one as well. It does not give up the first. */
-export const nextAddressAfterMs = 2_000;
-/**
- * Detects a machine that is off or cut off. Its kernel accepts a connection however busy the daemon is, and TCP sends
- * at least three requests in this time.
- */
-export const machineSilenceMs = 5_000;
-/** Guards against a hang: the time for a daemon that has accepted a connection to send anything. */
-export const hungDaemonMs = 20_000;
-
-/**
- * Returns the part of the time of a call that is left for the response to reach the client. A busy machine needs much
- * of it, and without the response the client could only say that the daemon did not answer.
- */
-export function responseReserveMs(timeoutMs: number): number {
-  return Math.min(500, timeoutMs / 10);
-}
 
 /** Message limits and keepalive settings for clients and servers. */
 const commonOptions: ChannelOptions = {

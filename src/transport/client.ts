@@ -13,9 +13,10 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { UserError } from "../base/errors.ts";
+import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, secretField, writeCaller } from "./caller.ts";
-import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs, openChannel } from "./channel.ts";
+import { openChannel } from "./channel.ts";
 import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
 import { insecure } from "./credentials.ts";
 import { requestSection } from "./volume-sections.ts";

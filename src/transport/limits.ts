@@ -6,8 +6,8 @@
  */
 
 import { readFileSync } from "node:fs";
+import { hungDaemonMs } from "../base/time-limits.ts";
 import type { Caller } from "./caller.ts";
-import { hungDaemonMs } from "./channel.ts";
 
 export interface Limits {
   /** Concurrent TLS handshakes. Each takes milliseconds of the thread that runs Raft. */

@@ -4,8 +4,9 @@
  */
 
 import { UserError } from "../base/errors.ts";
+import { nextAddressAfterMs } from "../base/time-limits.ts";
 import { parseAddress } from "./address.ts";
-import { nextAddressAfterMs, peerSilenceMs } from "./channel.ts";
+import { peerSilenceMs } from "./channel.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import {
   type SessionRequest,

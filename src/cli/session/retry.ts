@@ -4,7 +4,7 @@
  */
 
 import { type ErrorCode, UserError } from "../../base/errors.ts";
-import { responseReserveMs } from "../../transport/channel.ts";
+import { responseReserveMs } from "../../base/time-limits.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../flags/duration.ts";
 import { userErrorOf } from "./failure.ts";

@@ -2,8 +2,8 @@
 
 import { counted } from "../../base/counted.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
-import { hungDaemonMs, machineSilenceMs } from "../../transport/channel.ts";
 import { UserError } from "../../base/errors.ts";
+import { hungDaemonMs, machineSilenceMs } from "../../base/time-limits.ts";
 import type { Evidence, Founded, Merged, ShardSource } from "../../node/host/offline.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";

@@ -1,7 +1,7 @@
 /** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import { commitIndices } from "../../base/stop-refusal.ts";
-import { machineSilenceMs } from "../../transport/channel.ts";
+import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, MissingCopies, NotifyTargetView, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";

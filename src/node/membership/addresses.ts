@@ -5,6 +5,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { addressLevel, levelOf } from "../../machine/model/level.ts";
 import { type AddressChange, type Configuration, type Member, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
@@ -17,7 +18,6 @@ import { dial, insecure, knock, securityByPin } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 const answerMs = 3_000;
 const recordPauseMs = 5_000;

@@ -6,6 +6,7 @@
 
 import { type KeyObject, X509Certificate, createPublicKey } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { credentialLevel, levelOf } from "../../machine/model/level.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
@@ -35,7 +36,6 @@ import type { Clock } from "../../shell/ports.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 /** Questions between nodes about keys. */
 export type KeyQuestion =

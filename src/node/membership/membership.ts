@@ -2,6 +2,7 @@
 
 import { X509Certificate, randomUUID, timingSafeEqual } from "node:crypto";
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { ClusterAnswered, Command, Envelope, TokenCreated } from "../../machine/model/commands.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
@@ -35,7 +36,6 @@ import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
 import type { Security } from "../../transport/security.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { addMember } from "./add-member.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 /** Identity of this node. */
 export interface Self {

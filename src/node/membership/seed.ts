@@ -1,10 +1,10 @@
 /** Connection by which a node joins a cluster. */
 
 import { UserError } from "../../base/errors.ts";
-import { type Connection, NoAnswer } from "../../transport/client.ts";
+import type { Connection } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
+import { NoAnswer, dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { pinOf } from "./join-token.ts";

@@ -5,6 +5,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { levelOf, traceLevel } from "../../machine/model/level.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import { keptCheckpoints } from "../../machine/model/checkpoint-record.ts";
@@ -16,7 +17,6 @@ import type { Clock } from "../../shell/ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface TraceKeepingOptions {
   readonly self: NodeId;

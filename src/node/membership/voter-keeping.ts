@@ -1,5 +1,6 @@
 /** On the leader: keeps the number of voters, replaces those that fail, and prefers one in the wanted region. */
 
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
@@ -12,7 +13,6 @@ import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "../../shell/voter-plan.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };

@@ -4,6 +4,7 @@ import { type KeyObject, X509Certificate, createPrivateKey, createPublicKey } fr
 import { readFile, stat } from "node:fs/promises";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { type WebAuthority, type WebSettings, webKey } from "../../machine/model/web-record.ts";
 import { type Configuration, type Member, allVoters, members } from "../../raft/configuration.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -14,7 +15,6 @@ import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { certifyWebAuthority, certifyWebServer, createKeyPair, hashOfKey, seal, unseal } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 
 export interface WebKeyParts {
   readonly replica: Replica;

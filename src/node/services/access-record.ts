@@ -2,13 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { ownCommitMs } from "../../base/time-limits.ts";
 import { auditLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Caller } from "../../transport/caller.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import { ownCommitMs } from "../requests/time-limits.ts";
 import { type ServiceParts, timeoutOf } from "./service-parts.ts";
 
 type RecordedCall = Pick<CallContext, "caller" | "deadlineMs">;

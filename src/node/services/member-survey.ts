@@ -1,10 +1,10 @@
 /** Asks every member for its status, on behalf of this daemon. */
 
 import type { SurveyedNode } from "../../base/stop-refusal.ts";
+import { hungDaemonMs } from "../../base/time-limits.ts";
 import { members } from "../../raft/configuration.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
-import { hungDaemonMs } from "../../transport/channel.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 import type { DialNode } from "../host/concrete.ts";
 

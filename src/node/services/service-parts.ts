@@ -1,6 +1,7 @@
 /** Dependencies and helper functions of all gRPC services of the daemon. */
 
 import { UserError } from "../../base/errors.ts";
+import { hungDaemonMs, responseReserveMs } from "../../base/time-limits.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
@@ -9,7 +10,6 @@ import type { Freshness, Read, RequestId } from "../../transport/messages.genera
 import { messageText } from "./message-text.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import { hungDaemonMs, responseReserveMs } from "../../transport/channel.ts";
 import type { Caller } from "../../transport/caller.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";

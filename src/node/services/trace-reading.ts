@@ -1,11 +1,11 @@
 /** Answers `Cluster.Trace`: with the trace of this node, or with what another member sends. */
 
 import { UserError } from "../../base/errors.ts";
+import { hungDaemonMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { PieceReader } from "../../trace/piece-reader.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { TracePart, TraceRequest } from "../../transport/messages.generated.ts";
-import { hungDaemonMs } from "../../transport/channel.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DialNode } from "../host/concrete.ts";
 

@@ -2,9 +2,9 @@
 
 import type { Socket } from "node:net";
 import { Metadata, status } from "@grpc/grpc-js";
+import { hungDaemonMs } from "../../base/time-limits.ts";
 import { type Address, formatAddress } from "../address.ts";
 import { type Caller, stranger } from "../caller.ts";
-import { hungDaemonMs } from "../channel.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { openSocket } from "../credentials.ts";
 import { FrameWriter } from "./frame-writer.ts";
