@@ -187,7 +187,7 @@ export class Cluster {
 
   /**
    * Like `vm`, but waits until the status has a process id. That of a running VM has none until a restarted daemon has
-   * adopted the VM, and whenever its worker does not answer `node` within half a second.
+   * adopted the VM, and whenever its worker does not answer `node` within 3 s.
    */
   vmWithPid(name: string, node = this.any): Promise<Json> {
     const status = async (): Promise<Json> => {
