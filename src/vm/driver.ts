@@ -146,6 +146,8 @@ export interface VmLink {
   readonly exists: boolean;
   /** Whether a request to the copy has failed. The guest then waits for `detach`. */
   readonly hasFailed: boolean;
+  /** Whether the whole volume is being sent, while no write of the guest waits for the copy. */
+  readonly sendsInBackground: boolean;
   onFailure: () => void;
   /** Whether the guest waits at its start for the copy of this row, and no `attach` has begun. */
   isAwaited(since: number): Promise<boolean>;
@@ -179,6 +181,10 @@ export interface VmLink {
   progress(): Promise<number>;
   /** Reads from the copy. It does not resolve while the copy hangs. */
   probe(): Promise<void>;
+  /** Resolves if QEMU gets processor time, also while it waits for a copy that hangs. */
+  ping(): Promise<void>;
+  /** Whether QEMU has ended. One that is silent has not, and delays the answer only briefly. */
+  hasEnded(): Promise<boolean>;
   /** Closes the connection, so that requests fail instead of waiting. */
   cut(): Promise<void>;
   /** Lets the guest continue without the copy. */
@@ -234,6 +240,8 @@ export interface VmHandle {
   ready(deadlineMs: number): Promise<void>;
   /** Returns the status within `deadlineMs`, even if the VM does not respond. */
   status(deadlineMs: number): Promise<VmStatus>;
+  /** For a VM that is `unresponsive`: false if its process has recorded that the guest runs. */
+  readonly mayBePaused?: (() => Promise<boolean>) | undefined;
   /**
    * Stops the VM: gracefully first, then by force. The VM has always ended when this resolves. A second call returns
    * the same exit.

@@ -14,6 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { UserError } from "../base/errors.ts";
+import { hangMs } from "../base/hang-limit.ts";
 import type { RunDir } from "./driver.ts";
 import type { VmCommand } from "./mechanism.ts";
 import { uuidOf } from "./run-directory.ts";
@@ -57,7 +58,7 @@ export function guardSupport(): Promise<GuardSupport> {
 export function findGuardSupport(env: Readonly<Record<"PATH", string>>): Promise<GuardSupport> {
   const test = 'setsid true || exit 2; link="$(command -v setpriv) --pdeathsig KILL"; $link true && echo $link';
   return new Promise((resolve) => {
-    execFile("/bin/sh", ["-c", test], { env, timeout: 5_000 }, (error, link) =>
+    execFile("/bin/sh", ["-c", test], { env, timeout: hangMs }, (error, link) =>
       resolve(supportOf(error?.code, link.trim())),
     );
   });

@@ -19,6 +19,7 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
+import { hangMs } from "../base/hang-limit.ts";
 import type { DeviceCount } from "../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "./driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
@@ -185,7 +186,7 @@ export class GuestAgent implements Agent {
         `the agent in the guest of VM ${this.#name} does not support stdin for commands`,
       );
       run.wake();
-    }, helloMs * 2);
+    }, hangMs);
     run.more = () => {
       clearTimeout(deaf);
       input.next().then(

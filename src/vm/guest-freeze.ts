@@ -3,9 +3,8 @@
  * is on the disk, and nothing is half written.
  */
 
-import { setTimeout as delay } from "node:timers/promises";
-
 import { UserError } from "../base/errors.ts";
+import { within } from "../base/hang-limit.ts";
 import { type Freeze, freezeResult } from "./freeze-result.ts";
 import type { GuestInput, GuestOutput } from "./driver.ts";
 
@@ -75,18 +74,6 @@ export async function whileFrozen(run: RunInGuest, hold: () => Promise<void>): P
   const problem =
     reached === "late" ? "its agent does not answer" : await within(thawMs, ended, "its agent does not answer");
   return freezeResult(problem);
-}
-
-/** Returns `otherwise` if the promise does not settle within `ms`. */
-async function within<T>(ms: number, promise: Promise<T>, otherwise: T): Promise<T> {
-  const settled = new AbortController();
-  const late = delay(ms, otherwise, { signal: settled.signal });
-  late.catch(() => undefined); // aborted below
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    settled.abort();
-  }
 }
 
 /** Reports the first line of the output. Returns why the file systems were not frozen until the end, or null. */

@@ -44,6 +44,8 @@ export interface VmControl {
   /** Asks the VM process to end without a shutdown of the guest, so that it can still flush its disk. */
   quit(deadlineMs: number): Promise<void>;
   status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">>;
+  /** See `VmHandle.mayBePaused`. */
+  mayBePaused?(): Promise<boolean>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
   /** See `VmHandle.diskFault`. */

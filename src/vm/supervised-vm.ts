@@ -218,6 +218,10 @@ export class SupervisedVm implements VmHandle {
     return this.#closed || this.#exit !== null ? null : this.#counters.read(macs);
   }
 
+  get mayBePaused(): VmHandle["mayBePaused"] {
+    return this.#control.mayBePaused?.bind(this.#control);
+  }
+
   get fitDisks(): VmHandle["fitDisks"] {
     return this.#control.fitDisks?.bind(this.#control);
   }
@@ -253,18 +257,17 @@ export class SupervisedVm implements VmHandle {
     ask: (leftMs: number) => Promise<void>,
   ): Promise<void> {
     const end = performance.now() + deadlineMs;
+    let status: VmStatus = "unresponsive";
     for (let leftMs = deadlineMs; leftMs > 0; leftMs = end - performance.now()) {
-      const status = await this.#control.status(Math.min(askMs, leftMs));
+      status = await this.#control.status(Math.min(leftMs, Math.max(askMs, leftMs / 2)));
       // A blocked guest runs as soon as its disk works.
       if (status === wanted || (status === "blocked" && wanted === "running")) return;
-      if (!isRunning(this.identity)) break;
-      await ask(Math.min(askMs, leftMs));
+      if (!isRunning(this.identity)) status = "gone";
+      if (this.#closed || status === "internal-error" || status === "gone") break;
+      await ask(Math.max(1, end - performance.now()));
       await delay(pollIntervalMs);
     }
-    throw new UserError(
-      "DRIVER_FAILED",
-      `${titleOf(this.identity.name)} did not become ${wanted} within ${deadlineMs} ms`,
-    );
+    throw new UserError("DRIVER_FAILED", `${titleOf(this.identity.name)} did not become ${wanted}: it is ${status}`);
   }
 
   async renew(untilMs: number): Promise<void> {

@@ -12,7 +12,8 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
 import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
-import { type LinkedQemu, QemuLink } from "../../src/vm/qemu/qemu-link.ts";
+import { QemuLink } from "../../src/vm/qemu/qemu-link.ts";
+import { type AskQemu, Qmp } from "../../src/vm/qemu/qmp-commands.ts";
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
@@ -21,6 +22,7 @@ import { readSection, type SectionRequest } from "../../src/vm/volume-transfer.t
 import { takeEqualMark } from "../../src/vm/equal-mark.ts";
 import { presentBoot } from "../../src/vm/present-boot.ts";
 import { endLink } from "../../src/vm/qemu/link-end.ts";
+import { processState } from "../../src/vm/vm-process.ts";
 import { writeJson } from "../../src/vm/run-directory.ts";
 
 const mib = 2 ** 20;
@@ -61,8 +63,8 @@ async function pair(other?: "owner" | "copy") {
     rmSync(directory, { recursive: true, force: true });
   });
   const qmp = await eventually(() => QmpClient.connect({ path: home }, "qmp.sock", waitMs, () => {}), waitMs, "QEMU");
-  const run = vi.fn<LinkedQemu["run"]>((...call) => qmp.execute(...call));
-  const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, run, isHeld: () => false });
+  const run = vi.fn<AskQemu>((...call) => qmp.ask(...call));
+  const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, qmp: new Qmp(run), isHeld: () => false });
   let [link, name] = [newLink(), ""];
   /** The places of the chunks that comparisons have fetched. */
   const fetched: number[] = [];
@@ -81,6 +83,7 @@ async function pair(other?: "owner" | "copy") {
     copy,
     server,
     run,
+    qemu,
     link: () => link,
     restartDaemon: () => void (link = newLink()),
     /** Fills the MiB at `at` with `value`. */
@@ -244,6 +247,61 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       ).toBe(false);
     },
   );
+
+  test("counts the zeroing of an empty copy as progress", async () => {
+    const { volume, server, run, link } = await pair();
+    const bytes = 2 ** 28;
+    truncateSync(volume, bytes);
+    await run("block_resize", { "node-name": "top", size: bytes }, waitMs);
+    const real = run.getMockImplementation()!;
+    // The job itself reports nothing in this phase, which is too short here to be seen.
+    run.mockImplementation(async (command, ...more) => {
+      const answer = await real(command, ...more);
+      if (command !== "query-jobs" || answer.kind !== "ok") return answer;
+      const jobs = answer.value as object[];
+      return { ...answer, value: jobs.map((job) => ({ ...job, "current-progress": 0 })) };
+    });
+    const place = { link: "link", bytes, host: "127.0.0.1" };
+    const target = await server.start({ ...place, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
+    const seen: Promise<readonly [number, boolean]>[] = [];
+    await link().attach({ ...place, ...target, since: 7 }, () => {
+      const { sendsInBackground } = link();
+      seen.push(
+        link()
+          .progress()
+          .then((progress) => [progress, sendsInBackground]),
+      );
+    });
+    expect((await Promise.all(seen)).some(([progress, isBackground]) => progress > 0 && isBackground)).toBe(true);
+  });
+
+  test("can tell a QEMU that waits for its copy from one that does not run, and that from one that has ended", async () => {
+    const { connect, link, qemu, copy } = await pair();
+    await connect();
+    const pid = Number(readFileSync(join(copy, "..", "copy-server", "pid"), "utf8"));
+    process.kill(pid, "SIGSTOP");
+    const probed = link()
+      .probe()
+      .catch(() => undefined);
+    await eventually(
+      () =>
+        link()
+          .ping()
+          .then(() => true),
+      waitMs,
+      "QEMU answers out of band",
+    );
+    qemu.kill("SIGSTOP");
+    await eventually(() => processState(qemu.pid!)?.state === "T", waitMs, "QEMU is stopped");
+    const [, hasEnded] = await Promise.all([
+      expect(link().ping()).rejects.toMatchObject({ kind: "late" }),
+      link().hasEnded(),
+    ]);
+    expect(hasEnded).toBe(false);
+    qemu.kill("SIGKILL");
+    await probed;
+    expect(await link().hasEnded()).toBe(true);
+  });
 
   test("is refused before anything is sent if QEMU has no driver `quorum`", async () => {
     const { run, connect, link } = await pair();

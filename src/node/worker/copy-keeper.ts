@@ -5,6 +5,7 @@ import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -13,11 +14,10 @@ import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
 import { isFileError, scrubChunks, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { whileAdvancing } from "./progress-limit.ts";
 import { volumePieces } from "./volume-pieces.ts";
 
-const fetchMs = 120_000;
-/** The target of a move may learn of it earlier than this node, by up to this time. */
-const known = { withinMs: 5_000, pollMs: 10 };
+const pollMs = 10;
 const moveCheckMs = 1_000;
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
@@ -52,30 +52,37 @@ export class CopyKeeper {
       return { hashes: Buffer.from(await server.hashes(request.link, request.places)) };
     // A late request for an earlier attempt must not be taken for one of this attempt.
     const link = `${since}-${randomUUID()}`;
-    if (step === "join") return this.#join(request, link);
-    return this.#vms.whileStopped(uuid, async () => {
+    if (step === "join") return this.#join(request, link, signal);
+    let pieces = 0;
+    const stalled = new AbortController();
+    const over = AbortSignal.any([signal, stalled.signal]);
+    const fetch = (section: SectionRequest) => this.#fetch(request, section, over, () => (pieces += 1));
+    const done = this.#vms.whileStopped(uuid, async () => {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
       if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
       if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyPlace })) };
       if (step === "grow")
         return { link, ...(await server.prepareNext({ link, bytes, ...copyPlace }, request.link, true)) };
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
-      if (step === "fill") return server.fill((section) => this.#fetch(request, section, signal)).then(() => ({}));
+      if (step === "fill") return server.fill(fetch).then(() => ({}));
       if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
-      const compare = request.isNew ? (section: SectionRequest) => this.#fetch(request, section, signal) : undefined;
-      const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, signal);
+      const compare = request.isNew ? fetch : undefined;
+      const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, over);
       const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";
       this.#options.log.info("a second copy is being filled", { uuid, from });
       return { link, ...target };
     });
+    return whileAdvancing(done, async () => pieces + (await server.duplicatedBytes()), stalled);
   }
 
   /** Lets the target of a move connect to the file here: the second copy, or the volume of the guest that leaves. */
-  async #join(request: LinkCopyRequest, link: string): Answer {
+  async #join(request: LinkCopyRequest, link: string, signal: AbortSignal): Answer {
     const { runs, copyPlace, machine, self } = this.#options;
     const dir = runs.of(request.uuid);
-    for (let ms = 0; ms < known.withinMs && joinedVm(machine(), self, request) === undefined; ms += known.pollMs)
-      await delay(known.pollMs);
+    // The target may learn of the move earlier than this node.
+    const isBehind = (): boolean =>
+      joinedVm(machine(), self, request) === undefined && machine().lastIndex < request.since;
+    for (let ms = 0; ms < hangMs && isBehind() && !signal.aborted; ms += pollMs) await delay(pollMs);
     return this.#vms.afterOthers(request.uuid, async () => {
       const vm = joinedVm(machine(), self, request);
       if (vm === undefined) throw this.#refusal();
@@ -100,13 +107,21 @@ export class CopyKeeper {
   }
 
   /** Asks the owner for the chunks of a section that differ. */
-  async *#fetch({ uuid, owner, since }: LinkCopyRequest, { first, hashes }: SectionRequest, signal: AbortSignal) {
+  async *#fetch(
+    { uuid, owner, since }: LinkCopyRequest,
+    { first, hashes }: SectionRequest,
+    signal: AbortSignal,
+    onPiece: () => void,
+  ) {
     const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name;
-    const peer = this.#options.dialNode(owner, fetchMs);
+    const peer = this.#options.dialNode(owner, hangMs);
     if (peer === null) throw this.#refusal();
     try {
       const asked = { name, uuid, move: since, forSecondCopy: true, first, hashes: Buffer.from(hashes) };
-      yield* volumePieces(peer.vm.readDisk(asked), signal);
+      for await (const piece of volumePieces(peer.vm.readDisk(asked), signal)) {
+        onPiece();
+        yield piece;
+      }
     } finally {
       peer.close();
     }

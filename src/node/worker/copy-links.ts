@@ -6,12 +6,15 @@
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { levelOf, liveCopyLevel } from "../../machine/model/level.ts";
 import { listCopies } from "../../machine/state/query.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
+import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, VmLink, VolumeGrowth } from "../../vm/driver.ts";
 import type { Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock } from "../host/concrete.ts";
@@ -20,14 +23,11 @@ import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
 
-/** Time for the other worker to start its server, or to make a copy durable. */
-const stepMs = 120_000;
-const checkMs = 3_000;
+/** Time for the other worker to accept a connection, or to check its disk. */
+const checkMs = 10_000;
 const faultEveryMs = 1_000;
 /** A guest waits this long for its copy before it boots without it. */
 const reopenMs = 8_000;
-/** The other worker may need this much more time, to duplicate or compare the former copy. */
-const bytesPerMs = 20_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "watch-link" }>;
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "scrubEveryMs" | "log">;
@@ -58,7 +58,7 @@ export class CopyLinks {
     if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
     const work = async (): Promise<string | undefined> => {
       if (request.kind === "unlink-copy") return void (await link.detach());
-      const peer = this.#options.dialNode(request.to, stepMs);
+      const peer = this.#options.dialNode(request.to, hangMs);
       try {
         if (request.kind === "watch-link") return await this.#watch(link, peer, request, signal);
         if (request.kind === "join-copy") return void (await this.#join(link, peer, request, signal));
@@ -91,12 +91,11 @@ export class CopyLinks {
   /** Lets the other worker fetch the volume of a stopped VM. */
   async fillStopped({ uuid, to, since }: Extract<Request, { kind: "fill-copy" }>, signal: AbortSignal): Promise<void> {
     const { runs, self: owner, dialNode } = this.#options;
-    const { blocks } = await stat(runs.volumeOf(runs.of(uuid)));
     signal.throwIfAborted();
-    const peer = dialNode(to, stepMs + Math.round((blocks * 512) / bytesPerMs));
+    const peer = dialNode(to, hangMs);
     if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
-    const fill = (): Promise<unknown> => peer.vm.linkCopy({ step: "fill", uuid, owner, since });
+    const fill = (): Promise<unknown> => longStep(peer, { step: "fill", uuid, owner, since }, signal);
     await runs.markEqual(runs.of(uuid), since, fill).finally(() => peer.close());
   }
 
@@ -120,8 +119,7 @@ export class CopyLinks {
     const usedBytes = blocks * 512;
     const open = { step: "open", uuid, owner, since, bytes, usedBytes, ...(await link.base()) };
     show("is being prepared");
-    const timeoutMs = stepMs + Math.round(usedBytes / bytesPerMs);
-    const { link: name, port, key, base } = await peer.vm.linkCopy(open, { timeoutMs });
+    const { link: name, port, key, base } = await longStep(peer, open, signal);
     await this.#attach(link, peer, uuid, { link: name, port, key, bytes, base, since }, signal, async (target) => {
       await link.attach(target, ({ bytes: sent, total }) =>
         show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
@@ -144,7 +142,7 @@ export class CopyLinks {
   async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     if (peer === null) throw new UserError("UNREACHABLE", "the worker of its second copy is no member of the cluster");
     const step = { step: "join", uuid, owner: this.#options.self, since };
-    const { link: name, port, key, base } = await peer.vm.linkCopy(step, { timeoutMs: 2 * reopenMs });
+    const { link: name, port, key, base } = await peer.vm.linkCopy(step);
     const server = { link: name, port, key, bytes: 0, base, since };
     await this.#attach(link, peer, uuid, server, signal, (target) => link.join(target));
   }
@@ -185,14 +183,14 @@ export class CopyLinks {
     try {
       if (peer !== null && (await link.isAwaited(since))) await this.#reopen(link, peer, request, signal);
     } catch (error) {
-      await link.progress();
+      await requireRunning(link);
       return `it cannot be linked at the start: ${withAdvice(error)}`;
     }
     for (;;) {
       const name = await link.name();
       if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
       const reason = await this.#watchConnection({ uuid, name, link, peer }, since, signal);
-      await link.progress();
+      await requireRunning(link);
       if (reason !== null) return reason;
     }
   }
@@ -209,7 +207,7 @@ export class CopyLinks {
     link.onGrowth = async (growth) => {
       if (levelOf(this.#options.machine()) < liveCopyLevel) return false;
       const step = { step: "grow", uuid, owner: this.#options.self, since, link: name, bytes: growth.bytes };
-      const { link: next, port, key, base } = await peer.vm.linkCopy(step, { timeoutMs: 2 * reopenMs });
+      const { link: next, port, key, base } = await peer.vm.linkCopy(step);
       const server = { link: next, port, key, bytes: growth.bytes, base, since };
       if (watching.aborted) throw new UserError("CONFLICT", "the second copy of the disk has just failed");
       // The upkeep ends first, because it changes the marks of writes.
@@ -248,4 +246,21 @@ export class CopyLinks {
   #nameOf(node: NodeId): string {
     return this.#options.machine().workers.get(node)?.name ?? node;
   }
+}
+
+/** Runs a step that copies a volume. It has no time limit here: the other worker ends it if it does not advance. */
+function longStep(peer: Connection, step: Init<LinkCopyRequest>, signal: AbortSignal): Promise<LinkCopyResponse> {
+  signal.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason as Error);
+    signal.addEventListener("abort", abort, { once: true });
+    peer.vm
+      .linkCopy(step, { timeoutMs: Infinity })
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+async function requireRunning(link: VmLink): Promise<void> {
+  if (await link.hasEnded()) throw new UserError("WRONG_STATE", "the VM has ended");
 }

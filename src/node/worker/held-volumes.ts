@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { atNode, UserError } from "../../base/errors.ts";
+import { briefMs, hangMs } from "../../base/hang-limit.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
@@ -20,8 +21,6 @@ import { heartbeat } from "./heartbeat.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 
-/** How long to wait until a volume that is held for another client is released. */
-const releaseMs = 5_000;
 const pollMs = 50;
 /** The changes of 8 TiB. More would not fit into a message. */
 const mostChangedBytes = 1024 * 1024;
@@ -40,6 +39,8 @@ export class HeldVolumes {
   readonly #held = new Map<string, Held>();
   /** Running VMs whose volume is held. QEMU holds one point in time. */
   readonly #running = new Set<string>();
+  /** Those of them whose client has ended. */
+  readonly #releasing = new Set<string>();
   readonly #guestsLeave = new AbortController();
 
   constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
@@ -161,7 +162,13 @@ export class HeldVolumes {
     this.#running.add(uuid);
     try {
       const volume = await handle.holdVolume(tracking);
-      const release = (): Promise<void> => volume.release().finally(() => this.#running.delete(uuid));
+      const release = (): Promise<void> => {
+        this.#releasing.add(uuid);
+        return volume.release().finally(() => {
+          this.#releasing.delete(uuid);
+          this.#running.delete(uuid);
+        });
+      };
       const read: HeldVolume["read"] = async (...chunk) => {
         this.#refuseIfLeaving(vm);
         return volume.read(...chunk);
@@ -175,8 +182,9 @@ export class HeldVolumes {
 
   /** A client that has ended is noticed a moment later, and its next command must not fail because of that. */
   async #released(uuid: string): Promise<void> {
-    const endMs = monotonicClock() + releaseMs;
-    while (this.#running.has(uuid) && monotonicClock() < endMs) await delay(pollMs);
+    const beganMs = monotonicClock();
+    const limitMs = (): number => (this.#releasing.has(uuid) ? hangMs : briefMs);
+    while (this.#running.has(uuid) && monotonicClock() < beganMs + limitMs()) await delay(pollMs);
   }
 
   /** Sends the chunks of a section that differ from those of the caller. */

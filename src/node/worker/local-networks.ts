@@ -6,6 +6,7 @@
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { ClosedPort, NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -55,7 +56,6 @@ interface Applied {
 
 /** Time after which a round looks at everything, although no plan has changed. */
 const checkMs = 5_000;
-const catchUpMs = 5_000;
 /** How long QEMU may take to make its taps. After that, the next check finds them. */
 const tapMs = 10_000;
 const tapPauseMs = 20;
@@ -191,7 +191,7 @@ export class LocalNetworks {
       this.#isClean = !(await networks.hasAny());
       if (this.#isClean && networkPlans(machine(), self).length === 0) return;
       // The state on disk may be older than what the former daemon has applied to the machine.
-      await requests.linearize(catchUpMs);
+      await requests.linearize(hangMs);
       this.#isCaughtUp = true;
     }
     if (this.#isStopped) return;

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
+import { briefMs } from "../../base/hang-limit.ts";
 import { ownAddresses } from "../../base/loopback-address.ts";
 import { levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { isSameOverlay } from "../../machine/model/network-record.ts";
@@ -28,7 +29,6 @@ export interface LocalOverlayOptions {
   readonly encryption: Pick<Encryption, "obstacle">;
 }
 
-const submitTimeoutMs = 5_000;
 /** Time between two comparisons of the record with this machine. */
 const pauseMs = 10_000;
 
@@ -98,7 +98,7 @@ export class LocalOverlay {
     const overlay = await this.describe();
     if (overlay === undefined || isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
     if (this.#refusals.isPaused(node, clock())) return;
-    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, submitTimeoutMs));
+    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, briefMs));
     if (!reply.ok) this.#refusals.begin(node, clock());
   }
 }

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
+import { briefMs } from "../../base/hang-limit.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import {
@@ -32,7 +33,6 @@ export interface LocalQemuOptions {
   readonly describe: () => Promise<WorkerQemu>;
 }
 
-const submitTimeoutMs = 5_000;
 /** Time between two comparisons of the record with this machine. */
 const pauseMs = 5_000;
 
@@ -96,7 +96,7 @@ export class LocalQemu {
     const qemu = await this.#record();
     if (isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
     if (this.#refusals.isPaused(node, clock())) return;
-    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, submitTimeoutMs));
+    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, briefMs));
     if (!reply.ok) this.#refusals.begin(node, clock());
   }
 

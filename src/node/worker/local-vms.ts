@@ -1,6 +1,7 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
 import { UserError } from "../../base/errors.ts";
+import { briefMs, hangMs } from "../../base/hang-limit.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { portNic } from "../../machine/model/nic.ts";
@@ -14,8 +15,6 @@ import { BridgeChecks } from "./bridge-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../worker/vms/second-copy.ts";
 
-/** Time within which a VM must answer its driver. */
-const answerMs = 5_000;
 /** Maximum number of characters of a task's output in its result. */
 const outputLimit = 4_000;
 
@@ -156,13 +155,13 @@ export class LocalVms {
       case "await-guest":
         return void (await handle.ready(request.deadlineMs));
       case "ask-guest":
-        if (request.whether === "paused") return (await handle.status(answerMs)) === "paused";
+        if (request.whether === "paused") return mayBePaused(handle);
         if (request.whether === "memory-awaited") return (await handle.memory?.isAwaited()) === true;
         return (await handle.memory?.sent()) != null;
       case "pause":
-        return void (await handle.pause(answerMs));
+        return void (await handle.pause(briefMs)); // the worker tries again
       case "resume":
-        return void (await handle.resume(answerMs));
+        return void (await handle.resume(hangMs)); // after a failure, the worker ends the VM
       case "stop":
         return void (await handle.stop(request));
       case "probe":
@@ -294,4 +293,10 @@ export class LocalVms {
     this.#probes.set(handle, { text, probeOnce });
     return probeOnce(timeoutMs);
   }
+}
+
+/** If that is unknown, the worker resumes the guest, which has no effect on one that runs. */
+async function mayBePaused(handle: VmHandle): Promise<boolean> {
+  const status = await handle.status(briefMs);
+  return status === "paused" || (status === "unresponsive" && (await handle.mayBePaused?.()) === true);
 }

@@ -7,11 +7,12 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { VmCarryChunk, VmCarryRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { MemoryQuestion, Request, ResultOf, VmEffect, VmEvent } from "../../worker/vms/event.ts";
 import { monotonicClock } from "../host/concrete.ts";
-import type { MemoryProgress, SendOptions } from "../../vm/driver.ts";
+import type { MemoryProgress, SendOptions, VmHandle } from "../../vm/driver.ts";
 import { Convergence, progressText } from "./memory-progress.ts";
 import { VolumeArrival } from "./volume-arrival.ts";
 import type { VolumeTransfers } from "./volume-transfers.ts";
@@ -20,11 +21,14 @@ import type { LocalVms } from "./local-vms.ts";
 
 const dialMs = 5_000;
 
-/** Time within which the target must open the connection for the volume. */
-const volumeWithinMs = 10_000;
-
 /** Time within which the end of a process is noticed after its connections have broken. */
 const endWithinMs = 1_000;
+
+async function untilEndIsKnown(handle: VmHandle): Promise<void> {
+  await Promise.race([handle.ended, delay(endWithinMs, null, { ref: false })]);
+  // On a slow disk, it takes longer to record the end.
+  if ((await handle.status(1)) === "gone") await Promise.race([handle.ended, delay(hangMs, null, { ref: false })]);
+}
 
 /** A promise that is settled from outside. A rejection need not be handled. */
 class Signal<T = void> {
@@ -108,7 +112,7 @@ export class MemoryTransfers {
     } catch (error) {
       const failure = await arrival?.abandon();
       // If the process has ended, its last words are the reason. The worker reads them when it learns of the end.
-      if (failure == null) await Promise.race([handle?.ended, delay(endWithinMs, null, { ref: false })]);
+      if (failure == null && handle !== undefined) await untilEndIsKnown(handle);
       throw failure ?? error;
     } finally {
       source.close();
@@ -161,7 +165,7 @@ export class MemoryTransfers {
     const memory = this.#vms.handleOf(uuid)?.memory;
     if (memory === undefined || !this.#transfers.has(id)) throw new UserError("UNREACHABLE", "the target has hung up");
     const key = `${uuid}/${move}`;
-    const late = delay(volumeWithinMs, null, { ref: false });
+    const late = delay(hangMs, null, { signal, ref: false }).catch(() => null);
     const connection = await Promise.race([this.#connectionOf(key).promise, late]);
     if (connection === null) {
       this.#connections.delete(key);

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { withAdvice } from "../../base/errors.ts";
+import { briefMs } from "../../base/hang-limit.ts";
 import { GrowingPauses } from "../../base/growing-pauses.ts";
 import { snapshotsInDrain, type StoredSnapshot } from "../../machine/decisions/snapshot-drain.ts";
 import { levelOf, snapshotLevel } from "../../machine/model/level.ts";
@@ -17,7 +18,6 @@ import type { Snapshots } from "./snapshots.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
 
-const submitTimeoutMs = 5_000;
 /** Time between two comparisons of the report with the files. */
 const reportEveryMs = 5_000;
 /** Time between two searches in the directories of all VMs. They find files that this daemon has not written. */
@@ -94,7 +94,7 @@ export class SnapshotDuty {
     const snapshots = summaryOf(await this.#listAll());
     if (isSameSnapshots(machine().workers.get(node)?.snapshots, snapshots)) return;
     if (!this.#isActive() || this.#refusals.isPaused(node, monotonicClock())) return;
-    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, snapshots }, submitTimeoutMs));
+    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, snapshots }, briefMs));
     if (!reply.ok) this.#refusals.begin(node, monotonicClock());
   }
 

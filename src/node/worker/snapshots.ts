@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
@@ -13,8 +14,6 @@ import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
-
-const excludeMs = 10_000;
 
 export class Snapshots {
   readonly #self: ExecutorOptions["self"];
@@ -140,10 +139,7 @@ export class Snapshots {
 
   async #exclude(name: Name, uuid: string, reason = "a snapshot is restored"): Promise<void> {
     const command = { kind: "volume-exclude", name, uuid, node: this.#self, reason } as const;
-    await this.#requests.execute(
-      { client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command },
-      excludeMs,
-    );
+    await this.#requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, hangMs);
   }
 
   async #alone<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {

@@ -5,6 +5,7 @@
  */
 
 import { join } from "node:path";
+import { briefMs } from "../../base/hang-limit.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { eventsAfter } from "../../machine/state/events.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";
@@ -26,7 +27,6 @@ export interface KeeperParts extends SamplerParts {
 /** `sample` is shorter than a step of the hour, so a live migration leaves no step empty. */
 export const usageEveryMs = { news: 1_000, sample: 20_000, save: 60_000, tidy: 10_000 } as const;
 type Duty = keyof typeof usageEveryMs;
-const answerMs = 5_000;
 
 export class UsageKeeper {
   readonly #parts: KeeperParts;
@@ -122,7 +122,7 @@ export class UsageKeeper {
     const foreign = (await this.files.list()).filter((id) => isUuid(id) && ownerOf(id) !== self);
     if (foreign.length === 0) return;
     // After a restart, the state of this node may lack a VM that exists.
-    const isCurrent = await requests.linearize(answerMs).then(
+    const isCurrent = await requests.linearize(briefMs).then(
       () => true,
       () => false,
     );
@@ -145,7 +145,7 @@ export class UsageKeeper {
   }
 
   async #send(owner: string, uuid: string, samples: Buffer): Promise<void> {
-    const connection = this.#parts.dialNode(owner, answerMs);
+    const connection = this.#parts.dialNode(owner, briefMs);
     if (connection === null) throw new Error(`the address of ${owner} is not known`);
     await connection.worker.handOverSamples({ uuid, samples }).finally(() => connection.close());
   }

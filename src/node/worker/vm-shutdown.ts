@@ -1,5 +1,6 @@
 /** Ends the VMs and the servers of second copies in order, before the machine shuts down (row W15). */
 
+import { briefMs, within } from "../../base/hang-limit.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmHandle } from "../../vm/driver.ts";
@@ -7,8 +8,6 @@ import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "machine" | "runs" | "log">;
-
-const answerMs = 5_000;
 
 export class VmShutdown {
   readonly #options: Options;
@@ -33,7 +32,7 @@ export class VmShutdown {
     await Promise.allSettled(own.map((uuid) => this.#vms.adoptions.wait(uuid)));
     const handles = uuids.flatMap((uuid) => this.#vms.handleOf(uuid) ?? []);
     const end = async (handle: VmHandle): Promise<unknown> =>
-      handle.stop({ graceMs, force: !(await this.#mayContinue(handle)) });
+      handle.stop({ graceMs, force: !(await within(graceMs + 2 * briefMs, this.#mayContinue(handle), false)) });
     const failed = ({ identity }: VmHandle, error: unknown): void =>
       this.#options.log.warn("a VM could not be shut down", { vm: identity.name, error: String(error) });
     await Promise.all(handles.map((handle) => end(handle).catch((error: unknown) => failed(handle, error))));
@@ -48,7 +47,7 @@ export class VmShutdown {
     if (!isOwn()) return false;
     const { desired } = getVmByUuid(this.#options.machine(), handle.identity.uuid) ?? {};
     const isSent = (await handle.memory?.sent()) != null;
-    return !isSent && (desired === "paused" || (await handle.status(answerMs)) !== "paused") && isOwn();
+    return !isSent && (desired === "paused" || (await handle.status(briefMs)) !== "paused") && isOwn();
   }
 
   /** Otherwise the guests on other workers would wait for seconds when the network of this machine goes down. */

@@ -7,6 +7,7 @@ import { spawn } from "node:child_process";
 import type { Socket as Datagrams } from "node:dgram";
 import type { Server, Socket } from "node:net";
 
+import { hangMs } from "../../base/hang-limit.ts";
 import { programCommand } from "../../system/program-command.ts";
 
 export interface SocketWish {
@@ -24,8 +25,6 @@ export type OpenSockets = (
   receive: (place: number, opened: MachineSocket | string) => void,
 ) => Promise<void>;
 
-const openMs = 20_000;
-
 /** `namespace` is a file descriptor of the machine's network namespace. */
 export function machineSockets(namespace: number): OpenSockets {
   return (wishes, receive) =>
@@ -34,7 +33,8 @@ export function machineSockets(namespace: number): OpenSockets {
       const left = new Set(wishes.keys());
       const child = spawn("nsenter", ["--net=/proc/self/fd/4", ...programCommand(import.meta.url, "socket-program")], {
         stdio: ["ignore", "ignore", "inherit", "ipc", namespace],
-        ...{ timeout: openMs, killSignal: "SIGKILL" },
+        timeout: hangMs,
+        killSignal: "SIGKILL",
       });
       const end = (error: string): void => {
         for (const place of left) receive(place, error);

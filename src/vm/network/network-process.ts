@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { hangMs } from "../../base/hang-limit.ts";
 import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
 import { connectIn } from "../run-directory.ts";
 import type { Namespace } from "./namespace.ts";
@@ -13,7 +14,6 @@ import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.t
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { programCommand } from "../../system/program-command.ts";
 
-const answerMs = 30_000;
 const logFile = "process.log";
 
 export interface ProcessOptions {
@@ -103,7 +103,7 @@ export class NetworkProcess {
 
   async #start(words: readonly string[]): Promise<ProcessStatus> {
     const child = this.#namespace.start([...programCommand(import.meta.url, "network-program"), ...words], logFile);
-    const endMs = performance.now() + answerMs;
+    const endMs = performance.now() + hangMs;
     while (child.exitCode === null && child.signalCode === null && performance.now() < endMs) {
       await delay(25);
       const status = await this.#askStatus();
@@ -123,7 +123,7 @@ export class NetworkProcess {
 
   #send(request: ProcessRequest): Socket {
     const socket = connectIn({ path: this.#namespace.directory }, controlSocket);
-    socket.setTimeout(answerMs, () => socket.destroy(new Error("the network process does not answer")));
+    socket.setTimeout(hangMs, () => socket.destroy(new Error("the network process does not answer")));
     writeLine(socket, request);
     return socket;
   }

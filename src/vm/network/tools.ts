@@ -2,14 +2,14 @@
 
 import { execFile } from "node:child_process";
 
-const toolMs = 20_000;
+import { hangMs } from "../../base/hang-limit.ts";
 
 export const toolPath = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 
 /** Returns the output of the command. Its error contains the first line that the command has complained with. */
 export function runTool([program = "", ...args]: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { timeout: toolMs, env: { PATH: toolPath, LANG: "C" }, maxBuffer: 256 * 1024 * 1024 };
+    const options = { timeout: hangMs, env: { PATH: toolPath, LANG: "C" }, maxBuffer: 256 * 1024 * 1024 };
     const child = execFile(program, args, options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";

@@ -13,7 +13,6 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { UserError } from "../../base/errors.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
 import type { HeldVolume, WriteTracking } from "../held-volume.ts";
@@ -24,7 +23,7 @@ import { NbdReader } from "./nbd-reader.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import { bypassNodes } from "./qemu-disks.ts";
 import { heldSocket } from "./qemu-hold.ts";
-import type { AskQemu, QmpArguments } from "./qmp-client.ts";
+import { isQmpError, type Qmp } from "./qmp-commands.ts";
 
 /** Names have the form `backup:SERIES:ID`. Those of a second copy have a slash (`changed-blocks.ts`). */
 const prefix = "backup:";
@@ -32,16 +31,15 @@ const prefix = "backup:";
 const mostBitmaps = 66;
 /** QEMU exports only a bitmap that does not change. So a copy is exported, on a node without data of this name. */
 const shown = "backup-changes";
-const answerMs = 5_000;
 
 export class BackupBitmaps {
   readonly #dir: RunDir;
-  readonly #ask: AskQemu;
+  readonly #qmp: Qmp;
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(dir: RunDir, ask: AskQemu) {
+  constructor(dir: RunDir, qmp: Qmp) {
     this.#dir = dir;
-    this.#ask = ask;
+    this.#qmp = qmp;
   }
 
   /** Runs `work` while no backup begins. */
@@ -55,7 +53,9 @@ export class BackupBitmaps {
   track({ series, id, since }: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
     const [next, base] = [`${prefix}${series}:${id}`, `${prefix}${series}:${since}`];
     return this.alone(async () => {
-      await this.#begin(next, base, `${prefix}${series}:`).catch(() => undefined);
+      await this.#begin(next, base, `${prefix}${series}:`).catch((error: unknown) => {
+        if (!isQmpError(error, "refused")) throw error;
+      });
       const held = await hold();
       const changed = since === "" ? null : await this.#read(base, held.bytes).catch(() => null);
       return changed === null ? held : { ...held, changed };
@@ -72,10 +72,10 @@ export class BackupBitmaps {
     const names = await this.#names();
     const outdated = names.filter((one) => one.startsWith(series) && one !== base);
     for (const one of outdated) await this.#remove(one);
-    const nodes = await blockNodes(this.#ask);
+    const nodes = await blockNodes(this.#qmp);
     if (!nodes.has(volumeNode) || bypassNodes.some((node) => nodes.has(node))) return;
     if (names.length - outdated.length >= mostBitmaps) return;
-    await this.#must("block-dirty-bitmap-add", { node: volumeNode, name, granularity: chunkBytes });
+    await this.#qmp.must("block-dirty-bitmap-add", { node: volumeNode, name, granularity: chunkBytes });
   }
 
   /** Returns a bit for each chunk; null if there is no such bitmap. */
@@ -84,17 +84,22 @@ export class BackupBitmaps {
     await this.#hide(); // a former daemon may have left something
     // The hold may have started this server already.
     const address = { addr: { type: "unix", data: { path: heldSocket } } };
-    const isOwnServer = (await this.#ask("nbd-server-start", address, answerMs)) !== null;
+    const isOwnServer = (await this.#qmp.withLimit(Infinity).attempt("nbd-server-start", address)) === null;
     try {
-      await this.#must("blockdev-add", { driver: "null-co", "node-name": shown, size: bytes });
-      await this.#must("block-dirty-bitmap-add", { node: shown, name: shown, granularity: chunkBytes, disabled: true });
+      await this.#qmp.must("blockdev-add", { driver: "null-co", "node-name": shown, size: bytes });
+      await this.#qmp.must("block-dirty-bitmap-add", {
+        node: shown,
+        name: shown,
+        granularity: chunkBytes,
+        disabled: true,
+      });
       // QEMU refuses this if the sizes differ.
-      await this.#must("block-dirty-bitmap-merge", {
+      await this.#qmp.must("block-dirty-bitmap-merge", {
         node: shown,
         target: shown,
         bitmaps: [{ node: volumeNode, name }],
       });
-      await this.#must("block-export-add", {
+      await this.#qmp.must("block-export-add", {
         type: "nbd",
         id: shown,
         "node-name": shown,
@@ -110,7 +115,6 @@ export class BackupBitmaps {
 
   async #fetch(bytes: number): Promise<Buffer | null> {
     const socket = connectIn(this.#dir, heldSocket);
-    const timer = setTimeout(() => socket.destroy(refused("NBD")), 12 * answerMs);
     const bits = Buffer.alloc(Math.ceil(bytes / chunkBytes / 8));
     let markedBytes = 0;
     try {
@@ -121,40 +125,31 @@ export class BackupBitmaps {
           bits[place >> 3] = (bits[place >> 3] ?? 0) | (1 << (place & 7));
       }
     } finally {
-      clearTimeout(timer);
       socket.destroy();
     }
     // QEMU counts the marks, too. So no mistake in the transfer can lose one unnoticed.
-    const [bitmap] = await bitmapsOf((command, args) => this.#must(command, args), shown);
+    const [bitmap] = await bitmapsOf(this.#qmp, shown);
     return bitmap?.count === markedBytes ? bits : null;
   }
 
-  async #hide(): Promise<void> {
-    await this.#ask("block-export-del", { id: shown, mode: "hard" }, answerMs);
-    await this.#ask("blockdev-del", { "node-name": shown }, answerMs);
+  #hide(): Promise<void> {
+    return this.#qmp.cleanUp(async (qmp) => {
+      await qmp.attempt("block-export-del", { id: shown, mode: "hard" });
+      await qmp.attempt("blockdev-del", { "node-name": shown });
+    });
   }
 
   async #stopServer(): Promise<void> {
-    await this.#ask("nbd-server-stop", {}, answerMs);
+    await this.#qmp.cleanUp((qmp) => qmp.attempt("nbd-server-stop"));
     await rm(join(this.#dir.path, heldSocket), { force: true });
   }
 
   async #names(): Promise<readonly string[]> {
-    const bitmaps = await bitmapsOf((command, args) => this.#must(command, args), volumeNode);
+    const bitmaps = await bitmapsOf(this.#qmp, volumeNode);
     return bitmaps.map(({ name = "" }) => name).filter((name) => name.startsWith(prefix));
   }
 
   #remove(name: string): Promise<unknown> {
-    return this.#must("block-dirty-bitmap-remove", { node: volumeNode, name });
+    return this.#qmp.must("block-dirty-bitmap-remove", { node: volumeNode, name });
   }
-
-  async #must(command: string, args: QmpArguments): Promise<unknown> {
-    const answer = await this.#ask(command, args, answerMs);
-    if (answer === null) throw refused(command);
-    return answer;
-  }
-}
-
-function refused(command: string): UserError {
-  return new UserError("DRIVER_FAILED", `QEMU did not carry out ${command} for the changed blocks of a disk`);
 }

@@ -1,7 +1,7 @@
 /** The block nodes of a running QEMU (`qemu-arguments.ts` shows how they are connected). */
 
 import { frontNode, rangePrefix } from "./qemu-arguments.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 
 interface BlockNode {
   readonly "node-name": string;
@@ -9,21 +9,18 @@ interface BlockNode {
   readonly cache?: { readonly direct: boolean };
 }
 
-const answerMs = 5_000;
-
-async function listNodes(ask: AskQemu): Promise<readonly BlockNode[]> {
-  const found = await ask("query-named-block-nodes", { flat: true }, answerMs);
-  return Array.isArray(found) ? (found as readonly BlockNode[]) : [];
+function listNodes(qmp: Qmp): Promise<readonly BlockNode[]> {
+  return qmp.must("query-named-block-nodes", { flat: true });
 }
 
 /** Returns whether QEMU bypasses the page cache for the volume. Further nodes for its file should do the same. */
-export async function usesDirectIo(ask: AskQemu): Promise<boolean> {
-  return (await listNodes(ask)).some(({ cache }) => cache?.direct === true);
+export async function usesDirectIo(qmp: Qmp): Promise<boolean> {
+  return (await listNodes(qmp)).some(({ cache }) => cache?.direct === true);
 }
 
-/** Returns the sizes of all block nodes in bytes, by name. Empty if QEMU does not answer. */
-export async function blockNodes(ask: AskQemu): Promise<ReadonlyMap<string, number>> {
-  return new Map((await listNodes(ask)).map((node) => [node["node-name"], node.image["virtual-size"]]));
+/** Returns the sizes of all block nodes in bytes, by name. */
+export async function blockNodes(qmp: Qmp): Promise<ReadonlyMap<string, number>> {
+  return new Map((await listNodes(qmp)).map((node) => [node["node-name"], node.image["virtual-size"]]));
 }
 
 /** Returns the nodes of the disks that are ranges of the volume; null if a single disk is the volume itself. */

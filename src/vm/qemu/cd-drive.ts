@@ -1,10 +1,7 @@
 /** Changes the CD in the second drive of a running QEMU. */
 
-import { UserError } from "../../base/errors.ts";
 import { cdDrive } from "./pc-arguments.ts";
-import type { AskQemu } from "./qmp-client.ts";
-
-const answerMs = 5_000;
+import type { Qmp } from "./qmp-commands.ts";
 
 interface Drive {
   readonly qdev?: string;
@@ -12,19 +9,19 @@ interface Drive {
 }
 
 /** Inserts the ISO image at `path`, or ejects the CD, even from a locked tray. Returns false without a drive. */
-export async function changeCd(ask: AskQemu, path: string | null): Promise<boolean> {
-  const must = async (command: string, args: Readonly<Record<string, unknown>>): Promise<unknown> => {
-    const answer = await ask(command, args, answerMs);
-    if (answer === null) throw new UserError("DRIVER_FAILED", `QEMU did not carry out ${command} for the CD drive`);
-    return answer;
-  };
-  const drive = ((await must("query-block", {})) as readonly Drive[]).find(({ qdev }) => qdev === cdDrive.id);
+export async function changeCd(qmp: Qmp, path: string | null): Promise<boolean> {
+  const drive = (await qmp.must<readonly Drive[]>("query-block")).find(({ qdev }) => qdev === cdDrive.id);
   if (drive === undefined) return false;
   if ((drive.inserted?.file ?? null) === path) return true;
   const forced = { id: cdDrive.id, force: true };
-  if (path === null) await must("eject", forced);
+  if (path === null) await qmp.must("eject", forced);
   else
-    await must("blockdev-change-medium", { ...forced, filename: path, format: "raw", "read-only-mode": "read-only" });
-  await ask("blockdev-del", { "node-name": cdDrive.node }, answerMs); // refused if it is gone
+    await qmp.must("blockdev-change-medium", {
+      ...forced,
+      filename: path,
+      format: "raw",
+      "read-only-mode": "read-only",
+    });
+  await qmp.attempt("blockdev-del", { "node-name": cdDrive.node }); // refused if it is gone
   return true;
 }

@@ -7,13 +7,11 @@
  */
 
 import { volumeNode } from "./qemu-arguments.ts";
-import type { QmpArguments } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 
 export const bitmapBytes = 65_536;
 /** One more than needed: if the copy could not make a write durable, QEMU may be the only one to hear of it. */
 const mostBitmaps = 3;
-
-type Run = (command: string, args: QmpArguments) => Promise<unknown>;
 
 interface Bitmap {
   readonly name?: string;
@@ -21,17 +19,17 @@ interface Bitmap {
   readonly count: number;
 }
 
-export async function bitmapsOf(run: Run, node: string): Promise<readonly Bitmap[]> {
+export async function bitmapsOf(qmp: Qmp, node: string): Promise<readonly Bitmap[]> {
   type Node = { readonly "node-name": string; readonly "dirty-bitmaps"?: readonly Bitmap[] };
-  const all = (await run("query-named-block-nodes", { flat: true })) as readonly Node[];
+  const all = await qmp.must<readonly Node[]>("query-named-block-nodes", { flat: true });
   return all.find((one) => one["node-name"] === node)?.["dirty-bitmaps"] ?? [];
 }
 
 export class ChangedBlocks {
-  readonly #run: Run;
+  readonly #qmp: Qmp;
 
-  constructor(run: Run) {
-    this.#run = run;
+  constructor(qmp: Qmp) {
+    this.#qmp = qmp;
   }
 
   /** Returns the base, or "" if nothing is known about any copy. */
@@ -54,7 +52,11 @@ export class ChangedBlocks {
   async markIn(node: string, target: string, base: string): Promise<boolean> {
     const [oldest] = await this.#all();
     if (oldest?.base !== base) return false;
-    await this.#run("block-dirty-bitmap-merge", { node, target, bitmaps: [{ node: volumeNode, name: oldest.name }] });
+    await this.#qmp.must("block-dirty-bitmap-merge", {
+      node,
+      target,
+      bitmaps: [{ node: volumeNode, name: oldest.name }],
+    });
     return true;
   }
 
@@ -70,7 +72,7 @@ export class ChangedBlocks {
 
   /** Returns the bitmaps, the oldest first. */
   async #all(): Promise<readonly { readonly name: string; readonly base: string; readonly number: number }[]> {
-    return (await bitmapsOf(this.#run, volumeNode))
+    return (await bitmapsOf(this.#qmp, volumeNode))
       .flatMap(({ name = "" }) => {
         const [base = "", number] = name.split("/");
         return number === undefined ? [] : [{ name, base, number: Number(number) }];
@@ -79,7 +81,7 @@ export class ChangedBlocks {
   }
 
   #add(base: string, number: number): Promise<unknown> {
-    return this.#run("block-dirty-bitmap-add", {
+    return this.#qmp.must("block-dirty-bitmap-add", {
       node: volumeNode,
       name: `${base}/${number}`,
       granularity: bitmapBytes,
@@ -87,6 +89,6 @@ export class ChangedBlocks {
   }
 
   #remove(name: string): Promise<unknown> {
-    return this.#run("block-dirty-bitmap-remove", { node: volumeNode, name });
+    return this.#qmp.must("block-dirty-bitmap-remove", { node: volumeNode, name });
   }
 }

@@ -130,6 +130,11 @@ export class CopyServer {
     return "";
   }
 
+  /** Returns a number that grows while the former copy is duplicated. */
+  async duplicatedBytes(): Promise<number> {
+    return (await sizeOf(this.#part)) ?? 0;
+  }
+
   /** Fetches the volume of a stopped VM. The former copy stays whole until then, and another call resumes. */
   async fill(ask: ReceiveOptions["ask"]): Promise<void> {
     await this.#endProcess();

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
+import { hangMs } from "../../base/hang-limit.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
 import { volumePath } from "../volume-file.ts";
@@ -17,7 +18,6 @@ import { volumeBlockdev } from "./qemu-arguments.ts";
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
 const probeFile = "direct-io.probe";
-const patienceMs = 30_000;
 
 /** Returns whether the VM gets direct I/O, when QEMU can open its volume. `link-nodes.ts` explains second copies. */
 export async function prepareDirectIo(qemu: string, spec: VmSpec, dir: RunDir, waits: Waits): Promise<boolean> {
@@ -60,7 +60,7 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
     "-M", "none", "-nodefaults", "-no-user-config", "-display", "none", "-monitor", "stdio",
     "-blockdev", JSON.stringify(volumeBlockdev("probe", probeFile, true)),
   ];
-  const ended = promisify(execFile)(qemu, args, { cwd: dir.path, timeout: patienceMs, killSignal: "SIGKILL" });
+  const ended = promisify(execFile)(qemu, args, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
   ended.child.stdin?.on("error", () => undefined).end("quit\n");
   await ended;
 }
@@ -75,6 +75,6 @@ async function awaitFormerWrites(dir: RunDir): Promise<void> {
   // See makedev(3) and proc_locks(5).
   const numbers = [(found.dev >> 8n) & 0xfffn, (found.dev & 0xffn) | ((found.dev >> 12n) & 0xfff00n)];
   const file = ` ${numbers.map((it) => it.toString(16).padStart(2, "0")).join(":")}:${found.ino} `;
-  for (const end = performance.now() + patienceMs; performance.now() < end; await delay(50))
+  for (const end = performance.now() + hangMs; performance.now() < end; await delay(50))
     if (!(await readFile("/proc/locks", "utf8").catch(() => "")).includes(file)) return;
 }

@@ -11,9 +11,8 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RunDir } from "../driver.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 
-const answerMs = 5_000;
 const retryMs = { full: 1_000, failed: 10_000 } as const;
 /** Free space from which on the guest continues. */
 const leastRoomBytes = 16 * 1024 * 1024;
@@ -33,7 +32,7 @@ interface Trouble {
 
 export class DiskErrors {
   readonly #dir: RunDir;
-  readonly #ask: AskQemu;
+  readonly #qmp: Qmp;
   /** Whether something else, such as a live migration, decides when the guest continues. */
   readonly #isHeld: () => boolean;
   #reason: string | null = null;
@@ -46,9 +45,10 @@ export class DiskErrors {
   #mustCheck = false;
   #closed = false;
 
-  constructor(dir: RunDir, ask: AskQemu, isHeld: () => boolean) {
+  constructor(dir: RunDir, qmp: Qmp, isHeld: () => boolean) {
     this.#dir = dir;
-    this.#ask = ask;
+    // An error is reported only once, so a check that gave up would leave the guest paused.
+    this.#qmp = qmp.withLimit(Infinity);
     this.#isHeld = isHeld;
   }
 
@@ -94,18 +94,23 @@ export class DiskErrors {
     this.#isChecking = true;
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
-      while (!this.#closed && (await this.#isBlocked())) {
-        const isFull = await this.#assess();
-        await delay(isFull ? retryMs.full : retryMs.failed, undefined, { ref: false });
-        if (isFull && !(await this.#hasRoom())) continue;
-        // No other step may come between this check and the command, because the guest might already run elsewhere.
-        if (this.#closed || this.isPaused || this.#isHeld()) continue;
-        this.#trouble.retries += 1;
-        await this.#ask("cont", {}, answerMs);
-      }
+      // Only a query can be refused here, which the next error repeats.
+      await this.#qmp.cleanUp(() => this.#continueGuest()).catch(() => undefined);
       [this.#reason, this.#fault] = [null, null];
     }
     this.#isChecking = false;
+  }
+
+  async #continueGuest(): Promise<void> {
+    while (!this.#closed && (await this.#qmp.runState()) === "io-error") {
+      const isFull = await this.#assess();
+      await delay(isFull ? retryMs.full : retryMs.failed, undefined, { ref: false });
+      if (isFull && !(await this.#hasRoom())) continue;
+      // No other step may come between this check and the command, because the guest might already run elsewhere.
+      if (this.#closed || this.isPaused || this.#isHeld()) continue;
+      this.#trouble.retries += 1;
+      await this.#qmp.attempt("cont");
+    }
   }
 
   /** Sets the reason and the fault of a guest that is paused. Returns whether it waits for room. */
@@ -125,13 +130,8 @@ export class DiskErrors {
     return isFull;
   }
 
-  async #isBlocked(): Promise<boolean> {
-    const { status } = ((await this.#ask("query-status", {}, answerMs)) ?? {}) as { readonly status?: unknown };
-    return status === "io-error";
-  }
-
   async #isFull(): Promise<boolean> {
-    const devices = ((await this.#ask("query-block", {}, answerMs)) ?? []) as readonly { "io-status"?: unknown }[];
+    const devices = await this.#qmp.must<readonly { "io-status"?: unknown }[]>("query-block");
     return devices.some((device) => device["io-status"] === "nospace");
   }
 

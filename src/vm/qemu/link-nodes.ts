@@ -8,7 +8,7 @@ import type { CopyTarget, RunDir } from "../driver.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import { keyName } from "./link-key.ts";
 import { volumeNode } from "./qemu-arguments.ts";
-import type { QmpArguments } from "./qmp-client.ts";
+import type { Qmp, QmpArguments } from "./qmp-commands.ts";
 import { whileAllowed } from "./user-network.ts";
 
 /** In the run directory. It has the key. */
@@ -25,18 +25,16 @@ export const nodes = {
 export const fileOptions = { driver: "file", filename: volumeFile, discard: "unmap" } as const;
 
 const keyObject = "link-key";
-/** A copy that hangs is cut off earlier. This limit is for a machine whose own disk is very slow. */
-const answerMs = 60_000;
 
 export interface QemuCommands {
   readonly pid: number;
-  /** Runs a command. Rejects if QEMU refuses it, has ended, or does not answer in time. */
-  run(command: string, args: QmpArguments, deadlineMs: number, isOutOfBand?: boolean): Promise<unknown>;
+  readonly qmp: Qmp;
 }
 
 interface Statistics {
   readonly "node-name"?: string;
   readonly parent?: Statistics;
+  readonly stats: { readonly wr_highest_offset: number };
 }
 
 export class LinkNodes {
@@ -50,11 +48,11 @@ export class LinkNodes {
 
   async requireQuorum(): Promise<void> {
     const trial = { driver: "quorum", "node-name": nodes.both, children: [{ driver: "null-co" }], "vote-threshold": 1 };
-    await this.#qemu.run("blockdev-add", trial, answerMs).catch((error: Error) => {
-      throw new UserError("DRIVER_UNAVAILABLE", `QEMU cannot use its block driver quorum: ${error.message}`, {
+    const refusal = await this.#qemu.qmp.attempt("blockdev-add", trial);
+    if (refusal !== null)
+      throw new UserError("DRIVER_UNAVAILABLE", `QEMU cannot use its block driver quorum: ${refusal.message}`, {
         next: "Install a QEMU that has it, such as Debian's, on this worker, or set --replicas 1.",
       });
-    });
     await this.run("blockdev-del", { "node-name": nodes.both });
   }
 
@@ -78,7 +76,7 @@ export class LinkNodes {
   /** While a copy hangs, most commands wait for it. This one does not. */
   async cut(): Promise<void> {
     const instances = [{ type: "block-node", "node-name": nodes.copy }];
-    await this.#qemu.run("yank", { instances }, answerMs, true).catch(() => undefined); // there is no connection
+    await this.#qemu.qmp.ask("yank", { instances }, true); // refused if there is no connection
   }
 
   /** From QEMU 10 on, the nodes of a guest that has arrived stay inactive until it continues. */
@@ -112,10 +110,19 @@ export class LinkNodes {
   }
 
   async belowTop(): Promise<string> {
-    const all = (await this.run("query-blockstats", { "query-nodes": true })) as readonly Statistics[];
-    const below = all.find((node) => node["node-name"] === volumeNode)?.parent?.["node-name"];
+    const below = (await this.#statisticsOf(volumeNode))?.parent?.["node-name"];
     if (below === undefined) throw failure("QEMU has no such disk");
     return below;
+  }
+
+  /** Returns the end of the highest write that the copy has answered. Writes of zeros count, too. */
+  async highestWriteToCopy(): Promise<number> {
+    return (await this.#statisticsOf(nodes.copy))?.stats.wr_highest_offset ?? 0;
+  }
+
+  async #statisticsOf(node: string): Promise<Statistics | undefined> {
+    const all = (await this.run("query-blockstats", { "query-nodes": true })) as readonly Statistics[];
+    return all.find((one) => one["node-name"] === node);
   }
 
   #putBelowTop(file: string): Promise<unknown> {
@@ -133,13 +140,12 @@ export class LinkNodes {
   }
 
   attempt(command: string, args: QmpArguments): Promise<unknown> {
-    return this.run(command, args).catch(() => undefined);
+    return this.#qemu.qmp.attempt(command, args);
   }
 
-  readonly run = (command: string, args: QmpArguments = {}): Promise<unknown> =>
-    this.#qemu.run(command, args, answerMs).catch((error: Error) => {
-      throw failure(`QEMU failed in ${command}: ${error.message}`);
-    });
+  run(command: string, args: QmpArguments = {}): Promise<unknown> {
+    return this.#qemu.qmp.must(command, args);
+  }
 }
 
 export function failure(why: string): UserError {

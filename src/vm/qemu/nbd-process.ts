@@ -8,12 +8,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import { writeKey } from "./link-key.ts";
 import { option } from "./qemu-arguments.ts";
 
 export const program = "qemu-nbd";
-const startMs = 20_000;
-const endMs = 10_000;
 /** A guest that has arrived waits for the end of the server. */
 const pollMs = { starting: 20, ending: 2 } as const;
 /**
@@ -57,7 +56,8 @@ export class NbdProcess {
 
   /** Resolves when the process cannot write any more. */
   async end(): Promise<void> {
-    for (const end = performance.now() + endMs; ; await delay(pollMs.ending)) {
+    const end = performance.now() + hangMs;
+    for (let pauseMs: number = pollMs.ending; ; await delay(pauseMs), pauseMs = Math.min(200, pauseMs * 1.1)) {
       const pid = await this.pid();
       if (pid === null) break;
       if (performance.now() > end)
@@ -106,12 +106,12 @@ export class NbdProcess {
       });
     const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
     // It writes its pid when it listens.
-    for (const end = performance.now() + startMs; !hasEnded() && performance.now() < end; await delay(pollMs.starting))
+    for (const end = performance.now() + hangMs; !hasEnded() && performance.now() < end; await delay(pollMs.starting))
       if ((await this.pid()) !== null) return true;
     child.kill("SIGKILL");
     const said = readFileSync(logPath, "utf8").trim();
     if (said.includes("Address already in use")) return false;
-    throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${startMs} ms`}`);
+    throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${hangMs} ms`}`);
   }
 }
 

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 
 const optionMagic = Buffer.from("IHAVEOPT");
 const requestMagic = 0x25609513;
@@ -20,8 +21,6 @@ const [structuredMagic, lastChunkFlag, blockStatusChunk] = [0x668e33ef, 1, 5];
 /** Most bytes that one request for marks covers, and that its answer may have. */
 const [statusRangeBytes, statusAnswerBytes] = [2 ** 31, 1024 * 1024];
 const headerBytes = 16;
-/** Maximum time for one read. Nobody can release the volume while a read is in progress. */
-const answerMs = 60_000;
 
 export class NbdReader {
   readonly #socket: Socket;
@@ -100,7 +99,6 @@ export class NbdReader {
     const offsets = Array.from({ length: Math.ceil(length / partBytes) }, (_, part) => part * partBytes);
     const lengthAt = (offset: number): number => Math.min(partBytes, length - offset);
     this.#socket.write(Buffer.concat(offsets.map((offset) => requestOf(offset, position + offset, lengthAt(offset)))));
-    const timer = setTimeout(() => this.#socket.destroy(broken("it does not answer")), answerMs);
     const data = Buffer.allocUnsafe(length);
     try {
       for (const open = new Set(offsets); open.size > 0;) {
@@ -117,8 +115,6 @@ export class NbdReader {
       this.#rest = Buffer.alloc(0);
       this.close();
       throw error;
-    } finally {
-      clearTimeout(timer);
     }
   }
 
@@ -135,7 +131,9 @@ export class NbdReader {
   async #readInto(target: Buffer): Promise<void> {
     for (let done = 0; done < target.length;) {
       if (this.#rest.length === 0) {
-        const next = await this.#pieces.next();
+        // Nobody can release the volume while a read is in progress.
+        const timer = setTimeout(() => this.#socket.destroy(broken("it does not answer")), hangMs);
+        const next = await this.#pieces.next().finally(() => clearTimeout(timer));
         if (next.done === true) throw broken("it closed the connection");
         this.#rest = next.value;
       }

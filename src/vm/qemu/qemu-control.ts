@@ -5,11 +5,11 @@ import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import { setTimeout as delay } from "node:timers/promises";
 
+import { briefMs, within } from "../../base/hang-limit.ts";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
-import type { GuestDisks, RunDir, VmStatus, WaitingDisks } from "../driver.ts";
+import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
 import type { HeldVolume, WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./backup-bitmaps.ts";
@@ -21,15 +21,14 @@ import { holdRunningVolume, releaseFormerHold } from "./qemu-hold.ts";
 import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
-import { type AskQemu, QmpClient } from "./qmp-client.ts";
+import { QmpClient, type QmpEvent } from "./qmp-client.ts";
+import { Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
+import { QmpConnection } from "./qmp-connection.ts";
+import { recordedState } from "./recorded-state.ts";
 import { QemuLink } from "./qemu-link.ts";
 import { TpmWriter } from "./tpm.ts";
 import { UserPorts } from "./user-port.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
-
-/** The socket appears some tens of milliseconds after the process. */
-const connectRetryMs = 20;
-const firstConnectMs = 5_000;
 
 /** QMP's RunState (qapi/run-state.json) as a status of the driver. All other states mean that the guest runs. */
 const statusWords: Readonly<Record<string, "paused" | "blocked" | "internal-error">> = {
@@ -54,7 +53,8 @@ export type CdPaths = (name: string | undefined) => Promise<string | null>;
 
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
-  readonly #hint: () => void;
+  readonly #connection: QmpConnection;
+  readonly #qmp: Qmp;
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly #disks: QemuDisks;
@@ -65,58 +65,82 @@ export class QemuControl implements VmControl {
   readonly #diskErrors: DiskErrors;
   /** Resolves when nothing is left of what a former daemon did with the disks. */
   readonly #released: Promise<void>;
-  #client: Promise<QmpClient> | null = null;
-  #closed = false;
   #guest: GuestMachine | undefined;
   #isDescribing = false;
 
-  constructor(dir: RunDir, hint: () => void, pid: number, cds: CdPaths = async () => null) {
+  /** `hint` is called when the connection breaks. */
+  constructor(
+    dir: RunDir,
+    hint: () => void,
+    identity: Pick<VmIdentity, "pid" | "startTime">,
+    cds: CdPaths = async () => null,
+  ) {
+    const { pid } = identity;
     this.#cds = cds;
     this.#dir = dir;
-    this.#hint = hint;
-    this.#userPorts = new UserPorts((command, args, deadlineMs) => this.#try(command, args, deadlineMs), pid);
-    const ask: AskQemu = (command, args, deadlineMs) => this.#try(command, args, deadlineMs);
+    this.#connection = new QmpConnection(dir, identity, {
+      onConnect: () => this.#diskErrors.check(),
+      onEvent: (event) => this.#noteEvent(event),
+      onLoss: hint,
+    });
+    const qmp = new Qmp(this.#connection.ask);
+    this.#qmp = qmp;
+    this.#userPorts = new UserPorts(qmp, pid);
     this.link = new QemuLink(dir, {
       pid,
-      run: async (command, args, ...more) => (await this.#connect(firstConnectMs)).execute(command, args, ...more),
+      qmp,
+      requireConnection: () => this.#requireConnection(),
       isMoving: () => this.memory.isSending,
-      isHeld: () => this.#closed || this.memory.isSending || this.#diskErrors.isPaused,
+      isHeld: () => this.#connection.isClosed || this.memory.isSending || this.#diskErrors.isPaused,
     });
-    this.memory = new QemuMemory(dir, ask, this.link);
-    this.#bitmaps = new BackupBitmaps(dir, ask);
-    this.#disks = new QemuDisks(dir, ask, this.link, () => this.#bitmaps.forget());
+    this.memory = new QemuMemory(dir, qmp, this.link);
+    this.#bitmaps = new BackupBitmaps(dir, qmp);
+    this.#disks = new QemuDisks(dir, qmp, this.link, () => this.#bitmaps.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
-    this.#diskErrors = new DiskErrors(dir, ask, () => this.memory.isSending || this.link.holdsGuest);
+    this.#diskErrors = new DiskErrors(dir, qmp, () => this.memory.isSending || this.link.holdsGuest);
     this.memory.isVolumeHeld = true; // until the opposite is known
-    this.#released = this.#connect(firstConnectMs)
-      .then(() => releaseFormerHold(dir, ask))
-      .then(() => this.#disks.finishFormer())
-      .catch(() => undefined) // the next command tries again
+    this.#released = qmp
+      .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
+      .catch(() => undefined) // refused: the next backup or move tries again
       .finally(() => (this.memory.isVolumeHeld = false));
     this.#describe();
   }
 
+  #noteEvent(event: QmpEvent): void {
+    this.link.noteEvent(event);
+    if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed)
+      this.#diskErrors.check(event.data["nospace"] === true);
+  }
+
+  async #requireConnection(): Promise<void> {
+    const client = await this.#connection.connect(briefMs);
+    if (!(client instanceof QmpClient)) throw new QmpError("qmp_capabilities", client);
+  }
+
   /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
   async askToStop(again: boolean, deadlineMs: number): Promise<void> {
-    await this.#try("set-action", { reboot: "shutdown" }, deadlineMs);
+    await this.#request("set-action", { reboot: "shutdown" }, deadlineMs);
     const keys = ["ctrl", "alt", "delete"].map((data) => ({ type: "qcode", data }));
-    if (again) await this.#try("send-key", { keys }, deadlineMs);
-    else await this.#try("system_powerdown", {}, deadlineMs);
+    if (again) await this.#request("send-key", { keys }, deadlineMs);
+    else await this.#request("system_powerdown", {}, deadlineMs);
   }
 
   async quit(deadlineMs: number): Promise<void> {
-    await this.#try("quit", {}, deadlineMs);
+    await this.#request("quit", {}, deadlineMs);
   }
 
   async status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">> {
     const stops = this.link.stops;
-    const answer = await this.#try("query-status", {}, deadlineMs);
+    const word = await this.#runState(deadlineMs);
     const wasHeld = (this.link.holdsGuest && !this.link.isArriving) || this.link.stops !== stops;
-    if (answer === null) return "unresponsive";
-    const word = (answer as { readonly status?: unknown }).status;
+    if (word === null) return "unresponsive";
     if (word === "io-error" && this.#diskErrors.isPaused) return "paused";
     if ((word === "paused" || word === "prelaunch") && wasHeld && !this.#diskErrors.isPaused) return "running";
-    return typeof word === "string" ? (statusWords[word] ?? "running") : "unresponsive";
+    return statusWords[word] ?? "running";
+  }
+
+  async mayBePaused(): Promise<boolean> {
+    return (await recordedState(this.#dir)) !== "running";
   }
 
   get diskFault(): DiskFault | null {
@@ -139,7 +163,7 @@ export class QemuControl implements VmControl {
   #describe(): void {
     if (this.#guest !== undefined || this.#isDescribing) return;
     this.#isDescribing = true;
-    describeProcess(this.#dir, (command) => this.#try(command, {}, firstConnectMs))
+    describeProcess(this.#dir, (command) => this.#qmp.must(command))
       .then((guest) => (this.#guest = guest))
       .catch(() => undefined) // QEMU has ended, or does not answer
       .finally(() => (this.#isDescribing = false));
@@ -147,16 +171,16 @@ export class QemuControl implements VmControl {
 
   async pause(deadlineMs: number): Promise<void> {
     await this.#diskErrors.setPaused(true);
-    await this.#try("stop", {}, deadlineMs);
+    await this.#request("stop", {}, deadlineMs);
   }
 
   async resume(deadlineMs: number): Promise<void> {
     await this.#diskErrors.setPaused(false);
     this.memory.isSending = false;
     await this.link.completeJoin();
-    if (!this.link.holdsGuest || (await this.#mustLeaveMove(deadlineMs))) await this.#try("cont", {}, deadlineMs);
+    if (!this.link.holdsGuest || (await this.#mustLeaveMove(deadlineMs))) await this.#request("cont", {}, deadlineMs);
     // If the guest came from another worker, its bridges still send packets there until they see one from here.
-    await this.#try("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
+    await this.#request("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
   }
 
   /**
@@ -165,15 +189,13 @@ export class QemuControl implements VmControl {
    */
   async #mustLeaveMove(deadlineMs: number): Promise<boolean> {
     if (!this.link.hasFailed || this.link.hasLostWrites) return false;
-    const answer = (await this.#try("query-status", {}, deadlineMs)) as { readonly status?: unknown } | null;
-    return answer?.status === "postmigrate";
+    return (await this.#runState(deadlineMs)) === "postmigrate";
   }
 
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
     await this.#tpm.flush();
-    const ask: AskQemu = (command, args, deadlineMs) => this.#try(command, args, deadlineMs);
-    return this.memory.holdVolume(() => holdRunningVolume(this.#dir, ask, atPoint));
+    return this.memory.holdVolume(() => holdRunningVolume(this.#dir, this.#qmp, atPoint));
   }
 
   async trackWrites(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
@@ -188,14 +210,14 @@ export class QemuControl implements VmControl {
 
   async #fit(volume: GuestDisks): Promise<WaitingDisks | null> {
     const waiting = volume.diskMib === 0 ? null : await this.#disks.fit(volume);
-    const hasDrive = await changeCd((...call) => this.#try(...call), await this.#cds(volume.cdrom));
+    const hasDrive = await changeCd(this.#qmp, await this.#cds(volume.cdrom));
     if (waiting !== null || hasDrive || volume.cdrom === undefined) return waiting;
     return { names: [volume.cdrom], reason: "it has no second CD drive yet" };
   }
 
   /** These are the requests of the guest, without those of backups, moves and the second copy. */
   async diskCounts(): Promise<readonly DeviceCount[]> {
-    const found = ((await this.#try("query-blockstats", {}, firstConnectMs)) ?? []) as readonly BlockStats[];
+    const found = await this.#qmp.must<readonly BlockStats[]>("query-blockstats");
     const timeMs = performance.now();
     return found.flatMap(({ qdev, stats }) =>
       qdev ? [{ device: qdev, timeMs, input: stats.rd_bytes, output: stats.wr_bytes }] : [],
@@ -215,63 +237,22 @@ export class QemuControl implements VmControl {
   }
 
   close(): void {
-    this.#closed = true;
     this.#tpm.close();
     this.#diskErrors.close();
-    void this.#client?.then(
-      (client) => client.close(),
-      () => undefined,
-    );
+    this.#connection.close();
   }
 
-  /** Runs a command. Returns null if there is no answer within `deadlineMs`, which includes the time to connect. */
-  async #try(command: string, args: Readonly<Record<string, unknown>>, deadlineMs: number): Promise<unknown> {
-    const end = performance.now() + deadlineMs;
-    const late = new AbortController();
-    try {
-      const client = await Promise.race([this.#connect(deadlineMs), delay(deadlineMs, null, { signal: late.signal })]);
-      return client === null ? null : await client.execute(command, args, Math.max(1, end - performance.now()));
-    } catch {
-      return null; // ended, refused or too late: the caller checks /proc
-    } finally {
-      late.abort();
-    }
+  /** Returns null if QEMU has not said within `deadlineMs` what its state is. */
+  #runState(deadlineMs: number): Promise<string | null> {
+    const asked = this.#qmp
+      .withLimit(deadlineMs)
+      .runState()
+      .catch(() => null);
+    return within(deadlineMs, asked, null);
   }
 
-  #connect(deadlineMs: number): Promise<QmpClient> {
-    this.#client ??= this.#open(performance.now() + deadlineMs).catch((error: unknown) => {
-      this.#client = null;
-      throw error;
-    });
-    return this.#client;
-  }
-
-  async #open(end: number): Promise<QmpClient> {
-    for (;;) {
-      let negotiated = false;
-      try {
-        const leftMs = Math.max(1, end - performance.now());
-        const client = await QmpClient.connect(this.#dir, "qmp.sock", leftMs, () => {
-          if (negotiated) this.#lost(); // until then, this loop tries again
-        });
-        negotiated = true;
-        client.onEvent = (event) => {
-          this.link.noteEvent(event);
-          if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed)
-            this.#diskErrors.check(event.data["nospace"] === true);
-        };
-        if (this.#closed) client.close();
-        else this.#diskErrors.check(); // events may have been missed
-        return client;
-      } catch (error) {
-        if (this.#closed || performance.now() >= end) throw error;
-        await delay(connectRetryMs, undefined, { ref: false });
-      }
-    }
-  }
-
-  #lost(): void {
-    this.#client = null;
-    this.#hint();
+  /** Sends a command, and waits for at most `deadlineMs`. The caller learns its effect from `status` or /proc. */
+  async #request(command: string, args: QmpArguments, deadlineMs: number): Promise<void> {
+    await within(deadlineMs, this.#connection.ask(command, args, deadlineMs), null);
   }
 }

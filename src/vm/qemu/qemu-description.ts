@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { Accelerator, GuestMachine, PcPackage, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { RunDir } from "../driver.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
@@ -14,8 +15,6 @@ import { extrasIn } from "./pc-arguments.ts";
 import { genericModel, modelOf } from "./processor-model.ts";
 import { uefiFirmware } from "./qemu-arguments.ts";
 import { findSwtpm } from "./tpm.ts";
-
-const answerMs = 30_000;
 
 /** Runs a QMP command, and returns its result. */
 export type Query = (command: string, args?: object) => Promise<unknown>;
@@ -30,7 +29,7 @@ interface ModelDefinition {
 export async function describeQemu(program: string, accelerator: Accelerator): Promise<WorkerQemu> {
   const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(() => "");
   const argv = ["-M", "none", "-accel", accelerator, "-nodefaults", "-no-user-config", "-display", "none"];
-  const qemu = spawn(program, [...argv, "-qmp", "stdio"], { timeout: answerMs, killSignal: "SIGKILL" });
+  const qemu = spawn(program, [...argv, "-qmp", "stdio"], { timeout: hangMs, killSignal: "SIGKILL" });
   let errors = "";
   qemu.on("error", ({ message }) => (errors += message));
   qemu.stderr.on("data", (text: Buffer) => (errors += text.toString()));

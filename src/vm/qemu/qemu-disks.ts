@@ -10,6 +10,7 @@ import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
@@ -30,12 +31,11 @@ import {
   volumeBlockdev,
   volumeNode,
 } from "./qemu-arguments.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 import type { VmDisk } from "../../machine/model/records.ts";
 import type { QemuLink } from "./qemu-link.ts";
 
 const mebibyte = 1024 * 1024;
-const answerMs = 5_000;
 /** Time that the guest has to release a disk. Linux needs less than a second. */
 const releaseMs = 10_000;
 const pollMs = 50;
@@ -61,26 +61,22 @@ function withoutPorts(devices: ReadonlySet<string>): string {
 
 export class QemuDisks {
   readonly #dir: RunDir;
-  readonly #ask: AskQemu;
+  /** Has no time limit: a change that is given up halfway may leave a disk on a node that bypasses `top`. */
+  readonly #qmp: Qmp;
   readonly #link: Pick<QemuLink, "enlarge">;
   readonly #beforeBypass: () => Promise<void>;
 
   /** `beforeBypass` is called before the content of the volume can change without a write to `top`. */
-  constructor(
-    dir: RunDir,
-    ask: AskQemu,
-    link: Pick<QemuLink, "enlarge">,
-    beforeBypass = async (): Promise<void> => {},
-  ) {
+  constructor(dir: RunDir, qmp: Qmp, link: Pick<QemuLink, "enlarge">, beforeBypass = async (): Promise<void> => {}) {
     this.#beforeBypass = beforeBypass;
     this.#link = link;
     this.#dir = dir;
-    this.#ask = ask;
+    this.#qmp = qmp.withLimit(Infinity);
   }
 
   /** See `VmHandle.fitDisks`. */
   async fit(volume: Volume): Promise<WaitingDisks | null> {
-    if (rangesIn(await blockNodes(this.#ask)) === null) return this.#fitSingle(volume);
+    if (rangesIn(await blockNodes(this.#qmp.withLimit(hangMs))) === null) return this.#fitSingle(volume);
     const devices = await this.#devices();
     const hasPorts = devices.has(`${portPrefix}1`);
     const unwanted = await this.#unplug(volume, devices, hasPorts);
@@ -106,12 +102,12 @@ export class QemuDisks {
   /** Later releases of QEMU take numbers only as numbers. */
   async #plug(bus: Bus, disk: VmDisk): Promise<void> {
     const address = bus === "scsi" ? { "scsi-id": disk.port } : {};
-    await this.#must("device_add", { ...diskDevice(bus, disk), ...address, "share-rw": true });
+    await this.#qmp.must("device_add", { ...diskDevice(bus, disk), ...address, "share-rw": true });
   }
 
   /** Finishes what a former daemon has begun, so that all disks are above `front`. */
   async finishFormer(): Promise<void> {
-    const nodes = await blockNodes(this.#ask);
+    const nodes = await blockNodes(this.#qmp);
     if (!nodes.has(growingNode) && !nodes.has(nextNode)) return;
     await this.#openAgain();
     if (nodes.has(growingNode)) await this.#endGrowth();
@@ -123,7 +119,7 @@ export class QemuDisks {
     const size = volume.diskMib * mebibyte;
     if ((await this.#size()) >= size) return null;
     const resize = async (): Promise<void> =>
-      void (await this.#must("block_resize", { "node-name": volumeNode, size }));
+      void (await this.#qmp.must("block_resize", { "node-name": volumeNode, size }));
     return (await this.#link.enlarge(size, resize)) ? null : { names: [rootDisk], reason: reasons.linked };
   }
 
@@ -132,7 +128,7 @@ export class QemuDisks {
   }
 
   async #devices(): Promise<ReadonlySet<string>> {
-    const found = await this.#must("qom-list", { path: devicesPath });
+    const found = await this.#qmp.must("qom-list", { path: devicesPath });
     return new Set((found as readonly { readonly name: string }[]).map(({ name }) => name));
   }
 
@@ -143,7 +139,7 @@ export class QemuDisks {
     const wanted = new Set(attachedDisks(volume).map(deviceOf));
     const others = [...devices].filter((id) => id.startsWith(devicePrefix) && !wanted.has(id));
     if (!hasPorts) return others.map(nameOf);
-    for (const id of others) await this.#ask("device_del", { id }, answerMs); // refused if it was asked before
+    for (const id of others) await this.#qmp.attempt("device_del", { id }); // refused if it was asked before
     for (const end = performance.now() + releaseMs; others.length > 0; await delay(pollMs)) {
       const now = await this.#devices();
       const left = others.filter((id) => now.has(id));
@@ -167,13 +163,13 @@ export class QemuDisks {
   }
 
   async #isLargeEnough(volume: Volume): Promise<boolean> {
-    const nodes = await blockNodes(this.#ask);
+    const nodes = await blockNodes(this.#qmp);
     const hasAll = nodeRanges(volume).every((range) => (nodes.get(rangeNode(range)) ?? 0) >= range.diskMib * mebibyte);
     return hasAll && (nodes.get(frontNode) ?? 0) >= volume.diskMib * mebibyte;
   }
 
   async #tooSmall(volume: Volume): Promise<readonly string[]> {
-    const nodes = await blockNodes(this.#ask);
+    const nodes = await blockNodes(this.#qmp);
     const isSmall = (disk: VmDisk): boolean => (nodes.get(rangeNode(disk)) ?? 0) < disk.diskMib * mebibyte;
     return disksOf(volume)
       .filter(isSmall)
@@ -181,7 +177,7 @@ export class QemuDisks {
   }
 
   async #enlargeAll(volume: Volume): Promise<void> {
-    const nodes = await blockNodes(this.#ask);
+    const nodes = await blockNodes(this.#qmp);
     for (const disk of disksOf(volume)) {
       const size = nodes.get(rangeNode(disk));
       if (size === undefined || size >= disk.diskMib * mebibyte) continue;
@@ -190,9 +186,9 @@ export class QemuDisks {
     }
     const bytes = volume.diskMib * mebibyte;
     if ((await this.#size()) < bytes) await truncate(volumePath(this.#dir), bytes);
-    if (((await blockNodes(this.#ask)).get(frontNode) ?? 0) < bytes) await this.#openAgain();
+    if (((await blockNodes(this.#qmp)).get(frontNode) ?? 0) < bytes) await this.#openAgain();
     for (const range of nodeRanges(volume))
-      if (!nodes.has(rangeNode(range))) await this.#must("blockdev-add", rangeOf(range));
+      if (!nodes.has(rangeNode(range))) await this.#qmp.must("blockdev-add", rangeOf(range));
   }
 
   /**
@@ -202,52 +198,46 @@ export class QemuDisks {
   async #grow(disk: VmDisk): Promise<void> {
     // Without direct I/O, because this node has no lock (`direct-io.ts`).
     const own = volumeBlockdev(growingNode, volumeFile) as { readonly file: object };
-    await this.#must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
+    await this.#qmp.must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
-    await this.#must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
-    await this.#must("block_resize", { "node-name": rangeNode(disk), size: disk.diskMib * mebibyte });
+    await this.#qmp.must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
+    await this.#qmp.must("block_resize", { "node-name": rangeNode(disk), size: disk.diskMib * mebibyte });
     await this.#openAgain();
     await this.#endGrowth();
   }
 
   async #endGrowth(): Promise<void> {
-    for (const [name, bytes] of await blockNodes(this.#ask)) {
+    for (const [name, bytes] of await blockNodes(this.#qmp)) {
       if (!name.startsWith(rangePrefix)) continue;
       const offsetMib = Number(name.slice(rangePrefix.length));
-      await this.#must("blockdev-reopen", { options: [rangeOf({ offsetMib, diskMib: bytes / mebibyte })] });
+      await this.#qmp.must("blockdev-reopen", { options: [rangeOf({ offsetMib, diskMib: bytes / mebibyte })] });
     }
-    await this.#must("blockdev-del", { "node-name": growingNode });
+    await this.#qmp.must("blockdev-del", { "node-name": growingNode });
   }
 
   /** Opens the volume again. Also completes an earlier attempt that ended at any step. */
   async #openAgain(): Promise<void> {
-    await this.#ask("blockdev-del", { "node-name": nextNode }, answerMs); // refused if `front` uses it
-    if (!(await blockNodes(this.#ask)).has(nextNode)) {
-      await this.#must("blockdev-add", await this.#volumeAs(nextNode));
-      await this.#must("blockdev-reopen", { options: [frontOf(nextNode)] });
+    await this.#qmp.attempt("blockdev-del", { "node-name": nextNode }); // refused if `front` uses it
+    if (!(await blockNodes(this.#qmp)).has(nextNode)) {
+      await this.#qmp.must("blockdev-add", await this.#volumeAs(nextNode));
+      await this.#qmp.must("blockdev-reopen", { options: [frontOf(nextNode)] });
     }
-    await this.#ask("blockdev-del", { "node-name": volumeNode }, answerMs);
-    await this.#must("blockdev-add", await this.#volumeAs(volumeNode));
-    await this.#must("blockdev-reopen", { options: [frontOf(volumeNode)] });
-    await this.#must("blockdev-del", { "node-name": nextNode });
+    await this.#qmp.attempt("blockdev-del", { "node-name": volumeNode });
+    await this.#qmp.must("blockdev-add", await this.#volumeAs(volumeNode));
+    await this.#qmp.must("blockdev-reopen", { options: [frontOf(volumeNode)] });
+    await this.#qmp.must("blockdev-del", { "node-name": nextNode });
   }
 
   async #volumeAs(node: string): Promise<object> {
-    return volumeBlockdev(node, volumeFile, await usesDirectIo(this.#ask));
+    return volumeBlockdev(node, volumeFile, await usesDirectIo(this.#qmp));
   }
 
   /** Removes the nodes of disks that were deleted, and frees their room. */
   async #removeNodes(volume: Volume): Promise<void> {
     const kept = new Set(nodeRanges(volume).map(rangeNode));
-    for (const node of rangesIn(await blockNodes(this.#ask)) ?? [])
-      if (!kept.has(node)) await this.#must("blockdev-del", { "node-name": node });
+    for (const node of rangesIn(await blockNodes(this.#qmp)) ?? [])
+      if (!kept.has(node)) await this.#qmp.must("blockdev-del", { "node-name": node });
     await freeGaps(volumePath(this.#dir), volume, this.#beforeBypass);
-  }
-
-  async #must(command: string, args: object): Promise<unknown> {
-    const answer = await this.#ask(command, args as Readonly<Record<string, unknown>>, answerMs);
-    if (answer === null) throw new UserError("DRIVER_FAILED", `QEMU did not carry out ${command} for a disk`);
-    return answer;
   }
 }
 

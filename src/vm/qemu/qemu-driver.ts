@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { MachineExtra, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
@@ -88,9 +89,9 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       const { disk } = await resolveImage(options, spec);
       if (disk !== undefined) await ownDisk(spec, disk, dir);
     },
-    control({ pid }, dir, hint) {
-      userNetwork.guard(dir.path, pid);
-      return new QemuControl(dir, hint, pid, options.cds);
+    control(identity, dir, hint) {
+      userNetwork.guard(dir.path, identity.pid);
+      return new QemuControl(dir, hint, identity, options.cds);
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
@@ -110,7 +111,7 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
   const accel = options.accel ?? (obstacle === null ? "kvm" : "tcg");
   let version: string;
   try {
-    const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: 5_000 });
+    const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: hangMs });
     version = /version ([\d.]+)/.exec(stdout)?.[1] ?? "unknown";
   } catch {
     return { available: false, reason: `${program(options)} cannot be run. ${installAdvice()}`, accel: "none" };

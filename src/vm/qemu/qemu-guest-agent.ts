@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
 import { type Agent, checkArguments } from "../guest-agent.ts";
@@ -19,10 +20,9 @@ import { connectIn } from "../run-directory.ts";
 
 export const guestAgentSocket = "ga.sock";
 
-const answerMs = 10_000;
+/** A guest whose agent does not answer within this time counts as having none. */
+const presenceMs = 10_000;
 const freezeMs = 10_000;
-/** The agent returns the whole output of a command in one line: up to 16 MiB of each stream, in base64. */
-const outputMs = 60_000;
 /** A guest without an agent never answers, and other requests wait for this one. */
 const interfacesMs = 2_000;
 /** After such a request, the traffic is not asked for again for this time. */
@@ -55,6 +55,10 @@ export class QemuGuestAgent implements Agent {
   #socket: Socket | null = null;
   #isClosed = false;
   #trafficFromMs = 0;
+  #isFreezing = false;
+  /** Whether a request to freeze was sent, and none to thaw was answered since. */
+  #mayBeFrozen = false;
+  #isThawing = false;
 
   constructor(name: string, dir: RunDir) {
     this.#name = name;
@@ -76,7 +80,7 @@ export class QemuGuestAgent implements Agent {
     const data = input === undefined ? {} : { "input-data": (await wholeInput(input)).toString("base64") };
     let pid: number;
     try {
-      const started = await this.#ask("guest-exec", { path, arg, "capture-output": true, ...data }, answerMs);
+      const started = await this.#ask("guest-exec", { path, arg, "capture-output": true, ...data }, presenceMs);
       pid = (started as { readonly pid: number }).pid;
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
@@ -92,25 +96,36 @@ export class QemuGuestAgent implements Agent {
   /** Waits for the end of a command, which is killed when `signal` aborts. */
   async #end(pid: number, signal: AbortSignal): Promise<CommandState> {
     for (let pauseMs = poll.firstMs; ; pauseMs = Math.min(pauseMs * 2, poll.lastMs)) {
-      const state = (await this.#ask("guest-exec-status", { pid }, outputMs)) as CommandState;
+      const state = (await this.#ask("guest-exec-status", { pid }, hangMs)) as CommandState;
       if (state.exited) return state;
       await delay(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       if (!signal.aborted) continue;
-      await this.#ask("guest-exec", { path: "kill", arg: [String(pid)] }, answerMs);
+      await this.#ask("guest-exec", { path: "kill", arg: [String(pid)] }, presenceMs);
       signal.throwIfAborted();
     }
   }
 
   /** Calls `hold` while the file systems are frozen, or as well if they cannot be. */
   async whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
+    this.#isFreezing = true;
+    try {
+      return await this.#whileFrozen(hold);
+    } finally {
+      this.#isFreezing = false;
+      if (!this.#isThawing) void this.#keepThawing();
+    }
+  }
+
+  async #whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
     let problem: string | null = null;
     let wasSent = false;
-    const frozen = await this.#ask("guest-fsfreeze-freeze", {}, freezeMs, () => (wasSent = true)).catch(
-      (error: Error) => {
-        problem = error.message;
-        return 0;
-      },
-    );
+    const frozen = await this.#ask("guest-fsfreeze-freeze", {}, freezeMs, () => {
+      wasSent = true;
+      this.#mayBeFrozen = true;
+    }).catch((error: Error) => {
+      problem = error.message;
+      return 0;
+    });
     if (!wasSent) {
       // Nothing is frozen, and a request to thaw would wait for the missing agent once more.
       await hold();
@@ -153,7 +168,21 @@ export class QemuGuestAgent implements Agent {
 
   /** Thaws the file systems. A former daemon may have ended while they were frozen. */
   async thaw(): Promise<void> {
-    await this.#ask(thawing, {}, answerMs).catch(() => undefined); // no agent: nothing was frozen
+    const hasAnswered = await this.#ask(thawing, {}, presenceMs).then(
+      () => true,
+      (error: unknown) => error instanceof AgentError,
+    );
+    if (hasAnswered) this.#mayBeFrozen = false;
+  }
+
+  /** A silent QEMU may not have passed the request to thaw on. */
+  async #keepThawing(): Promise<void> {
+    this.#isThawing = true;
+    while (this.#mayBeFrozen && !this.#isClosed) {
+      await delay(poll.lastMs, undefined, { ref: false });
+      if (!this.#isFreezing) await this.thaw();
+    }
+    this.#isThawing = false;
   }
 
   close(): void {
@@ -172,7 +201,8 @@ export class QemuGuestAgent implements Agent {
     if (this.#isClosed) throw new UserError("WRONG_STATE", `VM ${this.#name} has ended`);
     const socket = connectIn(this.#dir, guestAgentSocket);
     this.#socket = socket;
-    const timer = setTimeout(() => socket.destroy(), withinMs);
+    let timer = setTimeout(() => socket.destroy(), withinMs);
+    let mayRun = false;
     try {
       const answers = answersOf(socket);
       const id = randomInt(2 ** 31);
@@ -188,11 +218,25 @@ export class QemuGuestAgent implements Agent {
       while ((await answers()).return !== id);
       if (!isSentAtOnce) socket.write(request);
       onSent?.();
+      if (execute === "guest-exec") {
+        // The agent is there, and a slow guest needs long to start a process.
+        mayRun = true;
+        clearTimeout(timer);
+        timer = setTimeout(() => socket.destroy(), hangMs);
+      }
       const { error, return: result } = await answers();
       if (error !== undefined) throw new AgentError(error.desc);
       return result;
     } catch (error) {
       if (error instanceof AgentError) throw error;
+      if (mayRun)
+        throw new UserError(
+          "OUTCOME_UNKNOWN",
+          `the guest agent of VM ${this.#name} got the command, but has not answered`,
+          {
+            next: "Check in the guest whether the command has run, before you repeat it.",
+          },
+        );
       throw new UserError("TIMEOUT", `no guest agent answers in VM ${this.#name}`, {
         next: "Is the guest up, and does the service qemu-guest-agent run in it?",
       });

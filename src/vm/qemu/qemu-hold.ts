@@ -11,6 +11,7 @@
 
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { commonHoles, findHoles, type FoundHoles, Holes } from "../../system/holes.ts";
@@ -23,7 +24,7 @@ import { connectIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { NbdReader } from "./nbd-reader.ts";
 import { volumeNode, frontOf } from "./qemu-arguments.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import { isQmpError, type Qmp } from "./qmp-commands.ts";
 
 /** Names of the block nodes. The volume and the device are on the command line. */
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
@@ -31,8 +32,9 @@ const device = "/machine/peripheral/disk";
 /** Socket of the NBD server in the run directory. */
 export const heldSocket = "held.sock";
 const files = { copies: "held.raw", socket: heldSocket } as const;
-const answerMs = 5_000;
 const roomCheckMs = 100;
+/** QEMU refuses to remove a node until the last request of its export has ended. */
+const removal = { attempts: 50, pauseMs: 100 } as const;
 /**
  * The filter copies clusters of this size, and no request may read more than one. If a request begins with a cluster
  * that was copied and goes on with one that was not, QEMU 7.2 answers with what the guest has written since.
@@ -42,10 +44,10 @@ const clusterBytes = 64 * 1024;
 /** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
 export async function holdRunningVolume(
   dir: RunDir,
-  ask: AskQemu,
+  qmp: Qmp,
   atPoint: (hold: () => Promise<void>) => Promise<void>,
 ): Promise<HeldVolume> {
-  const hold = new QemuHold(dir, ask);
+  const hold = new QemuHold(dir, qmp);
   await hold.release(); // an attempt that failed may have left something
   try {
     await hold.prepare();
@@ -58,19 +60,19 @@ export async function holdRunningVolume(
 }
 
 /** Releases a volume that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
-export async function releaseFormerHold(dir: RunDir, ask: AskQemu): Promise<void> {
-  if ((await blockNodes(ask)).has(nodes.filter)) await new QemuHold(dir, ask).release();
+export async function releaseFormerHold(dir: RunDir, qmp: Qmp): Promise<void> {
+  if ((await blockNodes(qmp)).has(nodes.filter)) await new QemuHold(dir, qmp).release();
 }
 
 class QemuHold {
   readonly #dir: RunDir;
-  readonly #ask: AskQemu;
+  readonly #qmp: Qmp;
   /** The volume and the temporary file, in this order. They are open only for the search for holes. */
   #files: FileHandle[] = [];
 
-  constructor(dir: RunDir, ask: AskQemu) {
+  constructor(dir: RunDir, qmp: Qmp) {
     this.#dir = dir;
-    this.#ask = ask;
+    this.#qmp = qmp;
   }
 
   /** Adds the filter beside the volume. */
@@ -83,12 +85,12 @@ class QemuHold {
     this.#files.push(file);
     try {
       await file.truncate(size);
-      await this.#must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename: files.copies });
+      await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename: files.copies });
     } finally {
       // QEMU has it open. So the kernel frees its room when the hold ends, or QEMU and this daemon do.
       await rm(path, { force: true });
     }
-    await this.#must("blockdev-add", {
+    await this.#qmp.must("blockdev-add", {
       driver: "copy-before-write",
       "node-name": nodes.filter,
       file: nodes.volume,
@@ -99,13 +101,18 @@ class QemuHold {
 
   /** From here on, the content is held. */
   async start(): Promise<void> {
-    await this.#attach(nodes.filter);
+    await attach(this.#qmp, nodes.filter);
   }
 
   async open(): Promise<HeldVolume> {
-    await this.#must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
-    await this.#must("nbd-server-start", { addr: { type: "unix", data: { path: files.socket } } });
-    await this.#must("block-export-add", { type: "nbd", id: nodes.held, "node-name": nodes.held, name: nodes.held });
+    await this.#qmp.must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
+    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path: files.socket } } });
+    await this.#qmp.must("block-export-add", {
+      type: "nbd",
+      id: nodes.held,
+      "node-name": nodes.held,
+      name: nodes.held,
+    });
     const reader = await NbdReader.open(connectIn(this.#dir, files.socket), nodes.held);
     let isGivenUp = false;
     let released: Promise<void> | undefined;
@@ -151,46 +158,46 @@ class QemuHold {
     return found.reduce(commonHoles);
   }
 
-  /** Removes everything, as far as it exists. */
+  /** Removes everything, as far as it exists. Resolves when QEMU has confirmed that, or has ended. */
   async release(): Promise<void> {
     const opened = this.#files;
     this.#files = [];
     await Promise.all(opened.map((file) => file.close()));
-    await this.#ask("block-export-del", { id: nodes.held, mode: "hard" }, answerMs);
-    await this.#ask("nbd-server-stop", {}, answerMs);
-    await this.#ask("blockdev-del", { "node-name": nodes.held }, answerMs);
-    await this.#attach(nodes.volume).catch(() => undefined); // the VM may have ended
-    await this.#ask("blockdev-del", { "node-name": nodes.filter }, answerMs);
-    await this.#ask("blockdev-del", { "node-name": nodes.copies }, answerMs);
+    await this.#qmp.cleanUp(removeNodes);
     await rm(join(this.#dir.path, files.socket), { force: true });
   }
 
   async #hasRoom(): Promise<boolean> {
     return (await freeAt(this.#dir.path)) >= sparedBytes;
   }
+}
 
-  /**
-   * Lets the devices of the guest use `node`. Disks that are ranges have a common node above it. QEMU 7.2 aborts if a
-   * device uses `node` already.
-   */
-  async #attach(node: string): Promise<void> {
-    if (rangesIn(await blockNodes(this.#ask)) !== null)
-      return this.#must("blockdev-reopen", { options: [frontOf(node)] });
-    const attached = await this.#ask("qom-get", { path: device, property: "drive" }, answerMs);
-    if (attached === node) return;
-    if (typeof attached !== "string") throw refused("qom-get");
-    await this.#must("qom-set", { path: device, property: "drive", value: node });
-  }
-
-  async #must(command: string, args: Readonly<Record<string, unknown>>): Promise<void> {
-    if ((await this.#ask(command, args, answerMs)) === null) throw refused(command);
+/** Throws QEMU's refusal if the filter stays. */
+async function removeNodes(qmp: Qmp): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    await qmp.attempt("block-export-del", { id: nodes.held, mode: "hard" });
+    await qmp.attempt("nbd-server-stop");
+    await qmp.attempt("blockdev-del", { "node-name": nodes.held });
+    const stillAttached = await attach(qmp, nodes.volume).catch((error: unknown) => {
+      if (isQmpError(error, "refused")) return error;
+      throw error;
+    });
+    const refusal = await qmp.attempt("blockdev-del", { "node-name": nodes.filter });
+    await qmp.attempt("blockdev-del", { "node-name": nodes.copies });
+    if (refusal === null || !(await blockNodes(qmp)).has(nodes.filter)) return;
+    if (attempt === removal.attempts) throw stillAttached ?? refusal;
+    await delay(removal.pauseMs);
   }
 }
 
-function refused(command: string): UserError {
-  return new UserError("DRIVER_FAILED", `QEMU cannot hold the disk of the VM: it has ended, or refused ${command}`, {
-    next: "If the VM has just stopped or restarted, give the command again. If that fails, too, stop the VM first.",
-  });
+/**
+ * Lets the devices of the guest use `node`. Disks that are ranges have a common node above it. QEMU 7.2 aborts if a
+ * device uses `node` already.
+ */
+async function attach(qmp: Qmp, node: string): Promise<void> {
+  if (rangesIn(await blockNodes(qmp)) !== null) await qmp.must("blockdev-reopen", { options: [frontOf(node)] });
+  else if ((await qmp.must("qom-get", { path: device, property: "drive" })) !== node)
+    await qmp.must("qom-set", { path: device, property: "drive", value: node });
 }
 
 function noRoom(): UserError {

@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { briefMs } from "../../base/hang-limit.ts";
 import { volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";
@@ -25,7 +26,8 @@ import { hasCopyFailed } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { directIo, rangePrefix } from "./qemu-arguments.ts";
-import type { QmpArguments, QmpEvent } from "./qmp-client.ts";
+import type { QmpEvent } from "./qmp-client.ts";
+import { type Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 
@@ -37,6 +39,9 @@ const [job, bitmap] = ["fill", "unsent"];
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
 
+/** A QEMU that is ending breaks its link a moment before its process is gone. */
+const endingMs = 2_000;
+
 const stoppedStates: ReadonlySet<unknown> = new Set(["paused", "io-error", "prelaunch"]);
 
 export interface LinkedQemu extends QemuCommands {
@@ -44,6 +49,8 @@ export interface LinkedQemu extends QemuCommands {
   isHeld(): boolean;
   /** Whether the memory of the guest is being sent. */
   isMoving?(): boolean;
+  /** Throws if QEMU accepts no connection for some seconds, as it does while it waits for a copy that hangs. */
+  requireConnection?(): Promise<void>;
 }
 
 interface Statistics {
@@ -81,7 +88,7 @@ export class QemuLink implements VmLink {
   readonly #qemu: LinkedQemu;
   readonly #own: RunDir;
   readonly #nodes: LinkNodes;
-  readonly #changes = new ChangedBlocks((command, args) => this.#run(command, args));
+  readonly #changes: ChangedBlocks;
   #turn: Promise<unknown> = Promise.resolve();
   #isFilling = false;
   /** Earlier events are not about the present link. */
@@ -91,6 +98,7 @@ export class QemuLink implements VmLink {
   /** Changes whenever this class stops the guest or lets it go. */
   stops = 0;
   hasFailed = false;
+  sendsInBackground = false;
   /**
    * Whether a flush of the own file has failed. The kernel may have dropped the writes, so QEMU fails later flushes.
    * It forgets that when the file is opened again, as `detach` does, so this guest must never continue.
@@ -103,6 +111,7 @@ export class QemuLink implements VmLink {
     this.#dir = dir;
     this.#qemu = qemu;
     this.#nodes = new LinkNodes(dir, qemu);
+    this.#changes = new ChangedBlocks(qemu.qmp);
     this.#own = linkDirectory(dir);
   }
 
@@ -125,7 +134,9 @@ export class QemuLink implements VmLink {
     // A former daemon has ended while it held the guest, which only `detach` continues.
     if (existsSync(this.#stillMark) || existsSync(join(this.#own.path, awaitedFile))) return null;
     const link = await this.storedName();
-    if (link === null || (await this.#nodes.belowTop()) !== nodes.both) return null;
+    if (link === null) return null;
+    await this.#qemu.requireConnection?.();
+    if ((await this.#nodes.belowTop()) !== nodes.both) return null;
     return (await hasCopyFailed(this.#dir, this.#own)) ? null : link;
   }
 
@@ -221,7 +232,7 @@ export class QemuLink implements VmLink {
   }
 
   async amongDisks(places: readonly number[]): Promise<readonly number[]> {
-    const sizes = await blockNodes((command, args) => this.#run(command, args));
+    const sizes = await blockNodes(this.#qemu.qmp);
     const isIn = (range: string, place: number): boolean => {
       const offset = place - Number(range.slice(rangePrefix.length));
       return offset >= 0 && offset * chunkBytes < (sizes.get(range) ?? 0);
@@ -303,10 +314,10 @@ export class QemuLink implements VmLink {
   }
 
   /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
-  asGuest(write: (run: LinkNodes["run"]) => Promise<void>): Promise<boolean> {
+  asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
     return this.#inTurn(async () => {
       if (this.holdsGuest || this.#qemu.isMoving?.() === true || (await this.#status()) !== "running") return false;
-      await write(this.#nodes.run);
+      await write(this.#qemu.qmp);
       return true;
     });
   }
@@ -345,9 +356,14 @@ export class QemuLink implements VmLink {
 
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
   async #sendAll(onProgress: OnProgress): Promise<void> {
-    const access = (await usesDirectIo(this.#nodes.run)) ? directIo : {};
+    const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
     await this.#nodes.add(nodes.source, { ...fileOptions, ...access, "read-only": true, locking: "off" });
-    await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
+    this.sendsInBackground = true;
+    try {
+      await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
+    } finally {
+      this.sendsInBackground = false;
+    }
     await this.#nodes.remove(nodes.source);
   }
 
@@ -376,12 +392,14 @@ export class QemuLink implements VmLink {
   }
 
   async #unsent(file: string): Promise<number> {
-    const bitmaps = await bitmapsOf((command, args) => this.#run(command, args), file);
+    const bitmaps = await bitmapsOf(this.#qemu.qmp, file);
     return bitmaps.find(({ name }) => name === bitmap)?.count ?? 0;
   }
 
   async progress(): Promise<number> {
-    if (this.#isFilling) return (await this.#job())?.["current-progress"] ?? 0;
+    // A job counts no progress while it zeroes the copy.
+    if (this.#isFilling)
+      return ((await this.#job())?.["current-progress"] ?? 0) + (await this.#nodes.highestWriteToCopy());
     const devices = (await this.#run("query-blockstats")) as readonly Statistics[];
     return devices.reduce((sum, { stats }) => sum + stats.wr_operations, 0);
   }
@@ -391,6 +409,15 @@ export class QemuLink implements VmLink {
     await this.#run("human-monitor-command", { "command-line": `qemu-io ${nodes.copy} "read -q 0 512"` });
   }
 
+  async ping(): Promise<void> {
+    const answer = await this.#qemu.qmp.withLimit(briefMs).ask("query-yank", {}, true);
+    if (answer.kind === "ended" || answer.kind === "late") throw new QmpError("query-yank", answer);
+  }
+
+  async hasEnded(): Promise<boolean> {
+    return (await this.#qemu.qmp.withLimit(endingMs).ask("query-status")).kind === "ended";
+  }
+
   cut(): Promise<void> {
     return this.#nodes.cut();
   }
@@ -398,6 +425,7 @@ export class QemuLink implements VmLink {
   /** Each step may have been done already, or never have been needed. */
   async detach(): Promise<void> {
     if (!this.exists) return;
+    await this.#qemu.requireConnection?.();
     await this.cut();
     if (this.hasLostWrites) return;
     await this.#nodes.attempt("job-cancel", { id: job });
@@ -426,10 +454,12 @@ export class QemuLink implements VmLink {
       if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
       return await work();
     } finally {
-      const status = await this.#status().finally(() => (this.#hasStoppedGuest = false));
+      // A late `stop` still stops the guest, so this waits for as long as QEMU lives.
+      const qmp = this.#qemu.qmp.withLimit(Infinity);
+      const status = await qmp.runState().finally(() => (this.#hasStoppedGuest = false));
       this.stops += 1;
       // No other step may come between this check and the command, because the guest might already run elsewhere.
-      if (stoppedStates.has(status) && !this.holdsGuest && !this.#qemu.isHeld()) await this.#run("cont");
+      if (stoppedStates.has(status) && !this.holdsGuest && !this.#qemu.isHeld()) await qmp.must("cont");
     }
   }
 
@@ -439,8 +469,8 @@ export class QemuLink implements VmLink {
     return done;
   }
 
-  async #status(): Promise<unknown> {
-    return ((await this.#run("query-status")) as { readonly status: unknown }).status;
+  #status(): Promise<string> {
+    return this.#qemu.qmp.runState();
   }
 
   #run(command: string, args: QmpArguments = {}): Promise<unknown> {

@@ -12,15 +12,16 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { briefMs, hangMs, within } from "../../base/hang-limit.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disk-mirror.ts";
 import { memorySocket } from "./qemu-arguments.ts";
 import type { QemuLink } from "./qemu-link.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import { isQmpError, type Qmp } from "./qmp-commands.ts";
+import { recordedState } from "./recorded-state.ts";
 
-const answerMs = 5_000;
 const pollMs = 5;
 /**
  * Longest pause of the guest for the last part, which QEMU estimates from the transfer so far. While the pause would be
@@ -39,15 +40,18 @@ const progressEveryMs = 500;
 /** QMP's MigrationStatus (qapi/migration.json) when no transfer is in progress. */
 const settledWords: ReadonlySet<string> = new Set(["none", "completed", "failed", "cancelled"]);
 
-/** The part of QMP's MigrationInfo that shows the progress. */
+/** The part of QMP's MigrationInfo that is used here. */
 interface MigrationInfo {
+  readonly status?: string;
+  readonly "error-desc"?: string;
+  readonly downtime?: number;
   readonly ram?: { readonly total: number; readonly remaining: number; readonly "dirty-sync-count": number };
   readonly "cpu-throttle-percentage"?: number;
 }
 
 export class QemuMemory implements VmMemory {
   readonly #dir: RunDir;
-  readonly #ask: AskQemu;
+  readonly #qmp: Qmp;
   /**
    * True from the beginning of a transfer until it has failed or the guest was resumed. After a complete transfer, the
    * guest may run elsewhere.
@@ -61,13 +65,15 @@ export class QemuMemory implements VmMemory {
   readonly #link: Pick<QemuLink, "beginMove">;
   /** Resolves when QEMU has ended the last transfer that has failed. */
   #cancelled: Promise<void> = Promise.resolve();
+  /** Resolves when QEMU has ended what an earlier daemon has begun. */
+  #formerEnded: Promise<void> = Promise.resolve();
   #acceptsVolume = false;
 
-  constructor(dir: RunDir, ask: AskQemu, link: Pick<QemuLink, "beginMove">) {
+  constructor(dir: RunDir, qmp: Qmp, link: Pick<QemuLink, "beginMove">) {
     this.#link = link;
     this.#dir = dir;
-    this.#ask = ask;
-    this.#disk = new DiskMirror(dir, ask);
+    this.#qmp = qmp;
+    this.#disk = new DiskMirror(dir, qmp);
   }
 
   /**
@@ -110,7 +116,7 @@ export class QemuMemory implements VmMemory {
   }
 
   async mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
-    await this.#changing;
+    await Promise.all([this.#cancelled, this.#formerEnded, this.#changing]);
     if (this.isVolumeHeld) throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
     await this.#disk.begin(target, signal, onProgress);
   }
@@ -121,31 +127,32 @@ export class QemuMemory implements VmMemory {
   }
 
   async *send({ signal, onProgress, linkedSince }: SendOptions): AsyncGenerator<Buffer> {
-    await Promise.all([this.#cancelled, this.#changing]);
+    await Promise.all([this.#cancelled, this.#formerEnded, this.#changing]);
     await rm(join(this.#dir.path, memorySocket), { force: true });
     const server = await listenIn(this.#dir, memorySocket);
     const over = new AbortController();
     let [sent, begun] = [false, Promise.resolve()];
+    let socket: Socket | undefined;
+    server.once("connection", (accepted: Socket) => (socket = accepted.on("error", () => undefined)));
     // A reader that has stalled never continues this generator, so the signal must end the transfer by itself.
     const end = (): void => {
       if (over.signal.aborted) return;
       over.abort();
       server.close();
+      socket?.destroy(); // QEMU may answer nothing while it waits for a reader
       if (!sent) this.#cancelled = begun.catch(() => undefined).then(() => this.#cancel());
     };
     try {
       signal.throwIfAborted();
       signal.addEventListener("abort", end, { once: true });
-      const connected = once(server, "connection", {
-        signal: AbortSignal.any([signal, AbortSignal.timeout(answerMs)]),
-      });
+      const connected = once(server, "connection", { signal: over.signal }) as Promise<[Socket]>;
       connected.catch(() => undefined); // it is awaited below
       await (begun = this.#begin(linkedSince));
-      const [socket] = (await connected) as [Socket];
-      signal.addEventListener("abort", () => socket.destroy(), { once: true });
+      const [stream] = await within(hangMs, connected, []);
+      if (stream === undefined) throw new UserError("DRIVER_FAILED", "QEMU has not begun to send the memory");
       if (onProgress !== undefined) void this.#watch(onProgress, over.signal);
-      if (this.#disk.isActive) this.#finishVolume().catch((error: Error) => socket.destroy(error));
-      for await (const piece of socket) yield piece as Buffer;
+      if (this.#disk.isActive) this.#finishVolume().catch((error: Error) => stream.destroy(error));
+      for await (const piece of stream) yield piece as Buffer;
       await this.#settled("query-migrate", "completed");
       sent = true;
     } finally {
@@ -164,20 +171,22 @@ export class QemuMemory implements VmMemory {
       throw new UserError("DRIVER_FAILED", "the disk of the VM was not sent");
     const isLossy = await this.#missesChanges();
     const downtimeLimit = downtimeLimitMs[isLossy ? "lossy" : "default"];
-    await this.#must("migrate-set-parameters", { "downtime-limit": downtimeLimit, "max-bandwidth": bandwidth });
+    await this.#qmp.must("migrate-set-parameters", { "downtime-limit": downtimeLimit, "max-bandwidth": bandwidth });
     const capabilities = [
       // QEMU suspends the guest before the last part of the memory, and waits until the volumes are equal.
       { capability: "pause-before-switchover", state: this.#disk.isActive },
       // QEMU slows down a guest that changes its memory faster than it is sent.
       { capability: "auto-converge", state: !isLossy },
+      // For `recordedState`.
+      { capability: "events", state: true },
     ];
-    await this.#must("migrate-set-capabilities", { capabilities });
-    await this.#must("migrate", { uri: `unix:${memorySocket}` });
+    await this.#qmp.must("migrate-set-capabilities", { capabilities });
+    await this.#qmp.must("migrate", { uri: `unix:${memorySocket}` });
   }
 
   async #watch(onProgress: (progress: MemoryProgress) => void, over: AbortSignal): Promise<void> {
     while (await delay(progressEveryMs, true, { signal: over }).catch(() => false)) {
-      const answer = (await this.#ask("query-migrate", {}, answerMs)) as MigrationInfo | null;
+      const answer = await this.#qmp.must<MigrationInfo>("query-migrate").catch(() => null); // no progress is known
       if (answer?.ram === undefined || over.aborted) continue;
       const { total: totalBytes, remaining: leftBytes, "dirty-sync-count": pass } = answer.ram;
       const throttlePercent = answer["cpu-throttle-percentage"] ?? 0;
@@ -186,22 +195,23 @@ export class QemuMemory implements VmMemory {
   }
 
   async #cancel(): Promise<void> {
-    await this.#ask("migrate_cancel", {}, answerMs);
+    this.#disk.disconnect(); // QEMU may answer nothing while it waits for the target
+    await this.#qmp.cleanUp((qmp) => qmp.attempt("migrate_cancel"));
     await this.#endFormer();
     this.isSending = false;
   }
 
   /** Whether QEMU misses changes of the guest if it repeats pages. */
   async #missesChanges(): Promise<boolean> {
-    const accelerator = (await this.#ask("query-kvm", {}, answerMs)) as { readonly enabled: boolean } | null;
-    const version = (await this.#ask("query-version", {}, answerMs)) as { readonly qemu: { major: number } } | null;
-    return accelerator?.enabled !== true && (version?.qemu.major ?? 0) < firstWithoutLoss;
+    const { enabled } = await this.#qmp.must<{ readonly enabled: boolean }>("query-kvm");
+    const { qemu } = await this.#qmp.must<{ readonly qemu: { major: number } }>("query-version");
+    return !enabled && qemu.major < firstWithoutLoss;
   }
 
   async #finishVolume(): Promise<void> {
     await this.#settled("query-migrate", "pre-switchover", Infinity);
     await this.#disk.finish();
-    await this.#must("migrate-continue", { state: "pre-switchover" });
+    await this.#qmp.must("migrate-continue", { state: "pre-switchover" });
   }
 
   async receive(pieces: AsyncIterable<Uint8Array>): Promise<void> {
@@ -225,33 +235,44 @@ export class QemuMemory implements VmMemory {
     }
   }
 
+  /** Without an answer it may have its memory, so the caller must keep the process. */
   async isAwaited(): Promise<boolean> {
-    const { status } = ((await this.#ask("query-status", {}, answerMs)) ?? {}) as { readonly status?: unknown };
-    return status === "inmigrate";
+    return (await this.#qmp.runState().catch(() => null)) === "inmigrate";
   }
 
+  /** The adoption of all VMs waits for this. So the recorded events answer for a QEMU that is silent. */
   async sent(): Promise<{ readonly stillMs: number } | null> {
     await this.#cancelled;
-    if (!this.isSending) await this.#endFormer();
-    const { status } = ((await this.#ask("query-status", {}, answerMs)) ?? {}) as { readonly status?: unknown };
-    if (status !== "postmigrate") return null;
-    const { downtime } = ((await this.#ask("query-migrate", {}, answerMs)) ?? {}) as { readonly downtime?: unknown };
-    return { stillMs: typeof downtime === "number" ? downtime : 0 };
+    if (!this.isSending) this.#formerEnded = this.#formerEnded.then(() => this.#endFormer());
+    const asked = this.#formerEnded
+      .then(async () => {
+        if ((await this.#qmp.runState()) !== "postmigrate") return null;
+        return { stillMs: (await this.#qmp.must<MigrationInfo>("query-migrate")).downtime ?? 0 };
+      })
+      .catch((error: unknown) => (isQmpError(error, "ended") ? null : ("unknown" as const)));
+    const answer = await within(briefMs, asked, "unknown" as const);
+    if (answer !== "unknown") return answer;
+    return (await recordedState(this.#dir)) === "sent" ? { stillMs: 0 } : null;
   }
 
   /** An earlier daemon may have died while the guest was suspended for the last part. The guest then continues. */
   async #endFormer(): Promise<void> {
-    for (const end = performance.now() + answerMs; performance.now() < end; await delay(pollMs)) {
-      const { status } = ((await this.#ask("query-migrate", {}, answerMs)) ?? {}) as { readonly status?: string };
-      if (status === undefined || settledWords.has(status)) break;
-      if (status === "pre-switchover") await this.#ask("migrate_cancel", {}, answerMs);
-    }
+    await this.#qmp.cleanUp(async (qmp) => {
+      // At a target, the transfer that QEMU reports may be one that it still waits for.
+      for (let pauseMs = pollMs; (await qmp.runState()) !== "inmigrate"; pauseMs = Math.min(200, pauseMs * 1.3)) {
+        const { status = "none" } = await qmp.must<MigrationInfo>("query-migrate");
+        if (settledWords.has(status)) break;
+        if (status === "pre-switchover") await qmp.attempt("migrate_cancel");
+        await delay(pauseMs);
+      }
+    });
     await this.#disk.abandon();
   }
 
-  /** Connects to the socket, which QEMU opens some tens of milliseconds after its start. */
+  /** Connects to the socket, which QEMU opens while it starts. */
   async #connect(): Promise<Socket> {
-    const end = performance.now() + answerMs;
+    await this.#qmp.runState(); // fails early if QEMU ends while it starts
+    const end = performance.now() + briefMs;
     for (;;) {
       const socket = connectIn(this.#dir, memorySocket);
       try {
@@ -265,19 +286,13 @@ export class QemuMemory implements VmMemory {
     }
   }
 
-  async #must(command: string, args: Readonly<Record<string, unknown>>): Promise<void> {
-    if ((await this.#ask(command, args, answerMs)) === null)
-      throw new UserError("DRIVER_FAILED", `QEMU did not carry out ${command}`);
-  }
-
   /** Waits until QEMU reports the status `wanted`. */
-  async #settled(query: "query-migrate" | "query-status", wanted: string, withinMs = answerMs): Promise<void> {
+  async #settled(query: "query-migrate" | "query-status", wanted: string, withinMs = hangMs): Promise<void> {
     const end = performance.now() + withinMs;
     for (;;) {
-      const { status = "no answer", "error-desc": why = "" } = ((await this.#ask(query, {}, answerMs)) ?? {}) as {
-        status?: string;
-        "error-desc"?: string;
-      };
+      const { status = "none", "error-desc": why = "" } = await this.#qmp
+        .withLimit(withinMs)
+        .must<MigrationInfo>(query);
       if (status === wanted) return;
       if (status === "failed" || status === "cancelled" || performance.now() >= end) {
         throw new UserError(

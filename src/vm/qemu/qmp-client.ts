@@ -7,19 +7,12 @@ import type { Socket } from "node:net";
 
 import type { RunDir } from "../driver.ts";
 import { connectIn } from "../run-directory.ts";
-
-/** Error for a refused command, an invalid or late answer, or a closed connection. */
-class QmpError extends Error {
-  override readonly name = "QmpError";
-}
+import { type QmpAnswer, type QmpArguments, QmpError } from "./qmp-commands.ts";
 
 interface Waiting {
-  readonly resolve: (value: unknown) => void;
-  readonly reject: (error: Error) => void;
-  readonly timer: NodeJS.Timeout;
+  readonly resolve: (answer: QmpAnswer) => void;
+  readonly timer: NodeJS.Timeout | undefined;
 }
-
-export type QmpArguments = Readonly<Record<string, unknown>>;
 
 export interface QmpEvent {
   readonly event: string;
@@ -27,13 +20,6 @@ export interface QmpEvent {
   /** When it happened, in milliseconds since the epoch. */
   readonly timeMs: number;
 }
-
-/** Runs a QMP command; null if QEMU refused it or did not answer. */
-export type AskQemu = (
-  command: string,
-  args: Readonly<Record<string, unknown>>,
-  deadlineMs: number,
-) => Promise<unknown>;
 
 const messageLimitBytes = 1024 * 1024;
 /** With 8 commands in its queue QEMU reads no more, also none that is out of band. So further ones wait here. */
@@ -61,16 +47,28 @@ export class QmpClient {
     // any other end.
     socket.on("error", (error) => this.#end(error));
     socket.on("close", () => {
-      this.#end(new QmpError("QEMU closed the QMP connection"));
+      this.#end(new Error("QEMU closed the QMP connection"));
       onEnd();
     });
     socket.unref();
   }
 
-  /** Connects and negotiates capabilities. `onEnd` is called once, when the connection has ended for any reason. */
-  static async connect(dir: RunDir, socketName: string, deadlineMs: number, onEnd: () => void): Promise<QmpClient> {
+  /**
+   * Connects and negotiates capabilities. `onEnd` is called once, when the connection has ended for any reason.
+   * `signal` ends it at any time.
+   */
+  static async connect(
+    dir: RunDir,
+    socketName: string,
+    deadlineMs: number,
+    onEnd: () => void,
+    signal?: AbortSignal,
+  ): Promise<QmpClient> {
     const client = new QmpClient(connectIn(dir, socketName), onEnd);
-    const late = new QmpError(`no QMP greeting within ${Math.round(deadlineMs)} ms`);
+    const close = (): void => client.close();
+    signal?.addEventListener("abort", close);
+    client.#socket.once("close", () => signal?.removeEventListener("abort", close));
+    const late = new Error(`no QMP greeting within ${Math.round(deadlineMs)} ms`);
     const timer = setTimeout(() => client.#socket.destroy(late), deadlineMs);
     try {
       await client.#awaitGreeting();
@@ -88,20 +86,24 @@ export class QmpClient {
     return this.#over !== null;
   }
 
-  /**
-   * Runs a command. Rejects with QmpError if QEMU refuses it, has ended, or does not answer in time. A command that is
-   * out of band overtakes the others, and runs also while QEMU waits for a disk.
-   */
-  execute(command: string, args: QmpArguments, deadlineMs: number, isOutOfBand = false): Promise<unknown> {
-    if (this.#over !== null) return Promise.reject(this.#over);
+  /** Like `ask`, but returns the result, or throws `QmpError`. */
+  async execute(command: string, args: QmpArguments, silenceMs: number): Promise<unknown> {
+    const answer = await this.ask(command, args, silenceMs);
+    if (answer.kind !== "ok") throw new QmpError(command, answer);
+    return answer.value;
+  }
+
+  /** See `AskQemu`. Here `ended` says only that this connection has ended. */
+  ask(command: string, args: QmpArguments, silenceMs: number, isOutOfBand = false): Promise<QmpAnswer> {
+    if (this.#over !== null) return Promise.resolve({ kind: "ended", text: this.#over.message });
     const id = ++this.#lastId;
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
+    return new Promise((resolve) => {
+      const giveUp = (): void => {
         this.#waiting.delete(id);
         this.#unsent.delete(id);
-        reject(new QmpError(`QEMU did not answer ${command} within ${deadlineMs} ms`));
-      }, deadlineMs);
-      this.#waiting.set(id, { resolve, reject, timer });
+        resolve({ kind: "late", text: `nothing came within ${Math.round(silenceMs)} ms` });
+      };
+      this.#waiting.set(id, { resolve, timer: silenceMs === Infinity ? undefined : setTimeout(giveUp, silenceMs) });
       const line = `${JSON.stringify({ [isOutOfBand ? "exec-oob" : "execute"]: command, arguments: args, id })}\n`;
       if (isOutOfBand) return void this.#socket.write(line);
       this.#unsent.set(id, line);
@@ -120,30 +122,24 @@ export class QmpClient {
 
   close(): void {
     this.#socket.destroy();
-    this.#end(new QmpError("the QMP connection was closed"));
+    this.#end(new Error("the QMP connection was closed"));
   }
 
   #receive(text: string): void {
     const lines = (this.#buffer + text).split("\n");
     this.#buffer = lines.pop() ?? "";
-    if (this.#buffer.length > messageLimitBytes) this.#socket.destroy(new QmpError("a QMP message is too long"));
+    if (this.#buffer.length > messageLimitBytes) this.#socket.destroy(new Error("a QMP message is too long"));
     for (const line of lines) if (line.trim() !== "") this.#handle(line);
   }
 
   #handle(line: string): void {
     const message = parseObject(line);
     if (message === null) {
-      this.#socket.destroy(new QmpError(`not a QMP message: ${line.slice(0, 80)}`));
+      this.#socket.destroy(new Error(`not a QMP message: ${line.slice(0, 80)}`));
     } else if ("QMP" in message) {
       this.#greetingReceived();
     } else if (typeof message["id"] === "number") {
-      const waiting = this.#waiting.get(message["id"]);
-      this.#waiting.delete(message["id"]);
-      this.#unanswered.delete(message["id"]);
-      this.#sendNext();
-      clearTimeout(waiting?.timer);
-      if ("return" in message) waiting?.resolve(message["return"]);
-      else waiting?.reject(new QmpError(JSON.stringify(message["error"])));
+      this.#handleAnswer(message["id"], message);
     } else if (typeof message["event"] === "string") {
       const { seconds = 0, microseconds = 0 } = { ...(message["timestamp"] as Record<string, number> | undefined) };
       const data = { ...(message["data"] as object | undefined) };
@@ -151,9 +147,21 @@ export class QmpClient {
     }
   }
 
+  #handleAnswer(id: number, message: Readonly<Record<string, unknown>>): void {
+    const waiting = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    clearTimeout(waiting?.timer);
+    // QEMU works through its queue, so the commands behind this one have advanced.
+    if (this.#unanswered.delete(id)) for (const [other, { timer }] of this.#waiting) if (other > id) timer?.refresh();
+    this.#sendNext();
+    if ("return" in message) return waiting?.resolve({ kind: "ok", value: message["return"] });
+    const error = { ...(message["error"] as { readonly class?: string; readonly desc?: string } | undefined) };
+    waiting?.resolve({ kind: "refused", text: error.desc ?? error.class ?? "it gives no reason" });
+  }
+
   async #awaitGreeting(): Promise<void> {
     const ended = new Promise<never>((_, reject) => {
-      this.#socket.once("close", () => reject(this.#over ?? new QmpError("QEMU closed the QMP connection")));
+      this.#socket.once("close", () => reject(this.#over ?? new Error("QEMU closed the QMP connection")));
     });
     await Promise.race([this.#greeted, ended]);
   }
@@ -162,7 +170,7 @@ export class QmpClient {
     this.#over ??= error;
     for (const waiting of this.#waiting.values()) {
       clearTimeout(waiting.timer);
-      waiting.reject(this.#over);
+      waiting.resolve({ kind: "ended", text: this.#over.message });
     }
     this.#waiting.clear();
   }

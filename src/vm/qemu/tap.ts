@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { Nic } from "../../machine/model/records.ts";
 import { macOf } from "../../machine/model/nic.ts";
 import type { RunDir } from "../driver.ts";
@@ -17,7 +18,6 @@ import { readJson, uuidOf, writeJson } from "../run-directory.ts";
 
 const devices = "/sys/class/net";
 const recordFile = "tap.json";
-const ipMs = 10_000;
 
 /**
  * Returns a possible name of a tap device of this VM. It has 15 characters, the longest possible name. Two daemons on
@@ -146,7 +146,7 @@ function readSetting(path: string): Promise<string> {
 
 async function run(program: "ip" | "bridge", ...args: readonly string[]): Promise<void> {
   const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
-  await promisify(execFile)(program, args, { timeout: ipMs, env: { PATH } }).catch(
+  await promisify(execFile)(program, args, { timeout: hangMs, env: { PATH } }).catch(
     (error: Error & { code?: unknown; stderr?: string }) => {
       if (error.code === "ENOENT") throw new Error(`the program ${program} is not installed`);
       throw new Error(`${program} ${args.join(" ")}: ${(error.stderr ?? "").trim().split("\n")[0] || error.message}`);

@@ -10,6 +10,7 @@ import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import { writeAll } from "../../system/write-all.ts";
 import type { RunDir } from "../driver.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";
@@ -19,7 +20,7 @@ import { readJson, writeJson } from "../run-directory.ts";
 import { volumePath } from "../volume-file.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
-import type { QmpArguments } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";
@@ -36,7 +37,7 @@ export function findSwtpm(): string | undefined {
 const script = `
 $0 "$1" socket --tpm2 --tpmstate dir=${tpmName},mode=0600 --ctrl type=unixio,path=${tpmSocket} --terminate &
 tries=0
-while [ ! -S ${tpmSocket} ] && [ $tries -lt 1000 ]; do sleep 0.02; tries=$((tries + 1)); done
+while [ ! -S ${tpmSocket} ] && [ $tries -lt ${hangMs / 20} ] && kill -0 $!; do sleep 0.02; tries=$((tries + 1)); done
 shift
 exec "$@"`;
 
@@ -77,9 +78,7 @@ async function missingRecord(dir: RunDir) {
 }
 
 /** Runs `write` at a moment in which the guest could write, too. Returns false if there is none now. */
-type AsGuest = (
-  write: (run: (command: string, args: QmpArguments) => Promise<unknown>) => Promise<void>,
-) => Promise<boolean>;
+type AsGuest = (write: (qmp: Qmp) => Promise<void>) => Promise<boolean>;
 
 /** Copies the changes of the TPM of a running VM into its volume. */
 export class TpmWriter {
@@ -119,14 +118,14 @@ export class TpmWriter {
 
   /** QEMU does not say whether the write has succeeded, so the result is read back. */
   async #write(): Promise<boolean> {
-    const hasTried = await this.#asGuest(async (run) => {
+    const hasTried = await this.#asGuest(async (qmp) => {
       const missing = await missingRecord(this.#dir);
       if (missing === null) return;
       await writeFile(join(this.#dir.path, files.record), missing.data, { mode: 0o600 });
       const range = rangeNode({ offsetMib: missing.position / 2 ** 20 });
-      const isMirrored = (await blockNodes(run)).has(mirroredPrefix + range);
+      const isMirrored = (await blockNodes(qmp)).has(mirroredPrefix + range);
       const write = `write -q -f -s ${files.record} ${missing.offset} ${missing.data.length}`;
-      await run("human-monitor-command", {
+      await qmp.must("human-monitor-command", {
         "command-line": `qemu-io ${isMirrored ? mirroredPrefix : ""}${range} "${write}"`,
       });
     });

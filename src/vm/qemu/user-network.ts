@@ -9,6 +9,7 @@ import { statSync } from "node:fs";
 import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
 
+import { hangMs } from "../../base/hang-limit.ts";
 import { guardSupport } from "../guard.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
@@ -28,7 +29,6 @@ export type Access = { readonly group: number } | { readonly isolated: string };
 
 /** A reload of the machine's firewall may delete all tables. So the table is checked at this interval. */
 const checkMs = 5_000;
-const nftMs = 10_000;
 const table = "inet blixard_guests";
 
 /** Marks the connection of a QEMU to the second copy of its volume, which may be on this machine. */
@@ -219,7 +219,7 @@ function list(): Promise<string> {
 function nft(args: readonly string[], input = ""): Promise<string> {
   const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
   return new Promise((resolve, reject) => {
-    const child = execFile("nft", args, { timeout: nftMs, env: { PATH } }, (error, stdout, stderr) => {
+    const child = execFile("nft", args, { timeout: hangMs, env: { PATH } }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";
       reject(

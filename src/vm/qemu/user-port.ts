@@ -9,20 +9,18 @@ import { type Socket, connect } from "node:net";
 
 import { userAddress } from "../../machine/model/nic.ts";
 import { runTool } from "../network/tools.ts";
-import type { AskQemu } from "./qmp-client.ts";
+import type { Qmp } from "./qmp-commands.ts";
 import { missingCapabilities } from "./user-network.ts";
 
-const monitorMs = 10_000;
-
 export class UserPorts {
-  readonly #ask: AskQemu;
+  readonly #qmp: Qmp;
   readonly #table: string;
   /** Each QEMU has an address of its own. A pid has at most 22 bits. */
   readonly #host: string;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(ask: AskQemu, pid: number) {
-    this.#ask = ask;
+  constructor(qmp: Qmp, pid: number) {
+    this.#qmp = qmp;
     this.#table = `inet blixard_port_${pid}`;
     this.#host = `127.${128 + (pid >> 16)}.${(pid >> 8) & 255}.${pid & 255}`;
   }
@@ -88,10 +86,8 @@ table ${this.#table} {
   }
 
   /** QMP has no commands for these listeners. */
-  async #monitor(line: string): Promise<string> {
-    const answer = await this.#ask("human-monitor-command", { "command-line": line }, monitorMs);
-    if (typeof answer !== "string") throw new Error("QEMU does not answer");
-    return answer;
+  #monitor(line: string): Promise<string> {
+    return this.#qmp.must("human-monitor-command", { "command-line": line });
   }
 }
 

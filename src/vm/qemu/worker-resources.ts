@@ -4,6 +4,7 @@ import { existsSync, readlinkSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { hangMs } from "../../base/hang-limit.ts";
 import type { SharedFolder, VmSpec } from "../../machine/model/records.ts";
 import type { VmCommand } from "../mechanism.ts";
 
@@ -75,7 +76,7 @@ while [ "$1" != -- ]; do
   rm -f "$1"
   "$0" --socket-path="$1" -o source="$2" -o cache=auto &
   tries=0
-  while [ ! -S "$1" ] && [ $tries -lt 200 ]; do sleep 0.05; tries=$((tries + 1)); done
+  while [ ! -S "$1" ] && [ $tries -lt ${hangMs / 50} ] && kill -0 $!; do sleep 0.05; tries=$((tries + 1)); done
   shift 2
 done
 shift

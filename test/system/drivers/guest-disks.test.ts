@@ -14,7 +14,8 @@ import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { ensureVolume } from "../../../src/vm/volume-file.ts";
 import { qemuArguments, rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
-import { type AskQemu, QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
+import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
+import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { disksOf } from "../../../src/machine/model/volume-layout.ts";
 
 const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true) };
@@ -41,7 +42,7 @@ async function startMachine(spec: VmSpec): Promise<{ dir: { path: string }; ask:
   let client: QmpClient | null = null;
   while (client === null) client = await QmpClient.connect(dir, "qmp.sock", 5_000, () => undefined).catch(() => null);
   const qmp = client;
-  return { dir, ask: (command, args, deadlineMs) => qmp.execute(command, args, deadlineMs).catch(() => null) };
+  return { dir, ask: (...call) => qmp.ask(...call) };
 }
 
 test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon has ended (needs QEMU)", async () => {
@@ -71,12 +72,13 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
     spec = { ...spec, ...withLargerRange(spec, last, last.diskMib + 1) };
     if (steps % 4 === 0) spec = withNewDisk(spec, { name: `disk${steps}`, diskMib: 1 });
     let left = steps;
-    const ending: AskQemu = async (...request) => (left-- > 0 ? ask(...request) : null);
-    isComplete = await new QemuDisks(dir, ending, unlinked).fit(spec).then(
+    const ending: AskQemu = async (...request) =>
+      left-- > 0 ? ask(...request) : { kind: "ended", text: "the daemon has ended" };
+    isComplete = await new QemuDisks(dir, new Qmp(ending), unlinked).fit(spec).then(
       () => left >= 0,
       () => false,
     );
-    const next = new QemuDisks(dir, ask, unlinked);
+    const next = new QemuDisks(dir, new Qmp(ask), unlinked);
     await next.finishFormer();
     expect(await next.fit(spec), `after ${steps} steps`).toBeNull();
     expect(await written(steps + 1), `after ${steps} steps`).toEqual(new Set([steps + 1]));
@@ -84,8 +86,8 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
   expect(steps).toBeGreaterThan(15);
   // A second copy would be compared again.
   const untouched = { enlarge: () => Promise.reject(new Error("nothing has to grow")) };
-  expect(await new QemuDisks(dir, ask, untouched).fit(spec)).toBeNull();
+  expect(await new QemuDisks(dir, new Qmp(ask), untouched).fit(spec)).toBeNull();
   const larger = { ...spec, ...withLargerRange(spec, disksOf(spec)[0]!, 50) };
-  expect(await new QemuDisks(dir, ask, unlinked).fit(larger)).toMatchObject({ names: ["root"] });
+  expect(await new QemuDisks(dir, new Qmp(ask), unlinked).fit(larger)).toMatchObject({ names: ["root"] });
   expect(await written(99)).toEqual(new Set([99]));
 });

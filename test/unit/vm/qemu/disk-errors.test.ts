@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { DiskErrors } from "../../../../src/vm/qemu/disk-errors.ts";
+import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 
 const disk = vi.hoisted(() => ({ freeBytes: 0 }));
 vi.mock("node:fs/promises", () => ({ statfs: async () => ({ bavail: disk.freeBytes, bsize: 1 }) }));
@@ -14,11 +15,11 @@ afterEach(() => void vi.useRealTimers());
 function paused(isFull: boolean, freeBytes: number) {
   disk.freeBytes = freeBytes;
   const guest = { works: false, status: "io-error" };
-  const ask = async (command: string): Promise<unknown> => {
+  const qmp = new Qmp(async (command) => {
     if (command === "cont" && guest.works) guest.status = "running";
-    return { status: guest.status };
-  };
-  const errors = new DiskErrors({ path: "/nonexistent" }, ask, () => false);
+    return { kind: "ok", value: { status: guest.status } };
+  });
+  const errors = new DiskErrors({ path: "/nonexistent" }, qmp, () => false);
   errors.check(isFull);
   return { guest, errors, faultAfter: async (ms: number) => (await vi.advanceTimersByTimeAsync(ms), errors.fault) };
 }

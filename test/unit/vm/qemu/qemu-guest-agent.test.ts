@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
+import { hangMs } from "../../../../src/base/hang-limit.ts";
 import { guestAgentSocket, QemuGuestAgent } from "../../../../src/vm/qemu/qemu-guest-agent.ts";
 
 /** Answers requests as qemu-ga does, one connection at a time. */
@@ -182,4 +183,30 @@ test("a guest whose agent never got the request to freeze is not asked to thaw",
   await vi.advanceTimersByTimeAsync(10_000);
   await vi.waitFor(() => expect(freeze).toMatchObject({ warning: expect.stringContaining("no guest agent answers") }));
   expect(received).not.toContain("guest-fsfreeze");
+});
+
+test("a guest is asked to thaw until its agent answers", async () => {
+  let thaws = 0;
+  serve({
+    "guest-fsfreeze-freeze": () => ({ return: 1 }),
+    "guest-fsfreeze-thaw": () => (++thaws < 2 ? null : { return: 1 }),
+  });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const held = agent.whileFrozen(async () => undefined);
+  while (thaws < 1) await new Promise(setImmediate);
+  vi.advanceTimersByTime(10_000);
+  await held;
+  vi.useRealTimers();
+  await expect.poll(() => thaws, { timeout: 60_000 }).toBe(2);
+});
+
+test("the outcome of a command is unknown if the agent has got it, and stays silent", async () => {
+  const { requests } = serve({});
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const failed = expect(run(["reboot"])).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
+  while (requests.length === 0) await new Promise(setImmediate);
+  vi.advanceTimersByTime(hangMs);
+  await failed;
 });

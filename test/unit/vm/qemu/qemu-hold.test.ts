@@ -5,9 +5,11 @@ import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { hangMs } from "../../../../src/base/hang-limit.ts";
 import type * as copyOfDisk from "../../../../src/vm/volume-transfer.ts";
 import { sparedBytes } from "../../../../src/vm/volume-transfer.ts";
 import { holdRunningVolume } from "../../../../src/vm/qemu/qemu-hold.ts";
+import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 
 const bytes = 4 * 1024 * 1024;
 const room = vi.hoisted(() => ({ bytes: Infinity }));
@@ -44,7 +46,8 @@ function runningVm(disk = "top", nodes: readonly string[] = ["top"]) {
       await new Promise<void>((resolve) => server.listen(join(path, "held.sock"), resolve));
     return {};
   };
-  return { path, commands, files, ask, drive: () => drive, hang };
+  const qmp = new Qmp(async (command, args) => ({ kind: "ok", value: await ask(command, args) }));
+  return { path, commands, files, qmp, drive: () => drive, hang };
 }
 
 function serveZeros(socket: Socket, hangs: () => boolean): void {
@@ -72,7 +75,7 @@ function serveZeros(socket: Socket, hangs: () => boolean): void {
 
 test("a held disk is released before the log of the daemon runs out of space", async () => {
   const vm = runningVm();
-  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
   expect(await disk.read(0, bytes)).toHaveLength(1024 * 1024);
   expect(vm.drive()).toBe("held-filter");
   room.bytes = sparedBytes - 1;
@@ -87,7 +90,7 @@ test("a held disk is released before the log of the daemon runs out of space", a
 
 test("several disks are held at once, by the node between them and their volume", async () => {
   const vm = runningVm("range-0", ["top", "front", "range-0"]);
-  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
   expect(vm.files).toEqual(["top", "held-filter"]);
   await disk.release();
   expect(vm.files.at(-1)).toBe("top");
@@ -98,7 +101,7 @@ test("the disk of a running VM is not held if there is too little space", async 
   const vm = runningVm();
   room.bytes = sparedBytes - 1;
   const hold = vi.fn<(take: () => Promise<void>) => Promise<void>>();
-  await expect(holdRunningVolume(vm, vm.ask, hold)).rejects.toThrow("no room for what the VM overwrites");
+  await expect(holdRunningVolume(vm, vm.qmp, hold)).rejects.toThrow("no room for what the VM overwrites");
   expect(hold).not.toHaveBeenCalled();
   expect(existsSync(join(vm.path, "held.raw"))).toBe(false);
   expect(readdirSync(vm.path)).toEqual(["disk.raw"]);
@@ -106,13 +109,13 @@ test("the disk of a running VM is not held if there is too little space", async 
 
 test("a QEMU that hangs does not block the release of a disk", async () => {
   const vm = runningVm();
-  const disk = await holdRunningVolume(vm, vm.ask, (take) => take());
+  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
   onTestFinished(() => void vi.useRealTimers());
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const ignored = vm.hang();
   const read = expect(disk.read(0, bytes)).rejects.toThrow("QEMU does not send the disk: it does not answer");
   await ignored;
-  vi.advanceTimersByTime(60_000);
+  vi.advanceTimersByTime(hangMs);
   await read;
   await disk.release();
   expect(vm.drive()).toBe("top");

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 
 import type { HeldVolume } from "../../../../src/vm/held-volume.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
-import type { AskQemu } from "../../../../src/vm/qemu/qmp-client.ts";
+import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 
 let dir: { path: string };
 beforeEach(() => {
@@ -17,14 +17,21 @@ afterEach(() => rmSync(dir.path, { recursive: true }));
 
 const { signal } = new AbortController();
 
-/** A simulated QEMU that gives these answers and refuses all other commands. */
+/** A simulated QEMU that is idle, gives these answers, and refuses all other commands. */
 function simulated(answers: Readonly<Record<string, unknown>>): { memory: QemuMemory; asked: Map<string, unknown> } {
   const asked = new Map<string, unknown>();
-  const ask: AskQemu = async (command, args) => {
-    asked.set(command, args);
-    return answers[command] ?? null;
+  const idle = {
+    "query-jobs": [],
+    "query-named-block-nodes": [],
+    "query-migrate": {},
+    "query-status": { status: "running" },
   };
-  return { memory: new QemuMemory(dir, ask, { beginMove: async (_since, begin) => begin() }), asked };
+  const known: Readonly<Record<string, unknown>> = { ...idle, ...answers };
+  const qmp = new Qmp(async (command, args) => {
+    asked.set(command, args);
+    return command in known ? { kind: "ok", value: known[command] } : { kind: "refused", text: "not simulated" };
+  });
+  return { memory: new QemuMemory(dir, qmp, { beginMove: async (_since, begin) => begin() }), asked };
 }
 
 test.each([
@@ -38,7 +45,7 @@ test.each([
       ...{ "query-kvm": { enabled }, "query-version": { qemu: { major } } },
       ...{ "query-block": [], "query-jobs": [], "migrate-set-parameters": {}, "migrate-set-capabilities": {} },
     });
-    await expect(memory.send({ signal }).next()).rejects.toThrowError("QEMU did not carry out migrate");
+    await expect(memory.send({ signal }).next()).rejects.toThrowError("QEMU refused migrate: not simulated");
     expect(asked.get("migrate-set-parameters")).toMatchObject({ "downtime-limit": limit });
     const { capabilities } = asked.get("migrate-set-capabilities") as { capabilities: unknown };
     expect(capabilities).toContainEqual({ capability: "auto-converge", state: limit > 0 });

@@ -4,7 +4,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
 import { QmpClient } from "../../../../src/vm/qemu/qmp-client.ts";
 
@@ -90,6 +90,20 @@ describe("the QMP client", () => {
     const client = await connect();
     await expect(client.execute("query-status", {}, 50)).rejects.toThrowError(/within 50 ms/);
     expect(await client.execute("stop", {}, 5_000)).toBe("now");
+    client.close();
+  });
+
+  test("a command is not late while QEMU answers those before it", async () => {
+    await qemu(acceptCapabilities);
+    const client = await connect();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const answers = ["stop", "cont", "quit"].map((command) => client.ask(command, {}, 1_000));
+    for (const [place, answer] of answers.entries()) {
+      vi.advanceTimersByTime(900);
+      sockets[0]!.write(`{"return": {}, "id": ${place + 2}}\n`);
+      expect(await answer).toEqual({ kind: "ok", value: {} });
+    }
     client.close();
   });
 

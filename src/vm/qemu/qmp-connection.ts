@@ -1,0 +1,81 @@
+/** Keeps the QMP connection to one process of QEMU open. Only the end of the process counts as `ended`. */
+
+import { setTimeout as delay } from "node:timers/promises";
+
+import { hangMs, within } from "../../base/hang-limit.ts";
+import type { RunDir, VmIdentity } from "../driver.ts";
+import { isRunning } from "../vm-process.ts";
+import { QmpClient, type QmpEvent } from "./qmp-client.ts";
+import type { AskQemu, QmpFailure } from "./qmp-commands.ts";
+
+/** The socket appears some tens of milliseconds after the process. */
+const retryMs = { first: 20, last: 500 } as const;
+
+interface Listener {
+  /** Events may have been missed before. */
+  onConnect(): void;
+  onEvent(event: QmpEvent): void;
+  /** The VM may have ended. */
+  onLoss(): void;
+}
+
+export class QmpConnection {
+  readonly #dir: RunDir;
+  readonly #process: Pick<VmIdentity, "pid" | "startTime">;
+  readonly #listener: Listener;
+  readonly #closed = new AbortController();
+  #opening: Promise<QmpClient | QmpFailure> | null = null;
+
+  constructor(dir: RunDir, process: Pick<VmIdentity, "pid" | "startTime">, listener: Listener) {
+    this.#dir = dir;
+    this.#process = process;
+    this.#listener = listener;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  readonly ask: AskQemu = async (command, args, silenceMs, isOutOfBand) => {
+    const client = await this.connect(silenceMs);
+    if (!(client instanceof QmpClient)) return client;
+    const answer = await client.ask(command, args, silenceMs, isOutOfBand);
+    if (answer.kind !== "ended") return answer;
+    const next = await this.connect(silenceMs);
+    return next instanceof QmpClient ? { kind: "late", text: answer.text } : next;
+  };
+
+  /** Waits for the connection. The attempts to open it go on after `withinMs`. */
+  connect(withinMs: number): Promise<QmpClient | QmpFailure> {
+    const late = { kind: "late", text: `it has accepted no connection for ${withinMs / 1_000} s` } as const;
+    return within(withinMs, this.#current(), late);
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #current(): Promise<QmpClient | QmpFailure> {
+    const opening = (this.#opening ??= this.#open());
+    const client = await opening;
+    if (!(client instanceof QmpClient) || !client.over) return client;
+    if (this.#opening === opening) this.#opening = null;
+    return this.#current();
+  }
+
+  async #open(): Promise<QmpClient | QmpFailure> {
+    for (let pauseMs: number = retryMs.first; ; pauseMs = Math.min(retryMs.last, pauseMs * 1.05)) {
+      if (this.isClosed) return { kind: "ended", text: "the daemon has closed its connection" };
+      if (!isRunning(this.#process)) return { kind: "ended", text: "its process is gone" };
+      let client: QmpClient | null = null;
+      const onEnd = (): void => void (client !== null && this.#listener.onLoss());
+      client = await QmpClient.connect(this.#dir, "qmp.sock", hangMs, onEnd, this.#closed.signal).catch(() => null);
+      if (client !== null) {
+        client.onEvent = (event) => this.#listener.onEvent(event);
+        this.#listener.onConnect();
+        return client;
+      }
+      await delay(pauseMs);
+    }
+  }
+}
