@@ -183,7 +183,7 @@ export interface VmLink {
   probe(): Promise<void>;
   /** Resolves if QEMU gets processor time, also while it waits for a copy that hangs. */
   ping(): Promise<void>;
-  /** Whether QEMU has ended. One that is silent has not, and delays the answer only briefly. */
+  /** Whether QEMU has ended or is exiting. One that is silent delays the answer only briefly. */
   hasEnded(): Promise<boolean>;
   /** Closes the connection, so that requests fail instead of waiting. */
   cut(): Promise<void>;

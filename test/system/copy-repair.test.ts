@@ -276,7 +276,7 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
   });
 
   test("can tell a QEMU that waits for its copy from one that does not run, and that from one that has ended", async () => {
-    const { connect, link, qemu, copy } = await pair();
+    const { connect, link, qemu, copy, volume } = await pair();
     await connect();
     const pid = Number(readFileSync(join(copy, "..", "copy-server", "pid"), "utf8"));
     process.kill(pid, "SIGSTOP");
@@ -298,6 +298,8 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       link().hasEnded(),
     ]);
     expect(hasEnded).toBe(false);
+    writeFileSync(join(volume, "..", "events.out"), '{"event": "SHUTDOWN"}\n');
+    expect(await link().hasEnded(), "it flushes its disks before it exits").toBe(true);
     qemu.kill("SIGKILL");
     await probed;
     expect(await link().hasEnded()).toBe(true);

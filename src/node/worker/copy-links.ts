@@ -188,8 +188,10 @@ export class CopyLinks {
     }
     for (;;) {
       const name = await link.name();
-      if (peer === null || name?.startsWith(`${since}-`) !== true) return "its link was interrupted";
-      const reason = await this.#watchConnection({ uuid, name, link, peer }, since, signal);
+      const reason =
+        peer === null || name?.startsWith(`${since}-`) !== true
+          ? "its link was interrupted"
+          : await this.#watchConnection({ uuid, name, link, peer }, since, signal);
       await requireRunning(link);
       if (reason !== null) return reason;
     }

@@ -12,9 +12,7 @@ const finalCodes: ReadonlySet<string> = new Set(["NOT_FOUND", "DISK_FULL", "DISK
 
 /**
  * Returns why the link was cut, or null if `over` came first. With `cancel`, it goes on cutting until `over`, because
- * the connection may not exist yet. The link works if it has completed writes. Without writes, it must answer a read,
- * and the other worker must confirm with `check` that its disk works. Time in which QEMU itself does not run is not
- * held against the copy. While no guest waits for the copy, it may be very slow.
+ * the connection may not exist yet. `check` asks the other worker whether its disk works.
  */
 export function watchLink(
   link: VmLink,
@@ -24,13 +22,6 @@ export function watchLink(
 ): Promise<string | null> {
   return new Promise((resolve) => {
     let reason: string | null = null;
-    let silentTicks = 0;
-    let idleTicks = 0;
-    let progress = -1;
-    let hasQemuRun = true;
-    let pinging: Promise<unknown> | null = null;
-    let looking: Promise<void> | null = null;
-    let checking: Promise<boolean> | null = null;
     const end = (): void => {
       clearInterval(timer);
       link.onFailure = () => undefined;
@@ -42,43 +33,76 @@ export function watchLink(
       void link.cut();
       if (cancel === undefined) end();
     };
-    const refused = (error: unknown): boolean => {
-      if (error instanceof UserError && finalCodes.has(error.code)) fail(withAdvice(error));
-      return false;
-    };
-    const look = async (): Promise<void> => {
-      const confirmed = (checking ??= check()
-        .then(() => true, refused)
-        .finally(() => (checking = null)));
-      const before = progress;
-      progress = await link.progress();
-      if (progress !== before) idleTicks = 0;
-      // A read would stop QEMU until the requests before it have been sent.
-      if (progress !== before || link.sendsInBackground) return void (silentTicks = 0);
-      await link.probe();
-      void confirmed.then((works) => works && (silentTicks = 0));
-    };
+    const silence = new LinkSilence(link, () =>
+      check().then(
+        () => true,
+        (error: unknown) => {
+          if (error instanceof UserError && finalCodes.has(error.code)) fail(withAdvice(error));
+          return false;
+        },
+      ),
+    );
     const timer = setInterval(() => {
-      if (reason !== null || cancel?.aborted === true) return fail("it is not needed");
-      if (hasQemuRun) {
-        silentTicks += 1;
-        idleTicks = link.sendsInBackground ? idleTicks + 1 : 0;
-      }
-      if (silentTicks > mostSilentTicks) return fail(`it has not answered for ${mostSilentTicks} s`);
-      if (idleTicks > hangMs / tickMs) return fail(`it has taken nothing for ${hangMs / 1_000} s`);
-      hasQemuRun = false;
-      pinging ??= link
-        .ping()
-        .then(() => (hasQemuRun = true))
-        .catch(() => undefined) // the next tick does not count
-        .finally(() => (pinging = null));
-      looking ??= look()
-        .catch(() => undefined) // this tick stays silent
-        .finally(() => (looking = null));
+      const why = reason !== null || cancel?.aborted === true ? "it is not needed" : silence.tick();
+      if (why !== null) fail(why);
     }, tickMs).unref();
     link.onFailure = () => fail("a write to it has failed");
     over.addEventListener("abort", end, { once: true });
     if (link.hasFailed) link.onFailure();
     if (over.aborted) end();
   });
+}
+
+/**
+ * Counts the ticks in which a link shows no sign of life. It works if it has completed writes. Without writes, it must
+ * answer a read, and `check` must return true. While no guest waits for the copy, it may be very slow.
+ */
+class LinkSilence {
+  readonly #link: VmLink;
+  readonly #check: () => Promise<boolean>;
+  #silentTicks = 0;
+  /** Ticks without progress, while no guest waits. */
+  #idleTicks = 0;
+  #progress = -1;
+  /** Time in which QEMU itself does not run is not held against the copy. */
+  #hasQemuRun = true;
+  #pinging: Promise<unknown> | null = null;
+  #looking: Promise<void> | null = null;
+  #checking: Promise<boolean> | null = null;
+
+  constructor(link: VmLink, check: () => Promise<boolean>) {
+    this.#link = link;
+    this.#check = check;
+  }
+
+  /** Returns why the copy counts as hung, or null. */
+  tick(): string | null {
+    if (this.#hasQemuRun) {
+      this.#silentTicks += 1;
+      this.#idleTicks = this.#link.sendsInBackground ? this.#idleTicks + 1 : 0;
+    }
+    if (this.#silentTicks > mostSilentTicks) return `it has not answered for ${mostSilentTicks} s`;
+    if (this.#idleTicks > hangMs / tickMs) return `it has taken nothing for ${hangMs / 1_000} s`;
+    this.#hasQemuRun = false;
+    this.#pinging ??= this.#link
+      .ping()
+      .then(() => (this.#hasQemuRun = true))
+      .catch(() => undefined) // the next tick does not count
+      .finally(() => (this.#pinging = null));
+    this.#looking ??= this.#look()
+      .catch(() => undefined) // this tick stays silent
+      .finally(() => (this.#looking = null));
+    return null;
+  }
+
+  async #look(): Promise<void> {
+    const confirmed = (this.#checking ??= this.#check().finally(() => (this.#checking = null)));
+    const before = this.#progress;
+    this.#progress = await this.#link.progress();
+    if (this.#progress !== before) this.#idleTicks = 0;
+    // A read would stop QEMU until the requests before it have been sent.
+    if (this.#progress !== before || this.#link.sendsInBackground) return void (this.#silentTicks = 0);
+    await this.#link.probe();
+    void confirmed.then((works) => works && (this.#silentTicks = 0));
+  }
 }

@@ -28,6 +28,7 @@ import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCom
 import { directIo, rangePrefix } from "./qemu-arguments.ts";
 import type { QmpEvent } from "./qmp-client.ts";
 import { type Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
+import { isExiting } from "./recorded-state.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 
@@ -39,7 +40,7 @@ const [job, bitmap] = ["fill", "unsent"];
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
 
-/** A QEMU that is ending breaks its link a moment before its process is gone. */
+/** A QEMU that is killed breaks its link a moment before its process is gone. */
 const endingMs = 2_000;
 
 const stoppedStates: ReadonlySet<unknown> = new Set(["paused", "io-error", "prelaunch"]);
@@ -415,7 +416,8 @@ export class QemuLink implements VmLink {
   }
 
   async hasEnded(): Promise<boolean> {
-    return (await this.#qemu.qmp.withLimit(endingMs).ask("query-status")).kind === "ended";
+    const { kind } = await this.#qemu.qmp.withLimit(endingMs).ask("query-status");
+    return kind === "ended" || (kind === "late" && (await isExiting(this.#dir)));
   }
 
   cut(): Promise<void> {

@@ -186,19 +186,19 @@ test("a guest whose agent never got the request to freeze is not asked to thaw",
 });
 
 test("a guest is asked to thaw until its agent answers", async () => {
-  let thaws = 0;
+  const answers = [null, { return: 1 }];
   serve({
     "guest-fsfreeze-freeze": () => ({ return: 1 }),
-    "guest-fsfreeze-thaw": () => (++thaws < 2 ? null : { return: 1 }),
+    "guest-fsfreeze-thaw": () => answers.shift() ?? null,
   });
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const held = agent.whileFrozen(async () => undefined);
-  while (thaws < 1) await new Promise(setImmediate);
+  while (answers.length === 2) await new Promise(setImmediate);
   vi.advanceTimersByTime(10_000);
   await held;
   vi.useRealTimers();
-  await expect.poll(() => thaws, { timeout: 60_000 }).toBe(2);
+  await expect.poll(() => answers, { timeout: 60_000 }).toEqual([]);
 });
 
 test("the outcome of a command is unknown if the agent has got it, and stays silent", async () => {
