@@ -6,7 +6,7 @@ import { hangMs } from "../../base/hang-limit.ts";
 /** Ticks are counted instead of time, so that a daemon that was paused does not blame the work. */
 const tickMs = 5_000;
 
-/** Returns the result of `work`. If the number that `measure` returns stays the same, it aborts `stalled` and throws. */
+/** Returns the result of `work`. If the value of `measure` stays the same, it aborts `stalled` and throws. */
 export function whileAdvancing<T>(
   work: Promise<T>,
   measure: () => Promise<number>,
