@@ -66,8 +66,8 @@ class LinkSilence {
   #progress = -1;
   /** Time in which QEMU itself does not run is not held against the copy. */
   #hasQemuRun = true;
-  #pinging: Promise<unknown> | null = null;
-  #looking: Promise<void> | null = null;
+  #isPinging = false;
+  #isLooking = false;
   #checking: Promise<boolean> | null = null;
 
   constructor(link: VmLink, check: () => Promise<boolean>) {
@@ -84,15 +84,23 @@ class LinkSilence {
     if (this.#silentTicks > mostSilentTicks) return `it has not answered for ${mostSilentTicks} s`;
     if (this.#idleTicks > hangMs / tickMs) return `it has taken nothing for ${hangMs / 1_000} s`;
     this.#hasQemuRun = false;
-    this.#pinging ??= this.#link
-      .ping()
-      .then(() => (this.#hasQemuRun = true))
-      .catch(() => undefined) // the next tick does not count
-      .finally(() => (this.#pinging = null));
-    this.#looking ??= this.#look()
-      .catch(() => undefined) // this tick stays silent
-      .finally(() => (this.#looking = null));
+    if (!this.#isPinging) void this.#ping();
+    if (!this.#isLooking) {
+      this.#isLooking = true;
+      void this.#look()
+        .catch(() => undefined) // this tick stays silent
+        .finally(() => (this.#isLooking = false));
+    }
     return null;
+  }
+
+  async #ping(): Promise<void> {
+    this.#isPinging = true;
+    this.#hasQemuRun = await this.#link.ping().then(
+      () => true,
+      () => false,
+    );
+    this.#isPinging = false;
   }
 
   async #look(): Promise<void> {
