@@ -35,7 +35,8 @@ export class JoinedConnections extends Duplex {
     if (this.destroyed) return void connection.destroy();
     this.#connections.set(id, connection);
     connection.on("data", (data: Buffer) => {
-      if (!this.#send(id, data)) for (const one of this.#connections.values()) one.pause();
+      // Only this connection waits. Otherwise the first one would take all of a slow stream.
+      if (!this.#send(id, data)) connection.pause();
     });
     connection.once("end", () => connection.destroy());
     connection.once("close", () => {

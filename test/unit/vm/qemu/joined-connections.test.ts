@@ -76,3 +76,21 @@ test("the end of a connection does not affect the others, and that of the stream
   here.add(late);
   expect([late.destroyed, far.destroyed]).toEqual([true, false]);
 });
+
+test("a connection that always has data leaves the others their share of a slow stream", async () => {
+  const here = new JoinedConnections();
+  for (const letter of ["a", "b"]) {
+    const [near, far] = pair();
+    here.add(near);
+    for (let count = 0; count < 20; count += 1) near.push(Buffer.alloc(65_536, letter));
+    far.resume();
+  }
+  let text = "";
+  for await (const data of here as AsyncIterable<Buffer>) {
+    text += data.toString("latin1");
+    if (text.length > 10 * 65_536) break;
+    await new Promise(setImmediate);
+  }
+  expect(text.split("b").length).toBeGreaterThan(3 * 65_536);
+  expect(text.split("a").length).toBeGreaterThan(3 * 65_536);
+});
