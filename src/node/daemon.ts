@@ -42,7 +42,7 @@ import { checkedListen } from "./membership/own-address.ts";
 import { WebDuty } from "./membership/web-duty.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network } from "./network.ts";
-import { askAboutShard, askLevelTask, askPeer } from "./peers.ts";
+import { askAboutShard, askLevelTask, askPeer, pingPeer } from "./peers.ts";
 import { Maintenance } from "./maintenance.ts";
 import { Notifier } from "./notifier.ts";
 import { Monitoring } from "./monitoring.ts";
@@ -56,6 +56,8 @@ import { LocalImages } from "./worker/local-images.ts";
 import { LocalNetworks } from "./worker/local-networks.ts";
 import { LocalOverlay } from "./worker/local-overlay.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
+import { withPadding } from "./worker/padding.ts";
+import { TransferPacer } from "./worker/transfer-pacer.ts";
 import { UsageKeeper } from "./worker/usage-keeper.ts";
 import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
@@ -139,8 +141,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...{ ...node, drivers, runs, images, networks: networking.networks, requests },
-    copyPlace: { host: parseAddress(config.listen, 0).host, ports: config.diskPorts },
-    ...{ bootDeadlineMs: config.bootDeadlineMs, stopGraceMs: config.stopGraceMs, scrubEveryMs: config.scrubEveryMs },
+    ...executorSettings(config),
+    pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun(),
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,
@@ -235,6 +237,20 @@ function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transp
     epoch: () => node.identity.epoch,
     isConnected: (member) => transport().connected(member),
     ask: (...asked) => askAboutShard(transport(), node.trace, ...asked),
+  });
+}
+
+function executorSettings({ listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig) {
+  const copyPlace = { host: parseAddress(listen, 0).host, ports: diskPorts };
+  return { copyPlace, bootDeadlineMs, stopGraceMs, scrubEveryMs };
+}
+
+function pacerOf(node: LoadedNode, inForce: InForce, transport: () => PeerTransport): TransferPacer {
+  return new TransferPacer({
+    ...node,
+    bytesPerSecond: () => inForce.config.transferBytesPerSecond,
+    ping: (peer) => pingPeer(transport(), node.trace, peer),
+    withPadding: (peer, work) => withPadding(node.dialNode, peer, work),
   });
 }
 

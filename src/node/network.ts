@@ -46,6 +46,7 @@ import type { Requests } from "./requests/requests.ts";
 import { withNodeNames } from "./services/node-names.ts";
 import { machineUse } from "./services/machine-use.ts";
 import { nodeStatus, type StatusParts } from "./services/node-status.ts";
+import { paceTransfers } from "./services/paced-transfers.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import { limitWeb, webCallerOf } from "./services/web-limits.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
@@ -139,7 +140,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     node: identity.stored.name,
     security,
     ...{ pages: monitoring.pages, observer: monitoring.observer },
-    handlers: limitWeb(serviceHandlers(servicePartsOf(parts, network))),
+    handlers: limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
     identifySecret: (secret) => webCallerOf(replica.machine, secret),
     readerPatienceMs: config.readerPatienceMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),

@@ -244,6 +244,11 @@ export async function askVmHere(
   }
 }
 
+/** Resolves when a peer has answered. The question is about no VM, and daemons of all releases answer it at once. */
+export function pingPeer(transport: PeerTransport, trace: TraceWriter, peer: NodeId): Promise<unknown> {
+  return transport.forward(peer, "meta", encode({ clock: trace.clock, vmHere: randomUUID() }), 2_000);
+}
+
 /**
  * Gives a member its task in a change of the level. Rejects if the member does not confirm it. The member's program
  * must support such tasks.

@@ -10397,6 +10397,7 @@ export interface LinkCopyRequest {
   readonly base: string;
   readonly isNew: boolean;
   readonly places: readonly number[];
+  readonly padding: Buffer;
 }
 
 export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyRequest>): void {
@@ -10410,6 +10411,7 @@ export function writeLinkCopyRequest(writer: Writer, message: Init<LinkCopyReque
   if (message.base) writer.string(66, message.base);
   if (message.isNew) writer.bool(72, message.isNew);
   for (const item of message.places ?? []) writer.uint(80, item);
+  if (message.padding !== undefined && message.padding.length > 0) writer.bytes(90, message.padding);
 }
 
 export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyRequest {
@@ -10423,6 +10425,7 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
   let base: string = "";
   let isNew: boolean = false;
   let places: number[] | undefined;
+  let padding: Buffer = noBytes;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10456,12 +10459,15 @@ export function readLinkCopyRequest(reader: Reader, end: number): LinkCopyReques
       case 80:
         (places ??= []).push(reader.uint());
         break;
+      case 90:
+        padding = reader.bytes();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { step, uuid, owner, since, bytes, usedBytes, link, base, isNew, places: places ?? none };
+  return { step, uuid, owner, since, bytes, usedBytes, link, base, isNew, places: places ?? none, padding };
 }
 
 export interface LinkCopyResponse {

@@ -1,6 +1,5 @@
 /** Interface of the request handlers of a daemon: one function for each method, with types from the proto. */
 
-import type { Duplex } from "node:stream";
 import type {
   SessionRequest,
   SessionResponse,
@@ -17,6 +16,7 @@ import type {
 import type { UserError } from "../base/errors.ts";
 import type { Caller } from "./caller.ts";
 import type { PutInFrame } from "./put-frame.ts";
+import type { VolumeConnection } from "./volume-stream.ts";
 import type { Init, Method } from "./wire.ts";
 
 /** Properties of a call besides its request. */
@@ -90,7 +90,7 @@ export interface ServiceHandlers {
   readonly vm: UnaryHandlers<typeof vmMethods> &
     StreamHandlers<typeof vmMethods> & {
       /** Called when the target of a live migration has opened the connection for the disk. */
-      mirrorDisk(move: VmCarryRequest, disk: Duplex): void;
+      mirrorDisk(move: VmCarryRequest, disk: VolumeConnection): void;
     };
   readonly service: UnaryHandlers<typeof serviceMethods> & StreamHandlers<typeof serviceMethods>;
   readonly task: UnaryHandlers<typeof taskMethods> & StreamHandlers<typeof taskMethods>;

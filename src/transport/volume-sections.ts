@@ -29,9 +29,14 @@ const noBytes = Buffer.alloc(0);
 const windowBytes = 8 * 1024 * 1024;
 const readBytes = 256 * 1024;
 
+/** A piece whose `data` is sent in these portions, each when it is yielded. The receiver gets one message. */
+export interface PacedPiece extends Init<VmDiskPiece> {
+  readonly portions?: AsyncIterable<Uint8Array>;
+}
+
 export interface SectionParts<Request> {
   readonly method: SectionMethod<Request>;
-  readonly read: (request: Request, context: CallContext) => AsyncIterable<Init<VmDiskPiece>>;
+  readonly read: (request: Request, context: CallContext) => AsyncIterable<PacedPiece>;
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
   readonly register: (end: (error: unknown) => void) => () => void;
   readonly toRefusal: (error: unknown) => Refusal;
@@ -50,8 +55,7 @@ export function serveSection<Request>(
   });
   const send = async (bytes: Buffer): Promise<void> => {
     for await (const piece of read(method.requestDeserialize(bytes), context)) {
-      const { data } = piece;
-      await answers.send(encoded(piece), data === undefined ? undefined : () => returnMemory(data));
+      await sendPiece(answers, piece);
       if (answers.over) return;
     }
     answers.end();
@@ -67,10 +71,19 @@ export function serveSection<Request>(
 }
 
 /** The data is not copied: it is the last field of the message. */
-function encoded({ data = noBytes, ...others }: Init<VmDiskPiece>): readonly Buffer[] {
-  if (data.length === 0) return [responseSerialize(others)];
+async function sendPiece(answers: AnswerSender, { data = noBytes, portions, ...others }: PacedPiece): Promise<void> {
+  const fields = responseSerialize(others);
+  if (data.length === 0) return answers.send(fields);
   const head = encode((writer) => writer.bytesHead(dataTag, data.length), undefined);
-  return [responseSerialize(others), head, Buffer.from(data.buffer, data.byteOffset, data.length)];
+  const messageBytes = fields.length + head.length + data.length;
+  let sentBytes = 0;
+  for await (const portion of portions ?? [data]) {
+    const part = Buffer.from(portion.buffer, portion.byteOffset, portion.length);
+    const outgoing = sentBytes === 0 ? { messageBytes, parts: [fields, head, part] } : { parts: [part] };
+    sentBytes += part.length;
+    await answers.send(outgoing, sentBytes === data.length ? () => returnMemory(data) : undefined);
+    if (answers.over) return;
+  }
 }
 
 interface Dialled {

@@ -8,6 +8,7 @@ import { Duplex } from "node:stream";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
+import type { Caller } from "./caller.ts";
 import { daemonSilenceMs } from "./channel.ts";
 import { insecure } from "./credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
@@ -29,6 +30,13 @@ interface Dialled {
   readonly node?: NodeId;
 }
 
+/** The end of the connection at the worker that has the volume. */
+export interface VolumeConnection extends Duplex {
+  readonly caller: Caller;
+  /** Divides written data into portions. Each is sent when it is yielded. Default: all at once. */
+  portions: (data: Uint8Array) => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
 /** Opens the connection to the worker at `address`, which has the volume. */
 export function openVolumeStream(
   address: string,
@@ -46,7 +54,7 @@ export function openVolumeStream(
 /** Accepts the connection. `opened` is called with the first message, which names the move. */
 export function acceptVolumeStream(
   stream: MessageStream,
-  opened: (move: VmCarryRequest, volume: Duplex) => void,
+  opened: (move: VmCarryRequest, volume: VolumeConnection) => void,
 ): void {
   const volume = new VolumeStream(stream, (move) => opened(move, volume));
   volume.on("error", () => undefined); // whoever uses the stream handles the error as well
@@ -54,7 +62,8 @@ export function acceptVolumeStream(
 
 const noMove = decode(readVmCarryRequest, Buffer.alloc(0));
 
-class VolumeStream extends Duplex implements StreamEvents {
+class VolumeStream extends Duplex implements StreamEvents, VolumeConnection {
+  portions: VolumeConnection["portions"] = (data) => [data];
   readonly #stream: MessageStream;
   readonly #named: (move: VmCarryRequest) => void;
   #isNamed = false;
@@ -65,6 +74,10 @@ class VolumeStream extends Duplex implements StreamEvents {
     this.#stream = stream;
     this.#named = named;
     stream.listen(this);
+  }
+
+  get caller(): Caller {
+    return this.#stream.caller;
   }
 
   message(bytes: Buffer): void {
@@ -92,8 +105,18 @@ class VolumeStream extends Duplex implements StreamEvents {
     this.#stream.resume();
   }
 
-  override _write(data: Buffer, _encoding: BufferEncoding, done: () => void): void {
-    this.#stream.write(encode(writeVmDiskBytes, { data }), done);
+  override _write(data: Buffer, _encoding: BufferEncoding, done: (error?: Error) => void): void {
+    if (data.length === 0) done();
+    else this.#send(data, done).catch(done);
+  }
+
+  async #send(whole: Buffer, onFlushed: () => void): Promise<void> {
+    let leftBytes = whole.length;
+    for await (const data of this.portions(whole)) {
+      if (this.destroyed) return;
+      leftBytes -= data.length;
+      this.#stream.write(encode(writeVmDiskBytes, { data }), leftBytes === 0 ? onFlushed : undefined);
+    }
   }
 
   override _final(done: () => void): void {

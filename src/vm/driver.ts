@@ -10,6 +10,7 @@ import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
+import type { FillPace } from "./fill-pace.ts";
 import type { Freeze } from "./freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "./held-volume.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
@@ -128,6 +129,8 @@ export interface CopyTarget {
   readonly since: number;
   /** Whether the file is equal to the volume, which the guest has not used yet. */
   readonly isEqual?: boolean;
+  /** Default: the file is filled as fast as possible. */
+  readonly pace?: FillPace;
 }
 
 /** A volume with a second copy is to become larger. */

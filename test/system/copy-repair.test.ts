@@ -19,6 +19,7 @@ import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { missingRoot, otherQemu } from "./other-qemu.ts";
 import { readSection, type SectionRequest } from "../../src/vm/volume-transfer.ts";
+import type { FillPace } from "../../src/vm/fill-pace.ts";
 import { takeEqualMark } from "../../src/vm/equal-mark.ts";
 import { presentBoot } from "../../src/vm/present-boot.ts";
 import { endLink } from "../../src/vm/qemu/link-end.ts";
@@ -108,14 +109,14 @@ async function pair(other?: "owner" | "copy") {
     },
     age: () => link.forgetDurable(() => server.sync(name)),
     /** Links the copy. Returns the MiB that a repair has sent, or "all". */
-    async connect(): Promise<number | "all"> {
+    async connect(paced: { readonly pace?: FillPace } = {}): Promise<number | "all"> {
       name = randomUUID();
       const place = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
       const { base, isNew } = await link.base();
       const ports = { first: 7300, last: 7999 };
       const target = await server.start({ ...place, base, compare: isNew ? compare : undefined, usedBytes: 0, ports });
       let sent = 0;
-      await link.attach({ ...place, ...target, since: 7 }, ({ total }) => (sent = total / mib));
+      await link.attach({ ...place, ...target, ...paced, since: 7 }, ({ total }) => (sent = total / mib));
       await server.complete(name, target.base);
       expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
       return target.base === "" ? "all" : sent;
@@ -149,6 +150,23 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       expect(await connect()).toBe(4);
     },
   );
+
+  test("keeps to its window, and pauses while another one has its turn", async () => {
+    const { write, connect, link, run } = await pair();
+    const hasRun = (name: string): boolean => run.mock.calls.some(([command]) => command === name);
+    // So slow that only the pause and the higher speed let a job end.
+    const bytesPerSecond = (): number => (hasRun("job-pause") ? Infinity : hasRun("query-jobs") ? 0 : 1);
+    const pace: FillPace = {
+      begin: async () => (run.mockClear(), { windowBytes: mib / 4, bytesPerSecond, end: () => undefined }),
+      lastWindowBytes: async () => mib / 4,
+    };
+    expect(await connect({ pace })).toBe("all");
+    expect(run.mock.calls.find(([command]) => command === "blockdev-mirror")?.[1]).toHaveProperty("buf-size", mib / 4);
+    await link().detach();
+    for (const at of [2, 4, 20]) await write(at, 5);
+    expect(await connect({ pace })).toBe(3);
+    expect(hasRun("job-resume")).toBe(true);
+  });
 
   test("forgets no write while the copy cannot make it durable", async () => {
     const { copy, write, connect, link } = await pair();

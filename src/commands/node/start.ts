@@ -5,6 +5,7 @@ import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
 import { runForeground } from "../../cli/terminal/foreground.ts";
 import { isJournal } from "../../cli/terminal/journal.ts";
 import { parseDrift } from "../../cli/views/drift.ts";
+import { parseTransferBandwidth } from "../../cli/flags/bandwidth.ts";
 import { parseDuration } from "../../cli/flags/duration.ts";
 import { parseName, parseWholeNumber } from "../../cli/flags/name.ts";
 import { missingSetting, withNodeFile } from "../../cli/work/node-file.ts";
@@ -71,6 +72,12 @@ export default class NodeStart extends LocalCommand {
       helpValue: "FIRST-LAST",
     }),
     "scrub-every": duration("How often the disk of a running VM is compared with its second copy. [default: 7d]"),
+    "transfer-bandwidth": Flags.custom<number>({ parse: async (text) => parseTransferBandwidth(text) })({
+      description:
+        "Most data that this node sends for migrations, resyncs and images together, such as 100MiB/s or 800Mbit. Writes of guests are not limited. [default: none]",
+      env: "BLIXARD_TRANSFER_BANDWIDTH",
+      helpValue: "RATE",
+    }),
     "maintenance-run": Flags.boolean({
       description: "Allow `cluster maintain --run` to run a command of an admin on this machine, as the daemon's user.",
       allowNo: true,
@@ -254,6 +261,7 @@ interface GivenFlags {
   readonly "program-user"?: string | undefined;
   readonly "disk-ports"?: string | undefined;
   readonly "scrub-every"?: number | undefined;
+  readonly "transfer-bandwidth"?: number | undefined;
   readonly "maintenance-run"?: boolean | undefined;
   readonly "reboot-command"?: string | undefined;
   readonly "drain-on-shutdown"?: boolean | undefined;
@@ -283,6 +291,7 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     programUser: flags["program-user"],
     diskPorts: flags["disk-ports"],
     scrubEveryMs: flags["scrub-every"],
+    transferBytesPerSecond: flags["transfer-bandwidth"],
     maintenanceRun: flags["maintenance-run"],
     rebootCommand: flags["reboot-command"],
     drainOnShutdown: flags["drain-on-shutdown"],

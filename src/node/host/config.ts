@@ -31,6 +31,8 @@ export interface DaemonOptions {
   readonly diskPorts?: string;
   /** How often the disk of a running VM is compared with its second copy. */
   readonly scrubEveryMs?: number;
+  /** Most data that this node sends for migrations, resyncs and images together. Default: `Infinity`. */
+  readonly transferBytesPerSecond?: number;
   /** Rounds of maintenance may run the command of an administrator here. */
   readonly maintenanceRun?: boolean;
   /** The shell command with which a round reboots this machine. Default: no round can. */
@@ -116,6 +118,8 @@ export interface DaemonConfig {
   readonly isolateGuests: boolean;
   readonly diskPorts: PortRange;
   readonly scrubEveryMs: number;
+  /** `Infinity`: no limit. */
+  readonly transferBytesPerSecond: number;
   readonly maintenanceRun: boolean;
   readonly rebootCommand: string | null;
   readonly drainOnShutdown: boolean;
@@ -174,6 +178,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     isolateGuests: options.isolateGuests ?? false,
     diskPorts: parsePortRange(options.diskPorts ?? "7200-7299"),
     scrubEveryMs: options.scrubEveryMs ?? 7 * 86_400_000,
+    transferBytesPerSecond: options.transferBytesPerSecond ?? Infinity,
     ...maintenanceSettings(options),
     open: options.open ?? false,
     metrics: options.metrics === undefined ? null : metricsAddress(options.metrics),

@@ -24,6 +24,11 @@ const yesOrNo = (is: boolean): string => (is ? "yes" : "no");
 const duration = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`);
 const mebibytes = (bytes: number): string => `${bytes / 2 ** 20}MiB`;
 
+function bandwidth(bytesPerSecond: number): string {
+  if (bytesPerSecond === Infinity) return "";
+  return bytesPerSecond % 2 ** 20 === 0 ? `${mebibytes(bytesPerSecond)}/s` : `${bytesPerSecond / 125_000}Mbit/s`;
+}
+
 const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   id: ({ name }) => name,
   "data-dir": ({ dataDir }) => dataDir,
@@ -33,6 +38,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   "isolate-guests": ({ isolateGuests }) => yesOrNo(isolateGuests),
   "disk-ports": ({ diskPorts: { first, last } }) => `${first}-${last}`,
   "scrub-every": ({ scrubEveryMs }) => duration(scrubEveryMs),
+  "transfer-bandwidth": ({ transferBytesPerSecond }) => bandwidth(transferBytesPerSecond),
   "maintenance-run": ({ maintenanceRun }) => yesOrNo(maintenanceRun),
   "reboot-command": ({ rebootCommand }) => rebootCommand ?? "",
   "drain-on-shutdown": ({ drainOnShutdown }) => yesOrNo(drainOnShutdown),
@@ -63,6 +69,7 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
 const changeable = new Set([
   "log-level",
   "usage-metrics",
+  "transfer-bandwidth",
   "history-entries",
   "history-memory",
   "trace-file-size",
@@ -102,6 +109,7 @@ export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfi
     ...{ logLevel, history, traceRotateBytes, traceBudgetBytes, traceFull },
     ...{ maintenanceRun, rebootCommand, drainOnShutdown, shutdownTimeoutMs },
     usageMetrics: next.usageMetrics,
+    transferBytesPerSecond: next.transferBytesPerSecond,
     sources: { ...next.sources, ...sources },
   };
 }

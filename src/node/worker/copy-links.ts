@@ -30,7 +30,7 @@ const faultEveryMs = 1_000;
 const reopenMs = 8_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "watch-link" }>;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "scrubEveryMs" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "scrubEveryMs" | "log" | "pacer">;
 
 export class CopyLinks {
   readonly #options: Options;
@@ -121,8 +121,10 @@ export class CopyLinks {
     show("is being prepared");
     const { link: name, port, key, base } = await longStep(peer, open, signal);
     await this.#attach(link, peer, uuid, { link: name, port, key, bytes, base, since }, signal, async (target) => {
-      await link.attach(target, ({ bytes: sent, total }) =>
-        show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
+      await this.#options.pacer.resync(request.to, (pace) =>
+        link.attach({ ...target, pace }, ({ bytes: sent, total }) =>
+          show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
+        ),
       );
       await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
     });

@@ -7,6 +7,7 @@ import type { VmDriver } from "../../vm/driver.ts";
 import type { DialNode, RunDirectories } from "../host/concrete.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./local-networks.ts";
+import type { TransferPacer } from "./transfer-pacer.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -25,6 +26,7 @@ export interface ExecutorOptions {
   readonly log: Log;
   readonly vmCount: VmCount;
   readonly dialNode: DialNode;
+  readonly pacer: TransferPacer;
   /** Where this worker receives second copies. */
   readonly copyPlace: { readonly host: string; readonly ports: PortRange };
   readonly scrubEveryMs: number;

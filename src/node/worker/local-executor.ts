@@ -4,12 +4,13 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
-import type { Result } from "../../worker/vms/event.ts";
+import type { MemoryQuestion, Result } from "../../worker/vms/event.ts";
 import type { VmHandle } from "../../vm/driver.ts";
 import { leaseClock } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
 import { HeldVolumes } from "./held-volumes.ts";
 import { IncomingVolumes } from "./incoming-volumes.ts";
@@ -35,6 +36,9 @@ export class LocalExecutor {
   readonly #executor: Executor;
   readonly #vms: LocalVms;
   readonly #images: VmImages;
+  /** The uuids of the VMs whose volumes a live migration is sending. */
+  readonly #mirroring = new Set<string>();
+  readonly pacer: TransferPacer;
   readonly memory: MemoryTransfers;
   readonly transfers: VolumeTransfers;
   readonly heldVolumes: HeldVolumes;
@@ -47,6 +51,7 @@ export class LocalExecutor {
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
+    this.pacer = options.pacer;
     this.#vms = new LocalVms(options, (event) => this.#executor.handle(event));
     this.#vms.adoptions.expectAll();
     this.shutdown = new VmShutdown(options, this.#vms);
@@ -144,6 +149,11 @@ export class LocalExecutor {
     return this.#vms.handleOf(uuid) === undefined && this.leased.known() && !this.#options.mayRun();
   }
 
+  /** Returns whether a live migration is sending the volume of this VM, and not only what its guest writes. */
+  isSendingVolume(uuid: string): boolean {
+    return this.#mirroring.has(uuid);
+  }
+
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
@@ -181,11 +191,16 @@ export class LocalExecutor {
       case "unlink-copy":
         return this.links.perform(request, signal);
       case "mirror-volume":
-        return void (await this.memory.mirror(request.question, signal));
+        return void (await this.#mirror(request.question, signal));
       case "send-memory":
         return void (await this.memory.send(request, signal));
       default:
         return this.#vms.perform(request);
     }
+  }
+
+  async #mirror(question: MemoryQuestion, signal: AbortSignal): Promise<void> {
+    this.#mirroring.add(question.uuid);
+    await this.memory.mirror(question, signal).finally(() => this.#mirroring.delete(question.uuid));
   }
 }

@@ -49,8 +49,8 @@ interface Ensuring {
 
 const reportMs = 10_000;
 const dialMs = 5_000;
-/** If a node sends nothing for this time, another one is asked. */
-const silenceMs = 15_000;
+/** If a node answers pings but sends nothing for this time, its disk may hang, and another one is asked. */
+const silenceMs = 60_000;
 /** Files that were used within this time are kept, because the catalogue may soon refer to them. */
 const graceMs = 3_600_000;
 const tidyEveryMs = 2_000;

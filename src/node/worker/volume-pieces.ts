@@ -4,8 +4,11 @@ import type { VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { VolumePiece } from "../host/concrete.ts";
 import { withSilenceLimit } from "../requests/silence-limit.ts";
 
-/** The source is silent while it reads a section that does not differ. */
-export const silenceMs = 60_000;
+/**
+ * Guards against a source whose disk hangs; the pings of the connection detect one that is gone. The source is silent
+ * while it syncs the volume, reads a section that does not differ, or shares its bandwidth among many transfers.
+ */
+const silenceMs = 600_000;
 
 /** Converts the answer to a request for a section. Ends with an error if `signal` aborts or the source is silent. */
 export async function* volumePieces(

@@ -8,12 +8,14 @@ import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
 import { monotonicClock, readSection, receiveVolume, type VolumeProgress, syncVolume } from "../host/concrete.ts";
-import { volumePieces, silenceMs } from "./volume-pieces.ts";
+import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { isVolumeAtRest } from "../../machine/model/volume-record.ts";
 
 const dialMs = 5_000;
+/** The target reports no end, so the source shows its progress for this time after the last piece. */
+const shownMs = 60_000;
 /** Errors that a further attempt would repeat. */
 const finalCodes: ReadonlySet<string> = new Set(["DISK_FULL", "DISK_FAILED", "NOT_FOUND"]);
 
@@ -44,7 +46,7 @@ export class VolumeTransfers {
   }
 
   showText(uuid: string, text: string): void {
-    this.#doing.set(uuid, { text, untilMs: monotonicClock() + silenceMs });
+    this.#doing.set(uuid, { text, untilMs: monotonicClock() + shownMs });
   }
 
   hide(uuid: string): void {
@@ -117,9 +119,12 @@ export class VolumeTransfers {
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
     if (forSecondCopy || !isOpen || this.#vms.isInUse(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
+    let total = 0;
     for await (const piece of readSection(runs.volumeOf(runs.of(uuid)), { first, hashes })) {
       // `vm status` requests the progress from the owner.
-      if (piece.kind === "size") this.show(uuid, { bytes: first * 2 ** 20, total: piece.bytes });
+      if (piece.kind === "size") total = piece.bytes;
+      if (piece.kind !== "end")
+        this.show(uuid, { bytes: (piece.kind === "chunk" ? piece.place : first) * 2 ** 20, total });
       yield piece;
     }
   }

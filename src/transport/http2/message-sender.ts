@@ -3,7 +3,7 @@
 import type { FrameWriter } from "./frame-writer.ts";
 import { checkStreamWindow, frameType, headBytes, headOf, recordPayload, writeHead } from "./frames.ts";
 import { prefixBytes } from "./message-reader.ts";
-import type { Outgoing } from "./message-stream.ts";
+import type { Outgoing, Portion } from "./message-stream.ts";
 
 interface Waiting {
   /** Unsent parts of a message, including its prefix, and their total length. */
@@ -29,6 +29,7 @@ export class MessageSender {
 
   /** See `MessageStream.write`. */
   write(message: Outgoing, onFlushed?: () => void): void {
+    if ("parts" in message) return this.#writePortion(message, onFlushed);
     if (!Buffer.isBuffer(message)) return this.#writeParts(message, onFlushed);
     const length = prefixBytes + message.length;
     if (this.#waiting.length > 0 || length > this.#room()) return this.#writeParts([message], onFlushed);
@@ -85,10 +86,12 @@ export class MessageSender {
   }
 
   #writeParts(parts: readonly Buffer[], onFlushed: (() => void) | undefined): void {
-    const length = parts.reduce((sum, part) => sum + part.length, 0);
-    const prefix = Buffer.allocUnsafe(prefixBytes);
-    writePrefix(prefix, 0, length);
-    this.#waiting.push({ parts: [prefix, ...parts], left: prefixBytes + length, onFlushed });
+    this.#writePortion({ messageBytes: lengthOf(parts), parts }, onFlushed);
+  }
+
+  #writePortion({ messageBytes, parts }: Portion, onFlushed: (() => void) | undefined): void {
+    const all = messageBytes === undefined ? [...parts] : [prefixOf(messageBytes), ...parts];
+    this.#waiting.push({ parts: all, left: lengthOf(all), onFlushed });
     this.#sendWaiting();
   }
 
@@ -102,6 +105,16 @@ export class MessageSender {
       left -= piece.length;
     }
   }
+}
+
+function lengthOf(parts: readonly Buffer[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
+function prefixOf(length: number): Buffer {
+  const prefix = Buffer.allocUnsafe(prefixBytes);
+  writePrefix(prefix, 0, length);
+  return prefix;
 }
 
 function writePrefix(into: Buffer, at: number, length: number): number {

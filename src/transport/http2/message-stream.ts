@@ -25,7 +25,13 @@ export interface StreamEvents {
 /**
  * A message, or the parts of a large one. Parts are sent without a copy, so the caller must not change them afterwards.
  */
-export type Outgoing = Buffer | readonly Buffer[];
+export type Outgoing = Buffer | readonly Buffer[] | Portion;
+
+/** Some parts of a message. The first portion has the length of the message; the others must follow it directly. */
+export interface Portion {
+  readonly messageBytes?: number;
+  readonly parts: readonly Buffer[];
+}
 
 export interface MessageStream {
   /** The address of the other side. */

@@ -25,6 +25,7 @@ import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { hasCopyFailed } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
+import { PacedJobs } from "./paced-jobs.ts";
 import { directIo, rangePrefix } from "./qemu-arguments.ts";
 import type { QmpEvent } from "./qmp-client.ts";
 import { type Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
@@ -324,17 +325,21 @@ export class QemuLink implements VmLink {
   }
 
   /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
-  async #fillAndLink({ link, base }: CopyTarget, onProgress: OnProgress): Promise<void> {
+  async #fillAndLink({ link, base, pace }: CopyTarget, onProgress: OnProgress): Promise<void> {
+    const jobs = new PacedJobs(job, this.#nodes.run, pace);
     const file = await this.#nodes.belowTop();
     await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
-    if (base === "") await this.#sendAll(onProgress);
+    if (base === "") await jobs.mirror((paced) => this.#sendAll(paced, onProgress));
     else if (!(await this.#changes.markIn(file, bitmap, base))) throw failure("the disk has just changed");
-    const rest = (shown?: OnProgress): Promise<void> =>
-      this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap }, shown);
-    for (let round = 0; round < lastRound.after && (await this.#unsent(file)) > lastRound.bytes; round++)
-      await rest(round === 0 && base !== "" ? onProgress : undefined);
+    const rest = (paced: QmpArguments, shown?: OnProgress): Promise<void> =>
+      this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, shown);
+    for (let round = 0; round < lastRound.after; round++) {
+      const bytes = await this.#unsent(file);
+      if (bytes <= lastRound.bytes) break;
+      await jobs.round(bytes, (paced) => rest(paced, round === 0 && base !== "" ? onProgress : undefined));
+    }
     await this.#whileStopped(async () => {
-      await rest();
+      await jobs.lastRound(rest);
       if (base === "") await this.#changes.begin(link);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
       await this.#nodes.enterQuorum();
@@ -356,12 +361,12 @@ export class QemuLink implements VmLink {
   }
 
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
-  async #sendAll(onProgress: OnProgress): Promise<void> {
+  async #sendAll(paced: QmpArguments, onProgress: OnProgress): Promise<void> {
     const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
     await this.#nodes.add(nodes.source, { ...fileOptions, ...access, "read-only": true, locking: "off" });
     this.sendsInBackground = true;
     try {
-      await this.#send("blockdev-mirror", { device: nodes.source, sync: "full" }, onProgress);
+      await this.#send("blockdev-mirror", { device: nodes.source, sync: "full", ...paced }, onProgress);
     } finally {
       this.sendsInBackground = false;
     }

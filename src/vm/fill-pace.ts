@@ -1,0 +1,22 @@
+/** How fast a driver may fill a second copy. The daemon decides that for all transfers of the node. */
+
+export interface FillPace {
+  /** Must be called before each job that runs beside the guest. */
+  begin(order: JobOrder): Promise<JobTurn>;
+  /** Returns the window for the job for which the guest is stopped; null: any. */
+  lastWindowBytes(): Promise<number | null>;
+}
+
+export interface JobOrder {
+  /** Whether the data counts against the limit of the node. */
+  readonly isLimited: boolean;
+}
+
+export interface JobTurn {
+  /** The most data that may be on its way, a power of two; null: any. */
+  readonly windowBytes: number | null;
+  /** Returns the speed that the job may have now: 0 while another job has its turn, `Infinity` without a limit. */
+  bytesPerSecond(): number;
+  /** Must be called once, when the job has ended. */
+  end(): void;
+}
