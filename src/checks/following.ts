@@ -26,6 +26,7 @@ export type FollowOptions = Pick<
   VerificationOptions,
   | "paths"
   | "specDirectory"
+  | "interpret"
   | "group"
   | "bound"
   | "timeout"
@@ -117,7 +118,11 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
   let recorded: Promise<void> | undefined;
   let written: Checkpoint | undefined;
   const { verdict, state } = await followTraces({
-    ...{ specDirectory, signal, once, workShare: isOfDaemon ? daemonWorkShare : 1 },
+    specDirectory,
+    signal,
+    once,
+    interpret: options.interpret ?? false,
+    workShare: isOfDaemon ? daemonWorkShare : 1,
     ...(copies === undefined ? { paths: options.paths } : { paths: [copies.directory], source: copies }),
     onState: (now) => {
       metrics.state = { ...now, state: "following" };

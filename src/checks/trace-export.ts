@@ -1,12 +1,12 @@
 /** Runs `trace export` and `trace check-export`. */
 
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import type { Answer } from "../cli/terminal/answer.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { UserError } from "../base/errors.ts";
+import { runToExport } from "../trace/cluster-runs.ts";
 import { checkEvidence, type Evidence, writeEvidence } from "../trace/evidence.ts";
 import { openRun } from "../trace/merge.ts";
-import { findRuns } from "../trace/trace-files.ts";
 import { Unpacking } from "../trace/unpack.ts";
 import { exportTla } from "../verify/tla-export.ts";
 import type { FetchedTraces } from "./fetched-traces.ts";
@@ -46,12 +46,7 @@ async function exportForTlc(options: ExportOptions, directory: string): Promise<
 
 function exportEvidence(options: ExportOptions): Answer {
   const { paths, allowTorn, group, redact, audit = "", lastClock = Infinity } = options;
-  const [run, another] = findRuns(paths);
-  if (run === undefined || another !== undefined) {
-    throw new UserError("INVALID_ARGUMENT", "evidence is of one run of one cluster", {
-      next: "Name the traces of one run.",
-    });
-  }
+  const run = runToExport(paths);
   if (existsSync(audit)) throw new UserError("ALREADY_EXISTS", `${audit} exists already`, { next: "Name a new file." });
   const { lines } = openRun(run, { schema: true, allowTorn, lastClock, warn: notify });
   return answerOf(
@@ -64,6 +59,10 @@ export function checkExport(path: string, unpack: string | undefined): Answer {
   if (!existsSync(path))
     throw new UserError("NOT_FOUND", `there is no file ${path}`, {
       next: "Name a file that `trace export --audit` wrote.",
+    });
+  if (statSync(path).isDirectory())
+    throw new UserError("INVALID_ARGUMENT", `${path} is a directory, not an export`, {
+      next: "Name a file that `trace export --audit` wrote. `blixard verify` checks directories of traces.",
     });
   const unpacking = unpack === undefined ? undefined : new Unpacking(unpack);
   const evidence = checkEvidence(path, (line) => unpacking?.add(line));

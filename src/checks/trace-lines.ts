@@ -2,11 +2,11 @@
 
 import { UserError } from "../base/errors.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
+import { runsByCluster } from "../trace/cluster-runs.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { isSelected } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";
 import { lineTitles, namesById, renderLine } from "../trace/render.ts";
-import { findRuns } from "../trace/trace-files.ts";
 
 export interface TraceFilter {
   readonly event?: readonly string[] | undefined;
@@ -18,10 +18,12 @@ export interface TraceFilter {
 
 /** Prints the lines that pass the filter. */
 export async function showTrace(paths: readonly string[], filter: TraceFilter): Promise<void> {
-  const runs = findRuns(paths);
+  const runs = runsByCluster(paths);
   let found = false;
   let left = filter.limit ?? Number.POSITIVE_INFINITY;
-  for (const run of runs) {
+  for (const { fault, ...run } of runs) {
+    // The lines help to find the cause, so they are printed nevertheless.
+    if (fault !== undefined) notify(`${fault.file}: ${fault.what}`);
     const { nodes, lines } = openRun(run, { schema: true, allowTorn: true, allowRemoved: true, warn: notify });
     const names = namesById(nodes);
     const shown = nodes.filter(({ node, name }) => [node, name].includes(filter.node ?? node));

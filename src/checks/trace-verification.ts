@@ -9,7 +9,10 @@ import { formatDuration } from "../cli/flags/duration.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { printable } from "../cli/terminal/printable.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
+import { onlyRun, runsByCluster } from "../trace/cluster-runs.ts";
+import { TraceFault } from "../trace/fault.ts";
 import { openRun } from "../trace/merge.ts";
+import type { PlacedLine } from "../trace/reader.ts";
 import { plainName } from "../trace/trace-bytes.ts";
 import { findRuns, runBytes } from "../trace/trace-files.ts";
 import { type VerifyProgress, type VerifyResult, errorOf, verifyRuns } from "../verify/check.ts";
@@ -33,6 +36,8 @@ export interface VerificationOptions {
   /** The specification comes from the user, so its evaluation may not end. It runs in a thread that can be stopped. */
   readonly apart?: boolean;
   readonly allowTorn: boolean;
+  /** Use the interpreter alone, and no generated code. */
+  readonly interpret?: boolean;
   readonly group?: string | undefined;
   readonly bound?: number | undefined;
   /** Number of threads. Undefined: it depends on the size of the traces. */
@@ -77,6 +82,7 @@ export async function runTraceVerification(options: VerificationOptions): Promis
     jobs: options.jobs ?? worthwhileJobs(bytes),
     keepGoing,
     apart: options.apart ?? false,
+    interpret: options.interpret ?? false,
     signal: interruption.signal,
     onProgress: (progress) => watch.see(progress),
     ...(group === undefined ? {} : { group }),
@@ -96,11 +102,7 @@ export async function runTraceVerification(options: VerificationOptions): Promis
 
 function continuationOf({ paths, checkpoint, fromStart = false }: VerificationOptions): Continuation | undefined {
   if (checkpoint === undefined) return undefined;
-  if (findRuns(paths).length > 1) {
-    throw new UserError("INVALID_ARGUMENT", "a checkpoint is of one run of one cluster", {
-      next: "Name the traces of one run.",
-    });
-  }
+  onlyRun(paths, "a checkpoint is of one run of one cluster");
   return new Continuation(fromStart ? undefined : latestCheckpoint(checkpoint));
 }
 
@@ -159,8 +161,9 @@ function worthwhileJobs(bytes: number): number {
 }
 
 export function textOf(result: VerifyResult, format: VerdictFormat): string {
-  const { verdict, runs } = result;
-  const text = (): string => [verdictText(verdict), runsText(runs)].filter((part) => part !== "").join("\n\n");
+  const { verdict, runs, unchecked } = result;
+  const text = (): string =>
+    [verdictText(verdict), runsText(runs, unchecked)].filter((part) => part !== "").join("\n\n");
   switch (format) {
     case "text":
       return lineByLine(text());
@@ -199,11 +202,20 @@ export function writePage(path: string, { paths }: Pick<VerificationOptions, "pa
     notify(`all lines were accepted, so ${path} is not written`);
     return;
   }
-  const run = findRuns(paths).find(({ files }) => files.some((file) => plainName(file) === plainName(verdict.file)));
-  const lines =
-    run === undefined ? [] : openRun(run, { schema: false, allowTorn: true, allowRemoved: true, warn: () => {} }).lines;
-  writeFileSync(path, findingPage(verdict, lines));
+  writeFileSync(path, findingPage(verdict, linesOfRun(paths, verdict.file)));
   notify(`${resolve(path)} shows the lines around it`);
+}
+
+/** Returns the lines of the run that has this file, or none if the finding is that the run cannot be opened. */
+function linesOfRun(paths: readonly string[], path: string): Iterable<PlacedLine> {
+  const run = runsByCluster(paths).find(({ files }) => files.some((file) => plainName(file) === plainName(path)));
+  if (run === undefined) return [];
+  try {
+    return openRun(run, { schema: false, allowTorn: true, allowRemoved: true, warn: () => {} }).lines;
+  } catch (error) {
+    if (error instanceof TraceFault) return [];
+    throw error;
+  }
 }
 
 const secondsBetweenNotes = 5;

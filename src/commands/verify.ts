@@ -16,6 +16,7 @@ const onlyForTraces = [
   "follow",
   "from-start",
   "group",
+  "interpret",
   "jobs",
   "keep-going",
   "lost",
@@ -34,13 +35,14 @@ function refuseTogether(given: string, flags: Readonly<Record<string, unknown>>,
 export default class Verify extends TraceCommand {
   static override summary = "Check traces against the TLA+ specification: every line, every invariant.";
   static override description =
-    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, and if there is nothing to check. Each directory with its own verdict.json is a separate run. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
+    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, and if there is nothing to check. Each cluster under the paths is a separate run, and so is each directory with a verdict.json. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
   static override examples = [
     "<%= config.bin %> verify ./n1/trace ./n2/trace ./n3/trace",
     "<%= config.bin %> verify --follow ./n1/traces ./n2/traces ./n3/traces",
     "<%= config.bin %> verify --follow --context prod",
     "<%= config.bin %> verify --checkpoint ./checked --addr 127.0.0.1:7100",
     "<%= config.bin %> verify traces/accepted --json",
+    "<%= config.bin %> verify --interpret ./unpacked",
     "<%= config.bin %> verify runs --format junit > report.xml",
     "<%= config.bin %> verify runs/7 --html finding.html",
     "<%= config.bin %> verify --history history.edn --model cas-register --html history.html",
@@ -109,6 +111,10 @@ export default class Verify extends TraceCommand {
       description: "First value of the registers in a history. [default: nil]",
       helpValue: "VALUE",
       dependsOn: ["history"],
+    }),
+    interpret: Flags.boolean({
+      description:
+        "Evaluate the specification with the interpreter alone: a slower second opinion, without generated code.",
     }),
     jobs: Flags.integer({
       description: "Number of threads. [default: one for each core if the traces are long]",

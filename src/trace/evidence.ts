@@ -12,8 +12,9 @@
  */
 
 import { createHash } from "node:crypto";
-import { closeSync, openSync, writeSync } from "node:fs";
+import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import type { TraceLine } from "./event.ts";
+import { changedExport, copyAgain, otherThanExport, otherThanRecord } from "./export-changes.ts";
 import { TraceFault } from "./fault.ts";
 import { isSelected } from "./group-names.ts";
 import { LineFile } from "./line-file.ts";
@@ -42,7 +43,7 @@ type Kind = "head" | "line" | "end";
 const hashOf = (prevHash: string, kind: string, body: string): string =>
   createHash("sha256").update(prevHash).update(kind).update(body).digest("hex");
 
-/** Writes the merged `lines` to a new file. */
+/** Writes the merged `lines` to a new file. After an error, the file does not exist. */
 export function writeEvidence(
   path: string,
   lines: Iterable<{ readonly line: TraceLine }>,
@@ -74,6 +75,9 @@ export function writeEvidence(
     }
     write("end", { lines: count });
     flush();
+  } catch (error) {
+    rmSync(path);
+    throw error;
   } finally {
     closeSync(descriptor);
   }
@@ -127,7 +131,7 @@ class EvidenceReader {
   #end({ lines }: { readonly lines?: unknown }, redacted: boolean): Evidence {
     if (lines !== this.#lines)
       throw this.#fault(`it tells of ${JSON.stringify(lines)} lines, and ${this.#lines} are there`);
-    if (this.#file.next() !== undefined || this.#file.tornBytes > 0) throw this.#fault("something follows the end");
+    if (this.#nextText() !== undefined || this.#file.tornBytes > 0) throw this.#fault("something follows the end");
     return { lines: this.#lines, hash: this.#hash, redacted };
   }
 
@@ -145,7 +149,7 @@ class EvidenceReader {
   }
 
   #next(...kinds: readonly Kind[]): unknown {
-    const text = this.#file.next();
+    const text = this.#nextText();
     if (text === undefined)
       throw new TraceFault(
         "TRACE_TORN_TAIL",
@@ -154,8 +158,8 @@ class EvidenceReader {
         "the file ends before its end record: something was cut off",
       );
     const [, prevHash = "", hash = "", kind = "", body = ""] = recordPattern.exec(text) ?? [];
-    if (!kinds.some((wanted) => wanted === kind))
-      throw this.#fault(kind === "" ? "this is no record of evidence" : `a record of kind ${kind} cannot stand here`);
+    if (kind === "") throw this.#fault(otherThanRecord(text), copyAgain);
+    if (!kinds.some((wanted) => wanted === kind)) throw this.#fault(`a record of kind ${kind} cannot stand here`);
     if (prevHash !== this.#hash)
       throw this.#fault("it does not follow the record before: one was taken out, put in or moved");
     if (hash !== hashOf(prevHash, kind, body)) throw this.#fault("the hash is not that of the record: it was changed");
@@ -167,8 +171,18 @@ class EvidenceReader {
     }
   }
 
-  #fault(what: string): TraceFault {
-    return new TraceFault("TRACE_INVALID", this.#file.path, this.#file.number, what);
+  /** Traces may be saved in any form. An export must have exactly the bytes that were written. */
+  #nextText(): string | undefined {
+    const file = this.#file;
+    const isFirst = file.number === 0;
+    const text = file.next();
+    const fault = (isFirst ? otherThanExport(file) : undefined) ?? changedExport(file);
+    if (fault !== undefined) throw fault;
+    return text;
+  }
+
+  #fault(what: string, next?: string): TraceFault {
+    return new TraceFault("TRACE_INVALID", this.#file.path, this.#file.number, what, next);
   }
 }
 

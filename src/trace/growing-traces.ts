@@ -8,6 +8,7 @@ import { NodeOrder } from "./node-order.ts";
 import { parseLine } from "./parse-line.ts";
 import type { PlacedLine } from "./reader.ts";
 import { lastRemoved } from "./removed-files.ts";
+import { isSystemDirectory, isSystemFile } from "./system-files.ts";
 import { plainName } from "./trace-bytes.ts";
 import {
   checkFollows,
@@ -167,15 +168,15 @@ export class GrowingTrace {
     return file === undefined ? undefined : new LineFile(file.path, true);
   }
 
-  #placed({ path, number }: LineFile, text: string): PlacedLine {
+  #placed({ path, number, isAtFirstLine }: LineFile, text: string): PlacedLine {
     const line = parseLine(text, path, number, true);
     const placed = { line, file: path, number, text };
-    const gap = number === 1 ? this.#gapAt(placed) : undefined;
+    const gap = isAtFirstLine ? this.#gapAt(placed) : undefined;
     if (gap !== undefined) {
       this.#gaps.set(placed, gap);
       this.#order = new NodeOrder(this.node, line.seq - 1);
     }
-    this.#order.check(line, path, number);
+    this.#order.check(line, path, number, isAtFirstLine);
     this.#latest = line;
     return placed;
   }
@@ -197,9 +198,12 @@ function traceNames(path: string): readonly string[] {
   const names = ifPresent(() =>
     statSync(path).isDirectory() ? readdirSync(path, { recursive: true, encoding: "utf8" }) : undefined,
   );
-  if (names === undefined) return [""];
+  if (names === undefined) return isSystemFile(path) ? [] : [""];
   const copies = names.filter((name) => name.endsWith(`/${copiesMark}`)).map((name) => `${dirname(name)}/`);
-  return names.filter((name) => isTraceName(name) && !copies.some((copy) => name.startsWith(copy))).sort();
+  return names
+    .filter((name) => isTraceName(name) && !copies.some((copy) => name.startsWith(copy)))
+    .filter((name) => !name.split("/").some(isSystemDirectory) && !isSystemFile(join(path, name)))
+    .sort();
 }
 
 /** Returns undefined if the file does not exist, or was deleted in the meantime. */

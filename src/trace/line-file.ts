@@ -1,14 +1,26 @@
 import { TraceFault } from "./fault.ts";
+import { beginningBytes } from "./file-forms.ts";
 import { TraceBytes } from "./trace-bytes.ts";
 
 const chunkBytes = 256 * 1024;
 const maximumLineBytes = 16 * 1024 * 1024;
 const newline = 0x0a;
+const carriageReturn = 0x0d;
 
-/** Reads the complete lines of a file, compressed or not, one by one. Only one chunk of the file is in memory. */
+/** A way in which editors, mail and version control change a text file without changing its content. */
+export type TextChange = "byte-order-mark" | "crlf" | "cr" | "empty-line" | "no-last-newline";
+
+/**
+ * Reads the complete lines of a file of JSON lines, compressed or not, one by one. A `TextChange` changes no line. Only
+ * one chunk of the file is in memory.
+ */
 export class LineFile {
-  /** Number of the line that `next` returned last, from 1. */
+  /** Number of the line that `next` returned last, from 1. Empty lines count, as in an editor. */
   number = 0;
+  /** The first change that was found in the bytes that were read so far. */
+  change: TextChange | undefined;
+  /** The first bytes of the file, after the first call of `next`. They are kept because the file may be a pipe. */
+  beginning = Buffer.alloc(0);
   /**
    * Number of bytes after the last newline, known when `next` has returned undefined. If it is above 0, the last line
    * was cut off.
@@ -21,6 +33,7 @@ export class LineFile {
   #carried = 0;
   #text = "";
   #at = 0;
+  #returned = 0;
   readonly #grows: boolean;
 
   /** A file that `grows` stays open at its end: `next` returns undefined until there is another complete line. */
@@ -33,17 +46,28 @@ export class LineFile {
     return this.#file.path;
   }
 
+  /** True if `next` has returned exactly one line. */
+  get isAtFirstLine(): boolean {
+    return this.#returned === 1;
+  }
+
   /**
    * Returns the next complete line without its newline. At the end of the file, returns undefined, and closes the file
    * unless it grows.
    */
   next(): string | undefined {
-    if (this.#at >= this.#text.length && !this.#fill()) return undefined;
-    const end = this.#text.indexOf("\n", this.#at);
-    const line = this.#text.slice(this.#at, end);
-    this.#at = end + 1;
-    this.number++;
-    return line;
+    while (this.#at < this.#text.length || this.#fill()) {
+      const end = this.#text.indexOf("\n", this.#at);
+      const line = this.#text.slice(this.#at, end);
+      this.#at = end + 1;
+      this.number++;
+      if (line.trim() !== "") {
+        this.#returned++;
+        return line;
+      }
+      this.change ??= "empty-line";
+    }
+    return undefined;
   }
 
   close(): void {
@@ -55,17 +79,12 @@ export class LineFile {
   #fill(): boolean {
     if (!this.#isOpen) return false;
     for (;;) {
-      const read = this.#file.read(this.#bytes, this.#carried, this.#bytes.length - this.#carried);
-      if (read === 0) {
-        this.tornBytes = this.#carried;
-        if (!this.#grows) this.close();
-        return false;
-      }
+      const read = this.#read();
+      if (read === 0) return this.#takeRest();
       const filled = this.#carried + read;
-      const last = this.#bytes.subarray(0, filled).lastIndexOf(newline);
+      const last = lastLineEnd(this.#bytes.subarray(0, filled));
       if (last >= 0) {
-        this.#text = this.#bytes.toString("utf8", 0, last + 1);
-        this.#at = 0;
+        this.#setText(this.#bytes.toString("utf8", 0, last + 1));
         this.#bytes.copyWithin(0, last + 1, filled);
         this.#carried = filled - last - 1;
         return true;
@@ -73,6 +92,40 @@ export class LineFile {
       this.#carried = filled;
       if (filled === this.#bytes.length) this.#grow();
     }
+  }
+
+  /** Returns true if the bytes after the last line end are a complete line, too. */
+  #takeRest(): boolean {
+    this.tornBytes = this.#carried;
+    if (this.#grows) return false;
+    this.close();
+    const rest = this.#bytes.toString("utf8", 0, this.#carried);
+    if (rest === "" || !isWhole(rest.trim())) return false;
+    this.tornBytes = 0;
+    this.#setText(`${rest}\n`);
+    this.change ??= rest.trim() === "" ? "empty-line" : "no-last-newline";
+    return true;
+  }
+
+  #setText(read: string): void {
+    let text = read;
+    if (this.number === 0 && text.startsWith("\ufeff")) {
+      this.change ??= "byte-order-mark";
+      text = text.slice(1);
+    }
+    if (text.includes("\r")) {
+      this.change ??= text.includes("\r\n") ? "crlf" : "cr";
+      text = text.replaceAll(/\r\n?/g, "\n");
+    }
+    this.#text = text;
+    this.#at = 0;
+  }
+
+  #read(): number {
+    if (this.beginning.length > 0)
+      return this.#file.read(this.#bytes, this.#carried, this.#bytes.length - this.#carried);
+    this.beginning = Buffer.from(this.#file.fill(this.#bytes.subarray(0, beginningBytes)));
+    return this.beginning.length;
   }
 
   #grow(): void {
@@ -88,5 +141,22 @@ export class LineFile {
     const larger = Buffer.allocUnsafe(this.#bytes.length * 2);
     this.#bytes.copy(larger, 0, 0, this.#carried);
     this.#bytes = larger;
+  }
+}
+
+/** A carriage return in the last byte ends no line yet, because a newline may follow. */
+function lastLineEnd(bytes: Buffer): number {
+  const last = bytes.lastIndexOf(newline);
+  return last >= 0 ? last : bytes.subarray(0, -1).lastIndexOf(carriageReturn);
+}
+
+/** Returns true for an empty text and for a JSON object. No part of a line that was cut off is such an object. */
+function isWhole(text: string): boolean {
+  if (!text.startsWith("{")) return text === "";
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
   }
 }

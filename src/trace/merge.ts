@@ -25,6 +25,9 @@ export interface RunOptions extends ReaderOptions {
 export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
   const damage = (): TraceFault | undefined => damageOf(run);
   try {
+    for (const warning of run.warnings ?? []) options.warn(warning);
+    const { fault } = run;
+    if (fault !== undefined) throw new TraceFault("TRACE_INVALID", fault.file, fault.line, fault.what, fault.next);
     const nodes = groupByNode(run, options.allowTorn, options.warn, options.readUpTo);
     const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
     const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity);

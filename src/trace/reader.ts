@@ -67,7 +67,7 @@ export class NodeReader implements LineSource {
         continue;
       }
       const line = parseLine(text, file.path, file.number, schema);
-      this.#order.check(line, file.path, file.number);
+      this.#order.check(line, file.path, file.number, file.isAtFirstLine);
       this.#clock = line.clock;
       if (line.clock <= lastClock) return { line, file: file.path, number: file.number, text };
     }

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { syncDirectorySync } from "../system/own-directory.ts";
 
 /** The name does not end in `.jsonl`, so that no reader takes the file for a trace. */
-const recordName = "removed.ndjson";
+export const removedRecord = "removed.ndjson";
 
 export interface RemovedFile {
   readonly file: string;
@@ -23,7 +23,7 @@ export interface RemovedFile {
 
 /** Adds a file to the record. When this returns, the record is on disk. */
 export function recordRemoval(directory: string, removed: RemovedFile): void {
-  const path = join(directory, recordName);
+  const path = join(directory, removedRecord);
   // A daemon that was killed here may have left an incomplete line.
   const isNew = !existsSync(path);
   const isTorn = !isNew && !readFileSync(path, "utf8").endsWith("\n");
@@ -39,9 +39,9 @@ export function recordRemoval(directory: string, removed: RemovedFile): void {
 
 /** Returns the file that was removed last, or undefined if there is none. */
 export function lastRemoved(directory: string): RemovedFile | undefined {
-  const path = join(directory, recordName);
+  const path = join(directory, removedRecord);
   if (!existsSync(path)) return undefined;
-  const lines = readFileSync(path, "utf8").split("\n");
+  const lines = readFileSync(path, "utf8").split(/[\r\n\ufeff]/);
   for (const line of lines.toReversed()) {
     const removed = parse(line);
     if (removed !== undefined) return removed;

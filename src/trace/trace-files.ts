@@ -5,10 +5,13 @@ import { basename, dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { TraceHeader, TraceLine } from "./event.ts";
 import { TraceFault } from "./fault.ts";
+import { noTraceFault } from "./file-forms.ts";
 import { LineFile } from "./line-file.ts";
 import { parseLine } from "./parse-line.ts";
-import { lastRemoved } from "./removed-files.ts";
+import { lastRemoved, removedRecord } from "./removed-files.ts";
+import { isSystemDirectory, isSystemFile } from "./system-files.ts";
 import { compressedSuffix, inEitherForm, plainName, TraceBytes } from "./trace-bytes.ts";
+import { unfinishedSuffix } from "./trace-file-name.ts";
 import { eachOnce } from "./trace-forms.ts";
 
 /** Trace files of one run of one cluster. */
@@ -17,6 +20,19 @@ export interface TraceRun {
   readonly root: string;
   /** May contain both forms of a file; see `eachOnce`. */
   readonly files: readonly string[];
+  /** True if `root` has a `verdict.json`. */
+  readonly isMarked?: boolean;
+  /** The reason why these files are no run. */
+  readonly fault?: RunFault;
+  readonly warnings?: readonly string[];
+}
+
+/** A `TRACE_INVALID` as data, which can be sent to a thread. */
+export interface RunFault {
+  readonly file: string;
+  readonly line: number;
+  readonly what: string;
+  readonly next: string;
 }
 
 /** The trace files of one node, the oldest first. */
@@ -36,7 +52,7 @@ export interface TraceFile {
   readonly header: TraceHeader;
 }
 
-/** A directory with this file is a separate run. All other files that the user named belong to one common run. */
+/** A directory with this file is one run, whatever its traces say. */
 const verdictFile = "verdict.json";
 /**
  * A directory with this file contains copies of traces. It is read only if the user names it, because it may lie in a
@@ -44,36 +60,74 @@ const verdictFile = "verdict.json";
  */
 export const copiesMark = "copies.txt";
 
-/**
- * Finds the `.jsonl` and `.jsonl.gz` files under `paths`, including subdirectories. Throws if a path does not exist.
- */
-export function findRuns(paths: readonly string[]): readonly TraceRun[] {
-  const runs = new Map<string, string[]>();
-  const named = paths.join(" ");
-  const seen = new Set<string>();
-  for (const path of paths)
-    walk(path, named, true, (root, file) => {
-      const real = inEitherForm(file, (path) => realpathSync(path));
-      if (seen.has(real)) return;
-      seen.add(real);
-      const files = runs.get(root);
-      if (files === undefined) runs.set(root, [file]);
-      else files.push(file);
-    });
-  return [...runs].map(([root, files]) => ({ root, files }));
+/** Names of files that may contain traces in another form: archives, and traces that were renamed. */
+const unreadName = /\.jsonl\b|^trace-\d+-\d+\.|\.(tar(\.\w+)?|tgz|zip|7z)$/i;
+
+export interface FoundFiles {
+  readonly runs: readonly TraceRun[];
+  /** Files in directories that may contain traces, but do not have the name of one. */
+  readonly unread: readonly string[];
 }
 
-function walk(path: string, root: string, named: boolean, found: (root: string, file: string) => void): void {
+/**
+ * Finds the `.jsonl` and `.jsonl.gz` files under `paths`, including subdirectories, and divides them by `verdict.json`
+ * alone. `runsByCluster` divides them further. Throws if a path does not exist.
+ */
+export function findRuns(paths: readonly string[]): readonly TraceRun[] {
+  return findFiles(paths).runs;
+}
+
+export function findFiles(paths: readonly string[]): FoundFiles {
+  const runs = new Map<string | undefined, string[]>();
+  const unread = new Set<string>();
+  const seen = new Set<string>();
+  for (const { path, marked, isTrace } of paths.flatMap((named) => [...walk(named, undefined, true)])) {
+    if (!isTrace) {
+      unread.add(path);
+      continue;
+    }
+    const real = inEitherForm(path, (found) => realpathSync(found));
+    if (seen.has(real)) continue;
+    seen.add(real);
+    const files = runs.get(marked);
+    if (files === undefined) runs.set(marked, [path]);
+    else files.push(path);
+  }
+  return {
+    runs: [...runs].map(([marked, files]) =>
+      marked === undefined ? { root: paths.join(" "), files } : { root: marked, files, isMarked: true },
+    ),
+    unread: [...unread],
+  };
+}
+
+interface FoundFile {
+  readonly path: string;
+  /** The nearest directory with a `verdict.json`. */
+  readonly marked: string | undefined;
+  readonly isTrace: boolean;
+}
+
+function* walk(path: string, marked: string | undefined, isNamed: boolean): Generator<FoundFile> {
   if (!isDirectory(path)) {
-    if (named || isTraceName(path)) found(root, path);
+    // A shell names these for `verify run/*`.
+    const isCompanion = [verdictFile, copiesMark, removedRecord].includes(basename(path));
+    if (!isCompanion && !isSystemFile(path)) yield { path, marked, isTrace: true };
     return;
   }
   const entries = readdirSync(path, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
-  if (!named && entries.some((entry) => entry.name === copiesMark)) return;
-  const ownRoot = entries.some((entry) => entry.name === verdictFile) ? path : root;
+  if (!isNamed && entries.some((entry) => entry.name === copiesMark)) return;
+  const nearest = entries.some((entry) => entry.name === verdictFile) ? path : marked;
   for (const entry of entries) {
+    const below = join(path, entry.name);
     // Links to directories are not followed, so that cycles are impossible.
-    if (entry.isDirectory() || isTraceName(entry.name)) walk(join(path, entry.name), ownRoot, false, found);
+    if (entry.isDirectory()) {
+      if (!isSystemDirectory(entry.name)) yield* walk(below, nearest, false);
+    } else if (isTraceName(entry.name)) {
+      if (!isSystemFile(below)) yield* walk(below, nearest, false);
+    } else if (unreadName.test(entry.name) && !entry.name.endsWith(unfinishedSuffix) && !isSystemFile(below)) {
+      yield { path: below, marked: nearest, isTrace: false };
+    }
   }
 }
 
@@ -103,15 +157,17 @@ export function groupByNode(
   readUpTo: (node: string) => number = () => 0,
 ): readonly NodeTrace[] {
   const byNode = new Map<string, TraceFile[]>();
-  let cluster = "";
+  const all: TraceFile[] = [];
   for (const path of eachOnce(run.files)) {
     const header = readHeader(path, allowTorn, warn);
     if (header === undefined) continue;
-    cluster = commonCluster(cluster, { path, header });
     const files = byNode.get(header.node) ?? [];
+    checkOneCluster(files, { path, header });
     files.push({ path, header });
     byNode.set(header.node, files);
+    all.push({ path, header });
   }
+  all.reduce(commonCluster, "");
   if (byNode.size === 0) {
     throw new TraceFault(
       "TRACE_EMPTY",
@@ -122,6 +178,15 @@ export function groupByNode(
     );
   }
   return [...byNode.keys()].sort().map((node) => nodeTrace(node, byNode.get(node) ?? [], readUpTo(node)));
+}
+
+/** Throws if one of the other files of its node is of another cluster. */
+function checkOneCluster(others: readonly TraceFile[], { path, header }: TraceFile): void {
+  const other = others.find((file) => ![header.cluster, ""].includes(file.header.cluster));
+  if (other === undefined || header.cluster === "") return;
+  const what = `node ${header.node} appears in two clusters: this is of cluster ${header.cluster}, ${other.path} is of cluster ${other.header.cluster}`;
+  const next = "A node belongs to one cluster. Look for a data directory that was copied, or a file that was changed.";
+  throw new TraceFault("TRACE_INVALID", path, 1, what, next);
 }
 
 /** Returns the cluster to which all files belong, given that of the files before; `""` if it is unknown. */
@@ -146,7 +211,9 @@ function nodeTrace(node: string, files: TraceFile[], readUpTo: number): NodeTrac
 export function checkFollows(former: TraceFile | undefined, { path, header }: TraceFile): void {
   if (former?.header.seq !== header.seq) return;
   const what = `${former.path} begins with the same line ${header.seq} of node ${header.node}`;
-  throw new TraceFault("TRACE_GAP", path, 1, what, "Keep the one that the node wrote, and move the other away.");
+  const next =
+    "Keep the one that the node wrote, and move the other away. If two runs have a node with this id, check each by itself.";
+  throw new TraceFault("TRACE_GAP", path, 1, what, next);
 }
 
 /** Omits files whose lines were read before. `files` are those of one node, the oldest first. */
@@ -188,20 +255,24 @@ export function readHeader(path: string, allowTorn: boolean, warn: (text: string
   const lines = unlessRemoved(() => new LineFile(path));
   if (lines === undefined) return undefined;
   try {
-    const text = lines.next();
-    if (text === undefined) {
-      if (!allowTorn) throw tornTail(path, 1, lines.tornBytes);
-      warn(`${basename(path)} holds no complete line and was passed over`);
-      return undefined;
-    }
-    const line: TraceLine = parseLine(text, path, 1, true);
-    if (line.event !== "Header") {
-      throw new TraceFault("TRACE_INVALID", path, 1, `the first line must be a Header, this is ${line.event}`);
-    }
-    return line;
+    return headerOf(lines, path);
+  } catch (error) {
+    if (!(error instanceof TraceFault)) throw error;
+    const fault = noTraceFault(path, lines.beginning) ?? error;
+    if (!allowTorn || fault.code === "TRACE_INVALID") throw fault;
+    warn(`${basename(path)} holds no complete line and was passed over`);
+    return undefined;
   } finally {
     lines.close();
   }
+}
+
+function headerOf(lines: LineFile, path: string): TraceHeader {
+  const text = lines.next();
+  if (text === undefined) throw tornTail(path, lines.number + 1, lines.tornBytes);
+  const line: TraceLine = parseLine(text, path, lines.number, true);
+  if (line.event === "Header") return line;
+  throw new TraceFault("TRACE_INVALID", path, lines.number, `the first line must be a Header, this is ${line.event}`);
 }
 
 /** Approximate ratio between the sizes of a trace and of its compressed form. */

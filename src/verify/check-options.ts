@@ -7,6 +7,8 @@ export interface RunCheckOptions {
   readonly specDirectory: string;
   /** The module with `Init` and `Step(e)`. Its `.cfg` lists the invariants and properties. Default: `BlixardTrace`. */
   readonly module?: string;
+  /** Use the interpreter alone, and no generated code. */
+  readonly interpret?: boolean;
   /** Check only the steps of this group. */
   readonly group?: string;
   /** Maximum number of explanations that are followed at the same time. */
@@ -39,7 +41,7 @@ export interface VerifyProgress {
 }
 
 export interface VerifyOptions extends RunCheckOptions {
-  /** Directories and files. A directory with a `verdict.json` is a separate run. */
+  /** Directories and files. Each cluster in them is a separate run. */
   readonly paths: readonly string[];
   /** Whether to ignore a last line that was cut off. */
   readonly allowTorn?: boolean;

@@ -1,11 +1,12 @@
 /** Entry point of the checker: verifies traces against the specification and returns a verdict. */
 
 import { UserError } from "../base/errors.ts";
+import { runsByCluster } from "../trace/cluster-runs.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { MemoryLines } from "../trace/memory-lines.ts";
 import { mergeLines, openRun } from "../trace/merge.ts";
-import { findRuns, type TraceRun } from "../trace/trace-files.ts";
+import type { TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
 import { checkInThreads, isDivisible } from "./threads.ts";
 import { faultVerdict, checkRun } from "./run-check.ts";
@@ -23,6 +24,8 @@ export interface VerifyResult {
   readonly runs: readonly RunVerdict[];
   /** If `signal` stopped the check: the runs without a verdict. `verdict` covers only the others. */
   readonly unjudged?: readonly string[];
+  /** Without `keepGoing`: the runs after the one that was not accepted. */
+  readonly unchecked?: readonly string[];
 }
 
 /**
@@ -38,7 +41,7 @@ export async function verifyTraces(options: VerifyOptions): Promise<Verdict> {
 export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> {
   const startedMs = performance.now();
   const { paths, jobs = 1, apart = false, keepGoing = false, group, signal } = options;
-  const found = findRuns(paths);
+  const found = runsByCluster(paths);
   const isAlone = options.continuation !== undefined || (!apart && (jobs === 1 || !isDivisible(found, options)));
   const checked = isAlone ? checkInTurn(found, options) : checkInThreads(found, options);
   const runs: RunVerdict[] = [];
@@ -54,7 +57,8 @@ export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> 
   }
   const verdict = summed(runs, (performance.now() - startedMs) / 1000);
   if (unjudged !== undefined) return { verdict, runs, unjudged };
-  return { verdict: somethingChecked(verdict, paths.join(" "), group), runs };
+  const unchecked = found.slice(runs.length).map(({ root }) => root);
+  return { verdict: somethingChecked(verdict, paths.join(" "), group), runs, unchecked };
 }
 
 /** Does the same for a run whose lines are in memory, grouped by node. */
@@ -75,7 +79,7 @@ export async function verifyLines(
   return somethingChecked(verdict, "the run", options.group);
 }
 
-/** Checks one run that `findRuns` returned. */
+/** Checks one run that `runsByCluster` returned. */
 export function checkFiles(
   run: TraceRun,
   { allowTorn = false, ...options }: RunCheckOptions & { readonly allowTorn?: boolean },

@@ -29,6 +29,15 @@ const step = "Step";
 const drop = "DropHistory";
 const none: readonly Value[] = [];
 
+type Confirmations = Pick<GeneratedCode, "step" | "invariant" | "law">;
+
+/** The interpreter decides all that generated code does not confirm, and this confirms nothing. */
+const noGeneratedCode: Confirmations = {
+  step: () => () => undefined,
+  invariant: () => () => false,
+  law: () => () => false,
+};
+
 /** Returns the directory of the specification that is part of the program. */
 export function ownSpecDirectory(): string {
   return fileURLToPath(new URL("../../spec", import.meta.url));
@@ -46,12 +55,14 @@ const mostRecent = 8;
 
 /**
  * Loads `module` and its `.cfg` from `directory`. `constants` contains the values that come from the trace, such as the
- * set of its nodes; the `.cfg` defines the others. Throws `SPEC_INVALID` for all errors in the specification.
+ * set of its nodes; the `.cfg` defines the others. With `interpret`, no code is generated. Throws `SPEC_INVALID` for all
+ * errors in the specification.
  */
 export async function loadTraceSpecification(
   directory: string,
   module: string,
   constants: ReadonlyMap<string, Value>,
+  interpret = false,
 ): Promise<TraceSpecification> {
   try {
     const modules = readModules(directory, module);
@@ -59,6 +70,7 @@ export async function loadTraceSpecification(
     const configurationText = readTextFileSync(join(directory, `${module}.cfg`));
     const key = JSON.stringify([
       module,
+      interpret,
       configurationText,
       ...modules,
       ...[...constants].map(([name, value]) => [name, printValue(value)]),
@@ -77,7 +89,8 @@ export async function loadTraceSpecification(
       parse,
       parsed: (name, text) => modulesIn(name, text, parse),
     });
-    const loaded = new LoadedTraceSpecification(specification, module, configuration);
+    const generated = interpret ? noGeneratedCode : specification.generated();
+    const loaded = new LoadedTraceSpecification(specification, generated, module, configuration);
     loaded.check();
     return remember(key, loaded);
   } catch (error) {
@@ -134,16 +147,16 @@ class LoadedTraceSpecification implements TraceSpecification {
   readonly #specification: Specification;
   readonly #init: string;
   readonly #dropsHistory: boolean;
-  readonly #generated: GeneratedCode;
+  readonly #generated: Confirmations;
   readonly #step: ReturnType<GeneratedCode["step"]>;
   readonly #invariant = remembered((name) => this.#generated.invariant(name));
   readonly #property = remembered((name) => this.#generated.law(name));
   readonly pointwise = remembered((name) => this.#lawByElement(name));
 
-  constructor(specification: Specification, module: string, configuration: Configuration) {
+  constructor(specification: Specification, generated: Confirmations, module: string, configuration: Configuration) {
     this.#specification = specification;
     this.#dropsHistory = specification.defines(drop);
-    this.#generated = specification.generated();
+    this.#generated = generated;
     this.#step = this.#generated.step(step, 1);
     this.module = module;
     const { init, specification: formula } = configuration;

@@ -1,5 +1,5 @@
 import { TraceFault } from "../trace/fault.ts";
-import type { TraceLine } from "../trace/event.ts";
+import { namedIn } from "../trace/named-nodes.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 
 /**
@@ -34,12 +34,4 @@ export function missingTraces(node: string, { line, file, number }: PlacedLine):
     what,
     "Give the traces of all present and former members, or --lost with this id if they do not exist any more.",
   );
-}
-
-/** Returns the nodes with which the line's node exchanges a message, and the members that the line lists. */
-export function namedIn(line: TraceLine): readonly string[] {
-  const peers = [...("from" in line ? [line.from] : []), ...("to" in line ? [line.to] : [])];
-  const members = "voters" in line ? line.voters : [];
-  const learners = "learners" in line ? line.learners : [];
-  return [...peers, ...members, ...learners];
 }

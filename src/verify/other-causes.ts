@@ -5,12 +5,12 @@
 
 import { type SetValue, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
+import { namedIn } from "../trace/named-nodes.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import type { Stop } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
-import { namedIn } from "./missing-nodes.ts";
 import type { RunCheckOptions } from "./check-options.ts";
 
 const defaultBound = 64;
@@ -103,7 +103,7 @@ export async function otherCause(
 export async function neededNodes(
   { objection, placed: { line }, value }: Omit<Stop, "after">,
   ended: readonly string[],
-  { specDirectory, module = "BlixardTrace", bound = defaultBound }: RunCheckOptions,
+  { specDirectory, module = "BlixardTrace", bound = defaultBound, interpret }: RunCheckOptions,
   constants: ReadonlyMap<string, Value>,
 ): Promise<readonly string[]> {
   // Other specifications need not know lost nodes.
@@ -113,7 +113,7 @@ export async function neededNodes(
   const senders = ended.filter((node) => "from" in line && line.from === node);
   for (const missing of senders.length === 0 ? [ended] : [senders, ended]) {
     const changed = new Map([...constants, ["Lost", setOf([...lost, ...missing])] as const]);
-    const specification = await loadTraceSpecification(specDirectory, module, changed);
+    const specification = await loadTraceSpecification(specDirectory, module, changed, interpret);
     const laws = new Laws(specification, specification.invariants, specification.properties);
     if (new GroupChecker(specification, laws, bound, states).check(value) === undefined) return missing;
   }

@@ -79,7 +79,7 @@ export async function checkRun(
     const cut = new CutTraces(nodes.filter(({ node }) => !named.has(node)));
     const servers = new Set([...known.map(({ node }) => node), ...named]);
     const constants = constantsFor(servers, named, cut.ids);
-    const specification = await loadTraceSpecification(specDirectory, module, constants);
+    const specification = await loadTraceSpecification(specDirectory, module, constants, options.interpret);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
     const shards = new ShardCheck(options, examination);

@@ -90,8 +90,9 @@ export class ShardCheck {
   }
 
   async load(): Promise<void> {
-    const { specDirectory, continuation } = this.#options;
-    const specification = (this.#specification = await loadTraceSpecification(specDirectory, shardsModule, new Map()));
+    const { specDirectory, continuation, interpret } = this.#options;
+    const specification = await loadTraceSpecification(specDirectory, shardsModule, new Map(), interpret);
+    this.#specification = specification;
     const { values, records = [] } = continuation?.from?.shards ?? {};
     const [initial] = specification.initialStates();
     if (values === undefined || initial === undefined) return;

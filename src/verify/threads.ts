@@ -91,8 +91,8 @@ class Pool {
   }
 
   check(run: TraceRun, share: Share | undefined): Promise<Verdict> {
-    const { specDirectory, module, group, bound, states, allowTorn, lost } = this.#options;
-    const options = { specDirectory, module, group, bound, states, allowTorn, lost, share };
+    const { specDirectory, module, group, bound, states, allowTorn, lost, interpret } = this.#options;
+    const options = { specDirectory, module, group, bound, states, allowTorn, lost, interpret, share };
     const task = {
       run,
       options: Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),

@@ -19,10 +19,11 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { runToExport } from "../trace/cluster-runs.ts";
 import { groupInEpoch } from "../trace/epoch-trace.ts";
 import { epochOf, isSelected, withoutEpoch } from "../trace/group-names.ts";
 import { openRun } from "../trace/merge.ts";
-import { findRuns, type TraceRun } from "../trace/trace-files.ts";
+import type { TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
 import { ShardCheck, shardsModule } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
@@ -63,18 +64,7 @@ export interface ExportedGroup {
  */
 export async function exportTla(options: TlaExportOptions): Promise<readonly ExportedGroup[]> {
   const { paths, directory } = options;
-  const [run, another] = findRuns(paths);
-  if (run === undefined || another !== undefined) {
-    throw new UserError(
-      "INVALID_ARGUMENT",
-      run === undefined
-        ? `there is no trace at ${paths.join(" ")}`
-        : `these are several runs: ${run.root}, ${another?.root ?? ""}, …`,
-      {
-        next: "Name the traces of one run of one cluster.",
-      },
-    );
-  }
+  const run = runToExport(paths);
   if (existsSync(directory) && readdirSync(directory).length > 0) {
     throw new UserError("ALREADY_EXISTS", `${directory} is not empty`, { next: "Name a new directory." });
   }

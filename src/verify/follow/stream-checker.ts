@@ -147,9 +147,9 @@ export class StreamChecker {
     for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
     this.#names = new SharedNames(nodes, continuation?.members);
     const former = this.#servers;
-    const { specDirectory, module = "BlixardTrace" } = this.#options;
+    const { specDirectory, module = "BlixardTrace", interpret } = this.#options;
     const constants = (this.constants = constantsFor(servers, lost, this.cut.ids));
-    const specification = await loadTraceSpecification(specDirectory, module, constants);
+    const specification = await loadTraceSpecification(specDirectory, module, constants, interpret);
     this.#specification = specification;
     this.#servers = servers;
     this.#formerEvaluations += this.#laws?.evaluations ?? 0;

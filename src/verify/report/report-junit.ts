@@ -16,6 +16,7 @@ interface Suite {
   readonly name: string;
   readonly seconds: number;
   readonly cases: readonly TestCase[];
+  readonly warnings: readonly string[];
 }
 
 /** Returns the complete document. */
@@ -25,9 +26,10 @@ export function junitXml({ verdict, runs }: VerifyResult): string {
   if (verdict.kind !== "accepted" && runs.every((run) => run.verdict.kind === "accepted"))
     suites.push(suiteOf({ run: verdict.file, verdict }));
   const all = suites.flatMap(({ cases }) => cases);
-  const lines = suites.flatMap(({ name, seconds, cases }) => [
+  const lines = suites.flatMap(({ name, seconds, cases, warnings }) => [
     `  <testsuite name=${quoted(name)} ${totals(cases)} time="${seconds.toFixed(3)}">`,
     ...cases.map((one) => caseXml(one, name, seconds / Math.max(1, cases.length))),
+    ...(warnings.length === 0 ? [] : [`    <system-err>${escaped(warnings.join("\n"))}</system-err>`]),
     "  </testsuite>",
   ]);
   return [
@@ -47,7 +49,12 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
       outcome: '<skipped message="there is no step in this run"/>',
       kind: "skipped",
     };
-    return { name: run, seconds: verdict.seconds, cases: cases.length > 0 ? cases : [none] };
+    return {
+      name: run,
+      seconds: verdict.seconds,
+      cases: cases.length > 0 ? cases : [none],
+      warnings: verdict.warnings,
+    };
   }
   const failing = verdict.event?.group;
   const found: TestCase = { name: failing === undefined ? "files" : `group ${failing}`, ...findingOf(verdict) };
@@ -55,7 +62,7 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
   const others = groups
     .filter((group) => group !== failing)
     .map((group): TestCase => ({ name: `group ${group}`, outcome: halted, kind: "skipped" }));
-  return { name: run, seconds: verdict.seconds, cases: [found, ...others] };
+  return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: verdict.warnings };
 }
 
 function findingOf(verdict: Exclude<Verdict, { kind: "accepted" }>): Pick<TestCase, "outcome" | "kind"> {

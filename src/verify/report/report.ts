@@ -60,15 +60,22 @@ export function summaryText(verdict: AcceptedVerdict): string {
   return `Accepted: ${plural(verdict.steps, "step")} of ${who}${runs}, in ${verdict.seconds.toFixed(2)} s${speed}.`;
 }
 
-/** Lists the runs that were not accepted. Returns an empty text if there is only one run or if all were accepted. */
-export function runsText(runs: readonly RunVerdict[]): string {
-  const bad = runs.filter(({ verdict }) => verdict.kind !== "accepted");
-  if (runs.length < 2 || bad.length === 0) return "";
-  const lines = bad.map(
-    ({ run, verdict }) =>
-      `  ${verdict.kind}  ${inOneLine(run)}${verdict.kind === "accepted" ? "" : `: ${verdict.what}`}`,
-  );
-  return [`${runs.length - bad.length} of ${plural(runs.length, "run")} judged accepted`, ...lines].join("\n");
+/** Lists each run with its verdict. Returns an empty text if there is only one run. */
+export function runsText(runs: readonly RunVerdict[], unchecked: readonly string[] = []): string {
+  const all = runs.length + unchecked.length;
+  if (all < 2) return "";
+  const accepted = runs.filter(({ verdict }) => verdict.kind === "accepted").length;
+  return [
+    `${accepted} of ${all} runs judged accepted`,
+    ...runs.map(({ run, verdict }) => `  ${verdict.kind}  ${inOneLine(run)}: ${outcomeText(verdict)}`),
+    ...unchecked.map((run) => `  not checked  ${inOneLine(run)}`),
+    ...(unchecked.length === 0 ? [] : ["Add --keep-going to check all runs."]),
+  ].join("\n");
+}
+
+function outcomeText(verdict: Verdict): string {
+  if (verdict.kind !== "accepted") return inOneLine(verdict.what);
+  return `${plural(verdict.steps, "step")} of ${plural(verdict.nodes.length, "node")}`;
 }
 
 /** Lists the verdicts of the runs until the check was stopped. */

@@ -123,7 +123,9 @@ test("the text also shows the other runs if the check was to continue", async ()
   const { verdict, runs } = await verified(...paths);
   expect(runsText(runs).split("\n")).toEqual([
     "2 of 4 runs judged accepted",
+    `  accepted  ${paths[0]}: 4 steps of 2 nodes`,
     expect.stringContaining(`rejected  ${paths[1]}: TokenTrace`),
+    expect.stringContaining(`accepted  ${paths[2]}`),
     expect.stringContaining(paths[3]!),
   ]);
   expect(verdictText(verdict)).toMatch(/^Rejected \(TRACE_REFUSED\)/);
