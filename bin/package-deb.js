@@ -71,7 +71,7 @@ function copyProgram(tree, program) {
   for (const name of readdirSync(join(program, "bin"))) if (name !== "blixard.js") rmSync(join(program, "bin", name));
   const documents = join(tree, "usr/share/doc/blixard");
   mkdirSync(documents, { recursive: true });
-  for (const name of ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs"])
+  for (const name of ["README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs"])
     renameSync(join(program, name), join(documents, name));
   const shared = join(tree, "usr/share/blixard");
   mkdirSync(shared);
