@@ -1,6 +1,9 @@
-/** `blixard --help`: the first steps, then all topics and commands, grouped by who needs them. */
+/** `blixard --help`: what blixard is, the first steps, then all topics and commands, grouped by who needs them. */
 
-const firstSteps = [
+const purpose =
+  "blixard runs VMs on a Raft cluster, and checks every decision that its nodes record against a TLA+ specification.";
+
+export const firstSteps = [
   ["blixard init", "Create a cluster here."],
   ["blixard vm create box --image debian:13 --wait", "Start a VM with Debian."],
   ["blixard vm ssh box", "Log in to it."],
@@ -31,6 +34,7 @@ export function rootHelp(summaries: ReadonlyMap<string, string>): string {
     ...names.flatMap((name) => rowOf(name.padEnd(nameWidth), summaries.get(name) ?? "")),
   ]);
   return [
+    wrapped(purpose, width),
     ["FIRST STEPS", ...firstSteps.flatMap(([command, meaning]) => rowOf(command.padEnd(stepWidth), meaning))],
     ...groups,
     ["USAGE", "  $ blixard [TOPIC] COMMAND [FLAGS]", "  Add --help to a topic or a command for details."],
@@ -42,6 +46,9 @@ export function rootHelp(summaries: ReadonlyMap<string, string>): string {
 /** Returns the lines of a row with two columns. The second column wraps. */
 function rowOf(name: string, text: string): readonly string[] {
   const head = `  ${name}  `;
-  const lines = text.match(new RegExp(`\\S.{0,${width - head.length - 1}}(?=\\s|$)`, "g")) ?? [""];
-  return lines.map((line, at) => (at === 0 ? head : " ".repeat(head.length)) + line);
+  return wrapped(text, width - head.length).map((line, at) => (at === 0 ? head : " ".repeat(head.length)) + line);
+}
+
+function wrapped(text: string, columns: number): readonly string[] {
+  return text.match(new RegExp(`\\S.{0,${columns - 1}}(?=\\s|$)`, "g")) ?? [""];
 }

@@ -1,6 +1,6 @@
 /**
- * Types the tutorial, which contains the tour of the README, on three machines with the Debian package (row X4). The
- * catalogue names a server on loopback, which has a Debian image with cloud-init.
+ * Types the tutorial on three machines with the Debian package (row X4). The catalogue names a server on loopback,
+ * which has a Debian image with cloud-init.
  */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
@@ -8,7 +8,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, expect } from "vitest";
-import { blocksIn, commandsIn, tutorialSteps } from "../manual.ts";
+import { tutorialSteps } from "../manual.ts";
 import { eventually } from "../system/eventually.ts";
 import { makeNetwork } from "../system/machine-network.ts";
 import { Machine, missingForMachines } from "../system/machine.ts";
@@ -60,14 +60,6 @@ afterAll(async () => {
 });
 
 const step = story("a newcomer follows the tutorial", { skip: reason !== null, stepMs });
-
-step("the tutorial has the commands of the tour", () => {
-  const typed = tutorialSteps().flatMap((one) => (one.kind === "command" ? [one] : []));
-  const tour = blocksIn("README.md", "console").flatMap(commandsIn);
-  const shown = tour.filter(({ line }) => line.startsWith("blixard"));
-  expect(shown.length).toBeGreaterThanOrEqual(5);
-  expect(shown.filter(({ line }) => !typed.some((one) => one.line.startsWith(line)))).toEqual([]);
-});
 
 step("three machines get the package", async () => {
   removeNetwork = makeNetwork(Object.fromEntries(names.map((name, at) => [`${prefix}-${name}`, `192.0.2.${at + 1}`])));

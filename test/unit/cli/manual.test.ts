@@ -9,6 +9,7 @@ import NodeStart from "../../../src/commands/node/start.ts";
 import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
 import { registry } from "../../../src/program/registry.ts";
+import { firstSteps } from "../../../src/program/root-help.ts";
 import { UserError, isErrorCode } from "../../../src/base/errors.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { formatOf } from "../../../src/node/host/concrete.ts";
@@ -112,14 +113,53 @@ test("every command of the tutorial names a machine that is on", () => {
   expect(new Set(tutorialSteps().map(({ kind }) => kind))).toEqual(new Set(["command", "power-off", "power-on"]));
 });
 
-test("the tour of the README has only commands of the tutorial", () => {
-  const typed = tutorialSteps().flatMap((step) => (step.kind === "command" ? [`${step.machine}$ ${step.line}`] : []));
-  const tour = blocksIn("README.md", "console")
-    .flatMap(commandsIn)
-    .filter(({ line }) => line.startsWith("blixard "))
-    .map(({ machine, line }) => `${machine}$ ${line}`);
-  expect(tour).toContain("n1$ blixard init");
-  expect(tour.filter((line) => !typed.some((one) => one === line || one.startsWith(`${line} -- `)))).toEqual([]);
+test("the first steps of the help are commands of the tutorial", () => {
+  const typed = tutorialSteps().flatMap((step) => (step.kind === "command" ? [step.line] : []));
+  const steps = firstSteps.map(([line]) => line);
+  expect(steps.filter((line) => !typed.some((one) => one === line || one.startsWith(`${line} -- `)))).toEqual([]);
+});
+
+test("the README is short, and shows the check and its laws before anything else", () => {
+  const text = textOf("README.md");
+  expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(98);
+  const [first, check = ""] = text.replaceAll(/\s+/g, " ").split(" ## ");
+  expect(first).toContain("gRPC");
+  expect(check).toMatch(/at most one leader.*agree on the members.*without a committed log entry/);
+  expect(check).toMatch(/\$ blixard verify traces\/ Accepted.*Rejected.*\$ blixard trace export --audit/);
+  expect(text).toContain("restart after 30 s, with `--replicas 2`");
+});
+
+test("LICENSE names the licence of package.json, and Debian's copyright file each library of the web page", () => {
+  const { license } = JSON.parse(textOf("package.json")) as { license: string };
+  expect(textOf("LICENSE")).toContain(`(SPDX: ${license})`);
+  expect(textOf("LICENSE")).toContain("https://www.apache.org/licenses/LICENSE-2.0");
+  const libraries = [...textOf("bin/bundle-page.js").matchAll(/^ {2}"?(?:@\w+\/)?(\w+)"?: \[/gm)];
+  expect(libraries.map(([, name]) => name)).toContain("uplot");
+  for (const [, name] of libraries) expect(textOf("share/debian/copyright").toLowerCase()).toContain(name);
+});
+
+const sourcesIn = (folder: string): readonly string[] =>
+  readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".ts"))
+    .map((path) => join(folder, path));
+
+test("the manual says what has no maintenance, and which code depends on sqlite3", () => {
+  expect(textOf("docs/how-to/setup.md")).toContain("Node.js 20 works, but is past its end of life");
+  const [, note = ""] = textOf("docs/internals/architecture.md").split("`sqlite3` no longer maintain it");
+  const users = sourcesIn("src").filter((path) => textOf(path).includes('"sqlite3"'));
+  expect(users).toEqual([/`(src\/\S+\.ts)`/.exec(note)?.[1]]);
+});
+
+test("the manual names each folder that both the check and the daemon use", () => {
+  const usedBy = (...folders: readonly string[]): readonly string[] =>
+    folders.flatMap(sourcesIn).flatMap((path) => {
+      const imports = [...textOf(path).matchAll(/^import (?!type )[^;]*? from "(\.[^"]+)"/gm)];
+      return imports.map(([, target = ""]) => join(dirname(path), target).split("/", 2).join("/"));
+    });
+  const ofDaemon = usedBy("src/node");
+  const shared = new Set(usedBy("src/verify", "src/tla", "src/trace").filter((folder) => ofDaemon.includes(folder)));
+  const [, section = ""] = textOf("docs/reference/traces.md").split(/^### What the check shares.*|^## Fields/m);
+  expect(new Set(section.match(/src\/\w+/g))).toEqual(shared);
 });
 
 test("the figures of the README are those of the page that has their commands", () => {

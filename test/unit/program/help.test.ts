@@ -3,12 +3,21 @@ import { commandsWithFlagGroups, vmFlagGroups } from "../../../src/program/flag-
 import { intendedCommands } from "../../../src/program/intended-command.ts";
 import { registry } from "../../../src/program/registry.ts";
 import { helpGroups } from "../../../src/program/root-help.ts";
+import { textOf } from "../../manual.ts";
 import { blixard } from "../cli/captured.ts";
 
 describe("`blixard --help`", () => {
-  test("begins with the first steps, and fits 80 columns", async () => {
+  test("begins with the sentence with which package.json and the README say what blixard is", async () => {
+    const [first = ""] = (await blixard("--help")).stdout.split("\n\n");
+    const { description } = JSON.parse(textOf("package.json")) as { description: string };
+    expect(description).toMatch(/^blixard [^.]*VMs[^.]*Raft[^.]*TLA\+[^.]*\.$/);
+    expect(first.replaceAll("\n", " ")).toBe(description);
+    expect(textOf("README.md").replaceAll(/\s+/g, " ")).toContain(`# blixard ${description} `);
+  });
+
+  test("continues with the first steps, and fits 80 columns", async () => {
     const lines = (await blixard("--help")).stdout.split("\n");
-    expect(lines.slice(0, 7).map((line) => line.trim().split("  ")[0])).toEqual([
+    expect(lines.slice(3, 10).map((line) => line.trim().split("  ")[0])).toEqual([
       "FIRST STEPS",
       "blixard init",
       "blixard vm create box --image debian:13 --wait",
