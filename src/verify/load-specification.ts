@@ -55,8 +55,8 @@ const mostRecent = 8;
 
 /**
  * Loads `module` and its `.cfg` from `directory`. `constants` contains the values that come from the trace, such as the
- * set of its nodes; the `.cfg` defines the others. With `interpret`, no code is generated. Throws `SPEC_INVALID` for all
- * errors in the specification.
+ * set of its nodes; the `.cfg` defines the others. With `interpret`, no code is generated. Throws `SPEC_INVALID` for
+ * all errors in the specification.
  */
 export async function loadTraceSpecification(
   directory: string,

@@ -1,7 +1,17 @@
 /** Runs the shell steps of docs/how-to/ci.md with the packed package, outside the checkout. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
@@ -52,8 +62,15 @@ function shell(script: string): { readonly status: number | null; readonly stder
 /** Puts the packages that npm would download into its target. `test/installations.sh` installs them from a registry. */
 function provideDependencies(prefix: string): void {
   const { packages } = JSON.parse(textOf("package-lock.json")) as Json;
-  for (const [path, { dev, optional }] of Object.entries<Json>(packages))
-    if (path !== "" && !dev && !optional) cpSync(join(root, path), join(prefix, path), { recursive: true });
+  mkdirSync(join(prefix, "node_modules/.bin"), { recursive: true });
+  for (const [path, { dev, optional, bin = {} }] of Object.entries<Json>(packages)) {
+    // A package within a package is copied with it.
+    if (path === "" || path.includes("/node_modules/") || dev || optional) continue;
+    cpSync(join(root, path), join(prefix, path), { recursive: true });
+    // npm downloads a package again if the links to its programs are missing.
+    for (const [name, file] of Object.entries<string>(bin))
+      symlinkSync(join(prefix, path, file), join(prefix, "node_modules/.bin", name));
+  }
 }
 
 /** Leaves data directories as a test with these traces would. */
@@ -79,7 +96,8 @@ step("the packed package is installed without sqlite3", () => {
   renameSync(join(target, readdirSync(target)[0]!), join(target, "blixard.tgz"));
   provideDependencies(join(project, "tools"));
   expect(install).toContain("--omit=optional");
-  expect(shell(install)).toMatchObject({ status: 0 });
+  const { status, stderr } = shell(install);
+  expect(status, stderr).toBe(0);
   expect(existsSync(join(project, "tools/node_modules/sqlite3"))).toBe(false);
   expect(existsSync(join(project, "tools/node_modules/blixard/LICENSE"))).toBe(true);
 });
