@@ -1,4 +1,4 @@
-/** Time limits that clients and daemons share. See docs/internals/time-limits.md. */
+/** Time limits that several folders share. See docs/internals/time-limits.md. */
 
 /** If a daemon is silent for this time, a client tries the next one as well. It does not give up the first. */
 export const nextAddressAfterMs = 2_000;
@@ -23,3 +23,21 @@ export function responseReserveMs(timeoutMs: number): number {
  * durable writes in a row, and may have to wait for an election.
  */
 export const ownCommitMs = 30_000;
+
+/** Work counts as hung after this time without progress. A living process on a busy machine needs far less. */
+export const hangMs = 120_000;
+
+/** How long to wait for an answer if the caller can go on without it, or asks again. */
+export const briefMs = 5_000;
+
+/** Returns `otherwise` if the promise does not settle within `ms`, which may be infinite. The work goes on. */
+export async function within<T, U>(ms: number, promise: Promise<T>, otherwise: U): Promise<T | U> {
+  if (ms === Infinity) return promise;
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<U>((resolve) => (timer = setTimeout(resolve, ms, otherwise)));
+  try {
+    return await Promise.race([promise, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

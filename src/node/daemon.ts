@@ -144,6 +144,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     ...executorSettings(config),
     pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun(),
+    slowestWriteMs: () => node.replica.raft.writePeak.ms,
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,
     fail,

@@ -14,7 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { UserError } from "../base/errors.ts";
-import { hangMs } from "../base/hang-limit.ts";
+import { hangMs } from "../base/time-limits.ts";
 import type { RunDir } from "./driver.ts";
 import type { VmCommand } from "./mechanism.ts";
 import { uuidOf } from "./run-directory.ts";

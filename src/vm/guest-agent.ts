@@ -19,7 +19,7 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
-import { hangMs } from "../base/hang-limit.ts";
+import { hangMs } from "../base/time-limits.ts";
 import type { DeviceCount } from "../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "./driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { within } from "../base/hang-limit.ts";
+import { within } from "../base/time-limits.ts";
 import { type Freeze, freezeResult } from "./freeze-result.ts";
 import type { GuestInput, GuestOutput } from "./driver.ts";
 

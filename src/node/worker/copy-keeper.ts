@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";

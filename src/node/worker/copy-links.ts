@@ -6,7 +6,7 @@
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { levelOf, liveCopyLevel } from "../../machine/model/level.ts";

@@ -34,6 +34,8 @@ export interface ExecutorOptions {
   readonly stopGraceMs: number;
   /** Whether this worker holds its lease, so that it may start VMs. */
   readonly mayRun: () => boolean;
+  /** The duration of the slowest recent write of the log. */
+  readonly slowestWriteMs: () => number;
   /** Called if the worker cannot continue: its trace cannot be written, or an invariant is violated. */
   readonly fail: (error: unknown) => void;
 }

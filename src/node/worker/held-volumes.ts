@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { atNode, UserError } from "../../base/errors.ts";
-import { briefMs, hangMs } from "../../base/hang-limit.ts";
+import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";

@@ -1,7 +1,7 @@
 /** Finds out that the link to a second copy has failed or hangs, and cuts it, so that QEMU does not wait for it. */
 
 import { UserError, withAdvice } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { VmLink } from "../../vm/driver.ts";
 
 const tickMs = 1_000;

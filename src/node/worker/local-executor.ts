@@ -10,6 +10,7 @@ import { leaseClock } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { moveLimits } from "./move-limits.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
 import { HeldVolumes } from "./held-volumes.ts";
@@ -23,11 +24,6 @@ import { CopyKeeper } from "./copy-keeper.ts";
 import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./copy-links.ts";
 
-/**
- * Time limits of live migrations. The source aborts a move if the transfer of the memory does not advance within the
- * first limit, or the VM is not handed over within the second one after the guest was suspended.
- */
-const moves = { advanceWithinMs: 120_000, handOverWithinMs: 5_000 };
 /** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
 const lastLaunchesMs = 5_000;
 
@@ -70,6 +66,7 @@ export class LocalExecutor {
   #newExecutor(): Executor {
     const { self, drivers, bootDeadlineMs, stopGraceMs, trace, group, vmCount } = this.#options;
     const { machine, requests, log, mayRun, fail } = this.#options;
+    const moves = moveLimits(this.#options.slowestWriteMs);
     return new Executor({
       ...{ machine, requests, log, fail, timers },
       mayRun: () => !this.shutdown.hasBegun && mayRun(),

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { ClosedPort, NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";

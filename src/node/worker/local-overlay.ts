@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
-import { briefMs } from "../../base/hang-limit.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import { ownAddresses } from "../../base/loopback-address.ts";
 import { levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { isSameOverlay } from "../../machine/model/network-record.ts";

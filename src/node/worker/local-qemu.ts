@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
-import { briefMs } from "../../base/hang-limit.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import {

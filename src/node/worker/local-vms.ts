@@ -1,7 +1,7 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
 import { UserError } from "../../base/errors.ts";
-import { briefMs, hangMs } from "../../base/hang-limit.ts";
+import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { portNic } from "../../machine/model/nic.ts";

@@ -1,7 +1,7 @@
 /** Limits long work by time without progress. */
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 
 /** Ticks are counted instead of time, so that a daemon that was paused does not blame the work. */
 const tickMs = 5_000;

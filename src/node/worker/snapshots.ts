@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";

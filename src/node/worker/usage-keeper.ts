@@ -5,7 +5,7 @@
  */
 
 import { join } from "node:path";
-import { briefMs } from "../../base/hang-limit.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { eventsAfter } from "../../machine/state/events.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";

@@ -1,6 +1,6 @@
 /** Ends the VMs and the servers of second copies in order, before the machine shuts down (row W15). */
 
-import { briefMs, within } from "../../base/hang-limit.ts";
+import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmHandle } from "../../vm/driver.ts";

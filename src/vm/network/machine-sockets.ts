@@ -7,7 +7,7 @@ import { spawn } from "node:child_process";
 import type { Socket as Datagrams } from "node:dgram";
 import type { Server, Socket } from "node:net";
 
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import { programCommand } from "../../system/program-command.ts";
 
 export interface SocketWish {

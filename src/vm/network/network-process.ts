@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
 import { connectIn } from "../run-directory.ts";
 import type { Namespace } from "./namespace.ts";

@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 
 export const toolPath = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 

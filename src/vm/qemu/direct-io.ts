@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
 import { volumePath } from "../volume-file.ts";

@@ -11,7 +11,7 @@ import { type Duplex, pipeline } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { OnProgress, RunDir } from "../driver.ts";
 import { connectIn, listenIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";

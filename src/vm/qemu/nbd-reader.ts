@@ -7,7 +7,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 
 const optionMagic = Buffer.from("IHAVEOPT");
 const requestMagic = 0x25609513;

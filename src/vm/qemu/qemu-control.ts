@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 
-import { briefMs, within } from "../../base/hang-limit.ts";
+import { briefMs, within } from "../../base/time-limits.ts";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { Accelerator, GuestMachine, PcPackage, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { RunDir } from "../driver.ts";
 import { firmwareFiles } from "../uefi-variables.ts";

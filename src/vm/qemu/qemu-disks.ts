@@ -10,7 +10,7 @@ import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
 import { volumeFile, volumePath } from "../volume-file.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";

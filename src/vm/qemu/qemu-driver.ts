@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { MachineExtra, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
 import { type Agent, checkArguments } from "../guest-agent.ts";

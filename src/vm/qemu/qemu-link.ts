@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { briefMs } from "../../base/hang-limit.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import { volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";

@@ -12,7 +12,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { briefMs, hangMs, within } from "../../base/hang-limit.ts";
+import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import { connectIn, listenIn } from "../run-directory.ts";

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 
 export type QmpArguments = Readonly<Record<string, unknown>>;
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
-import { hangMs, within } from "../../base/hang-limit.ts";
+import { hangMs, within } from "../../base/time-limits.ts";
 import type { RunDir, VmIdentity } from "../driver.ts";
 import { isRunning } from "../vm-process.ts";
 import { QmpClient, type QmpEvent } from "./qmp-client.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { Nic } from "../../machine/model/records.ts";
 import { macOf } from "../../machine/model/nic.ts";
 import type { RunDir } from "../driver.ts";

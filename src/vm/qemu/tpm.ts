@@ -10,7 +10,7 @@ import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import { writeAll } from "../../system/write-all.ts";
 import type { RunDir } from "../driver.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";

@@ -9,7 +9,7 @@ import { statSync } from "node:fs";
 import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
 
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import { guardSupport } from "../guard.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */

@@ -4,7 +4,7 @@ import { existsSync, readlinkSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/hang-limit.ts";
+import { hangMs } from "../../base/time-limits.ts";
 import type { SharedFolder, VmSpec } from "../../machine/model/records.ts";
 import type { VmCommand } from "../mechanism.ts";
 

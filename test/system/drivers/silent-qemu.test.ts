@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex, PassThrough, Transform } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { hangMs } from "../../../src/base/hang-limit.ts";
+import { hangMs } from "../../../src/base/time-limits.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { blockNodes } from "../../../src/vm/qemu/block-nodes.ts";
 import { DiskMirror } from "../../../src/vm/qemu/disk-mirror.ts";

@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
-import { hangMs } from "../../../../src/base/hang-limit.ts";
+import { hangMs } from "../../../../src/base/time-limits.ts";
 import { watchLink } from "../../../../src/node/worker/link-watch.ts";
 import type { VmLink } from "../../../../src/vm/driver.ts";
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { hangMs } from "../../../../src/base/hang-limit.ts";
+import { hangMs } from "../../../../src/base/time-limits.ts";
 import { whileAdvancing } from "../../../../src/node/worker/progress-limit.ts";
 
 beforeEach(() => void vi.useFakeTimers());

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
-import { hangMs } from "../../../../src/base/hang-limit.ts";
+import { hangMs } from "../../../../src/base/time-limits.ts";
 import { guestAgentSocket, QemuGuestAgent } from "../../../../src/vm/qemu/qemu-guest-agent.ts";
 
 /** Answers requests as qemu-ga does, one connection at a time. */

@@ -5,7 +5,7 @@ import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { hangMs } from "../../../../src/base/hang-limit.ts";
+import { hangMs } from "../../../../src/base/time-limits.ts";
 import type * as copyOfDisk from "../../../../src/vm/volume-transfer.ts";
 import { sparedBytes } from "../../../../src/vm/volume-transfer.ts";
 import { holdRunningVolume } from "../../../../src/vm/qemu/qemu-hold.ts";
