@@ -120,6 +120,7 @@ step("a lie in a third test fails the job, and both reports show it", () => {
   expect(shell(collect + check)).toMatchObject({ status: documentedExit("A run is rejected") });
   expect(report()).toContain('tests="3" failures="1"');
   expect(report()).toContain("OneLeaderPerTerm");
+  expect(report()).not.toContain("<skipped");
   expect(readFileSync(join(project, "finding.html"), "utf8")).toContain("TRACE_REFUSED at");
 });
 
