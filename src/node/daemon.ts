@@ -24,6 +24,7 @@ import {
   wallClock,
 } from "./host/concrete.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
+import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
@@ -185,15 +186,17 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     checkServer: serverCheck(config),
   };
   const addresses = new StoredAddresses(identity, replica);
-  const listen = await checkedListen({ config, identity, addresses, keys, security }).catch((error: unknown) => {
-    trace.close();
-    throw error;
-  });
   const addressOf = (node: NodeId): string | null => addresses.members().find(({ id }) => id === node)?.address ?? null;
   const dialNode: DialNode = (node, timeoutMs, client) => {
     const address = addressOf(node);
     return address === null ? null : dial(address, timeoutMs, security, node, client);
   };
+  const refuse = (error: unknown): never => {
+    trace.close();
+    throw error;
+  };
+  if (stored.removedAt !== undefined) await revokeRemoval(identity, addresses.members(), dialNode).catch(refuse);
+  const listen = await checkedListen({ config, identity, addresses, keys, security }).catch(refuse);
   return {
     self: stored.nodeId,
     group,

@@ -57,8 +57,10 @@ function afterLeaderCommit(state: RaftState): void {
   const committed = committedConfiguration(state);
   if (committed.index > 0 && !isVoter(committed.configuration, state.self)) {
     broadcastAppend(state, true);
-    stepDown(state, "removed");
-    noteRemoval(state, committed.index);
+    // A voter that is being demoted may win an election (`mayCampaign`). It stays a member.
+    const isRemoved = !isMember(committed.configuration, state.self);
+    stepDown(state, isRemoved ? "removed" : "demoted");
+    if (isRemoved) noteRemoval(state, committed.index);
     return;
   }
   serveReads(state);

@@ -111,7 +111,7 @@ export interface StoredIdentity {
   /** Number of starts of the daemon. */
   readonly incarnation: number;
   /** Index of the committed configuration that removed this node. Ids are never used again, so it cannot return. */
-  readonly removedAt?: number;
+  readonly removedAt?: number | undefined;
   /** Epoch of the cluster, which increases with each recovery from a lost quorum. Default: 1. */
   readonly epoch?: number;
   /**

@@ -4,18 +4,12 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { Storage, StoredIdentity } from "../../storage/storage.ts";
 import type { DaemonConfig } from "./config.ts";
-
-/** Explains why a removed node does not start, and what the operator can do. */
-function removedError({ nodeId, name, clusterId, removedAt }: StoredIdentity): UserError {
-  const message = `node ${name} was removed from the cluster ${clusterId ?? ""} by its configuration ${removedAt}; its id is not used again`;
-  const next =
-    "To use this machine again, start the node with an empty --data-dir, make a token with `blixard cluster token`, and join.";
-  return new UserError("REMOVED", message, { node: nodeId, next });
-}
+import { isRemovalDoubtful, removedError } from "./false-removal.ts";
+import { loadGroup } from "./load-group.ts";
 
 /**
  * Returns the identity stored in the data directory, with a new incarnation. A new directory gets a random id, which is
- * never used again.
+ * never used again. If the identity has `removedAt`, the caller must call `revokeRemoval`.
  */
 export async function identify(storage: Storage, config: DaemonConfig): Promise<StoredIdentity> {
   const stored = await storage.identity();
@@ -34,7 +28,10 @@ export async function identify(storage: Storage, config: DaemonConfig): Promise<
       next: "Run `blixard cluster recover` on it again; after an interrupted `cluster restore`, restore into another directory.",
     });
   }
-  if (stored?.removedAt !== undefined) throw removedError(stored);
+  if (stored?.removedAt !== undefined) {
+    const meta = await loadGroup(storage, "meta");
+    if (!isRemovalDoubtful(stored, meta.stored)) throw removedError(stored);
+  }
   const before = stored ?? { nodeId: randomUUID(), name: config.name, clusterId: null, incarnation: 0 };
   const incarnation = before.incarnation + 1;
   const identity = { ...before, incarnation, ...programSince(before, incarnation, config.newestLevel) };

@@ -54,4 +54,8 @@ export class OwnIdentity {
     this.#stored = { ...this.#stored, removedAt: configurationIndex };
     return this.change({ removedAt: configurationIndex });
   }
+
+  unmarkRemoved(): Promise<void> {
+    return this.change({ removedAt: undefined });
+  }
 }

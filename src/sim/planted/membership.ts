@@ -1,9 +1,11 @@
 /** Planted bugs of membership: when a configuration takes effect, and which change may follow another. */
 
 import { leaveJoint } from "../../raft/change-configuration.ts";
+import { noteRemoval } from "../../raft/commit.ts";
+import { isMember, isVoter } from "../../raft/configuration.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import { newProgress } from "../../raft/progress.ts";
-import { configurationInForce } from "../../raft/state.ts";
+import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { PlacedConfiguration, RaftState } from "../../raft/state.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -236,4 +238,21 @@ export const plantedJoint: readonly (() => PlantedBug)[] = [
       return event;
     },
   }),
+  () => {
+    let wasLeader = false;
+    return {
+      name: "demoted-leader-takes-itself-for-removed",
+      caughtBy: ["Removed"],
+      before(raft, event) {
+        wasLeader = raft.role === "Leader";
+        return event;
+      },
+      after({ raft }, outputs, _event, step) {
+        const { configuration, index } = committedConfiguration(raft);
+        if (!wasLeader || !isMember(configuration, raft.self) || isVoter(configuration, raft.self)) return outputs;
+        noteRemoval(raft, index);
+        return [...outputs, ...step.handle({ kind: "tick" })];
+      },
+    };
+  },
 ];

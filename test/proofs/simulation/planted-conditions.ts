@@ -76,6 +76,26 @@ function replaceTwoAtATime({ world, operator, newNode }: SimulationParts): void 
   }
 }
 
+/** Demotes a voter while the third one hangs. The leader restarts, and the demoted voter wins the election. */
+function demotedVoterWins({ world }: SimulationParts): void {
+  const { scheduler } = world;
+  scheduler.after(1_000, () => {
+    const leader = leaderOf(world)!;
+    const [demoted, third] = [...world.nodes.values()].filter((node) => node !== leader);
+    third!.crash("kept");
+    leader.enter(() => leader.ask({ kind: "change", change: { kind: "demote", id: demoted!.id } }, () => {}));
+    scheduler.after(100, () => leader.crash("kept"));
+    // The demoted voter has been asking for votes long before the timers of the others end.
+    scheduler.after(1_500, () => [leader, third!].forEach((node) => node.start()));
+    scheduler.after(1_810, () =>
+      demoted!.enter(() => {
+        demoted!.replica!.raft.electionDeadlineMs = -Infinity;
+        demoted!.handle({ kind: "tick" });
+      }),
+    );
+  });
+}
+
 /** Duplicates, delays and reorders messages, and transfers the leadership repeatedly. */
 function transferRepeatedly({ world }: SimulationParts): void {
   world.network.quality = {
@@ -210,6 +230,7 @@ const scripts = {
   cutOffFromDisk: (parts: SimulationParts) => cutOffWithVm(parts, 64),
   cutOffWithoutDisk: (parts: SimulationParts) => cutOffWithVm(parts, 0),
   replaceTwoAtATime,
+  demotedVoterWins,
   handOnAndOn: transferRepeatedly,
   oldIdTriesAgain: rejoinWithOldId,
   writeBatches,
@@ -279,6 +300,13 @@ const bonds: Partial<Conditions> = {
 
 const special: Readonly<Record<string, Partial<Conditions>>> = {
   "address-given-twice": networks,
+  "demoted-leader-takes-itself-for-removed": {
+    script: "demotedVoterWins",
+    nodes: 3,
+    seconds: 5,
+    faults: [],
+    clients: 0,
+  },
   "address-lost-by-a-change": networks,
   "port-given-twice": networks,
   "worker-left-out-of-a-network": networks,

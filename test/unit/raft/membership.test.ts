@@ -156,6 +156,21 @@ describe("a member", () => {
     expect(effects).toContainEqual({ kind: "configuration", configuration: three, index: 1 });
   });
 
+  test("that commits its own demotion as the leader steps down, and stays a member", () => {
+    const demoted = { voters: [member("b"), member("c")], learners: [member("a")] };
+    const a = new TestMember("a", {
+      currentTerm: 1,
+      applied: { index: 1, term: 1, configuration: three, configurationIndex: 1 },
+      entries: [...logOf(three), configurationEntry(2, 1, demoted)],
+    });
+    a.lead("b", "c");
+    a.acknowledge("b", 3);
+    const done = kinds(a.acknowledge("c", 3));
+    expect([a.raft.role, a.raft.commitIndex]).toEqual(["Follower", 3]);
+    expect(done).toContain("trace StepDown");
+    expect(done.filter((kind) => /removed/i.test(kind))).toEqual([]);
+  });
+
   test("that removed itself may campaign until that is committed, without its own vote (4.2.2)", () => {
     const a = new TestMember("a", {
       currentTerm: 1,
