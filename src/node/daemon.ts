@@ -28,6 +28,7 @@ import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
+import type { MachineState } from "../machine/state/state.ts";
 import { Loop } from "../shell/loop.ts";
 import { usualTerms } from "../worker/lease/lease-terms.ts";
 import { nodeSecurity } from "./host/node-security.ts";
@@ -115,9 +116,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const loop = new Loop({
     ...node,
-    tickMs: config.tickMs,
-    diskStallMs: config.diskStallMs,
-    leaseMs: config.diskStallAdapts ? () => usualTerms(node.replica.machine, config.lease).leaseMs : undefined,
+    ...loopTimes(config, node.machine),
     send: (message, clock) => void (levels.maySend(message) && network.transport.send(message, clock)),
     output: (of, output) => void (groups.get(of)?.attempts.settle(output) || daemon.carryOut(of, output)),
     gather: (busy) => groups.gather(busy),
@@ -171,6 +170,11 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   });
   monitoring.start({ ...parts, ...network, inForce, health: leases.duties.health }, () => daemon.isEnding);
   return daemon;
+}
+
+function loopTimes({ tickMs, diskStallMs, diskStallAdapts, lease }: DaemonConfig, machine: () => MachineState) {
+  const leaseMs = diskStallAdapts ? (): number => usualTerms(machine(), lease).leaseMs : undefined;
+  return { tickMs, diskStallMs, leaseMs };
 }
 
 /** Loads the data of this node, and returns what most parts of the daemon use. */

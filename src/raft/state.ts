@@ -225,16 +225,17 @@ export function restoreRaft(
     effects: [],
   };
   resetElectionTimer(state);
-  traceRestart(state);
-  const { configuration, index } = configurationInForce(state);
-  state.effects.push({ kind: "configuration", configuration, index });
+  announceRestart(state);
   return state;
 }
 
-function traceRestart(state: RaftState): void {
+/** Traces the state that was restored, and passes its configuration to the caller. */
+function announceRestart(state: RaftState): void {
   const { votedFor, log, options, nowMs } = state;
   const { electionTimeoutMs } = options;
   trace(state, { event: "Restart", votedFor, lastLogTerm: log.lastTerm, electionTimeoutMs, localMs: Math.ceil(nowMs) });
+  const { configuration, index } = configurationInForce(state);
+  state.effects.push({ kind: "configuration", configuration, index });
 }
 
 /** Returns the applied configuration, followed by those in the log after it. */

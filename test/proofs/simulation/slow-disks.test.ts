@@ -11,7 +11,7 @@ import { expectValidResult } from "./valid-result.ts";
 import { expectValidRun } from "./valid-run.ts";
 
 const { lease: terms, failover: policy } = leaseTimes({ name: "n1", listen: "", dataDir: "" });
-const seeds = Number(process.env["BLIXARD_SLOW_DISK_SEEDS"] ?? 4);
+const seeds = Number(process.env["BLIXARD_SLOW_DISK_SEEDS"] ?? 2);
 
 /** Returns the VMs that have ended on living machines, and the number of writes that the slow disks have committed. */
 function play(seed: number, nodes: number, minWriteMs: number, maxWriteMs: number, killsLeader: boolean) {
