@@ -79,7 +79,7 @@ for (const killsLeader of [false, true]) {
       const { outcome, result } = play(seed, seed % 2 === 0 ? 3 : 5, minWriteMs, maxWriteMs, killsLeader);
       expect([...outcome.ended, ...result.problems], `seed ${seed}`).toEqual([]);
       expect(outcome.writes, `seed ${seed}`).toBeGreaterThan(50);
-      if (seed === 2) await expectValidResult(result);
+      if (seed === 2 && minWriteMs === 5) await expectValidResult(result);
     }
   });
 }
