@@ -2,8 +2,8 @@
  * Answers of a follower whose disk is slow. An answer to the leader waits for the writes before it, so the leader would
  * take the follower for dead, and reads and the leases of workers would wait for the disk.
  *
- * The follower therefore repeats its last acknowledgement, with the latest round. This acknowledges no new entry: in the
- * specification it is a duplicate of a message, and `AcknowledgeRound` needs no write.
+ * The follower therefore repeats its last acknowledgement, with the latest round. This acknowledges no new entry: in
+ * the specification it is a duplicate of a message, and `AcknowledgeRound` needs no write.
  */
 
 import { send } from "./state.ts";
