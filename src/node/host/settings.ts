@@ -25,7 +25,7 @@ const duration = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `$
 const mebibytes = (bytes: number): string => `${bytes / 2 ** 20}MiB`;
 
 function bandwidth(bytesPerSecond: number): string {
-  if (bytesPerSecond === Infinity) return "";
+  if (bytesPerSecond === Infinity) return "none";
   return bytesPerSecond % 2 ** 20 === 0 ? `${mebibytes(bytesPerSecond)}/s` : `${bytesPerSecond / 125_000}Mbit/s`;
 }
 
