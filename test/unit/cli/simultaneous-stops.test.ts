@@ -14,8 +14,10 @@ const daemons: Daemon[] = [];
 const request = { client: "test", sequence: 1, acknowledged: 1 };
 
 beforeAll(async () => {
+  // The daemons share one thread. During an election, the refusal of all three would be correct.
+  const options = { listen: "127.0.0.1:0", logLevel: "error", heartbeatMs: 200, electionTimeoutMs: 1_200 } as const;
   for (const name of ["n1", "n2", "n3"])
-    daemons.push(await startDaemon({ name, listen: "127.0.0.1:0", dataDir: join(root, name), logLevel: "error" }));
+    daemons.push(await startDaemon({ ...options, name, dataDir: join(root, name) }));
   const [seed, ...others] = daemons.map(({ address }) => connectClient(address, { timeoutMs: 20_000 }));
   await seed!.cluster.initialize({});
   for (const [at, other] of others.entries()) {
@@ -32,6 +34,9 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
+/** The reasons of the latest refusals. */
+let refusals = "";
+
 /** Returns the names of the nodes that may stop. */
 async function stopping(nodes: readonly Daemon[]): Promise<readonly string[]> {
   const sessions = nodes.map(
@@ -39,11 +44,12 @@ async function stopping(nodes: readonly Daemon[]): Promise<readonly string[]> {
   );
   const answers = await Promise.allSettled(sessions.map((session, at) => prepareStop(session, nodes[at]!.nodeId)));
   for (const session of sessions) session.close();
+  refusals = answers.flatMap((answer) => (answer.status === "rejected" ? [String(answer.reason)] : [])).join("\n");
   return nodes.flatMap(({ address }, at) => (answers[at]?.status === "fulfilled" ? [address] : []));
 }
 
 test("if three nodes ask to stop at the same time, only one may, and the others must wait until it has stopped", async () => {
   const [first, ...others] = await stopping(daemons);
-  expect([first, others]).toEqual([expect.any(String), []]);
+  expect([first, others], refusals).toEqual([expect.any(String), []]);
   expect(await stopping(daemons.filter(({ address }) => address !== first))).toEqual([]);
 });

@@ -9,9 +9,9 @@ test.each([
   [["1.5GiB/s", "1.5G"], 1536 * mib, "1536MiB/s"],
   [["800Mbit", "800mbit", "800 Mbit/s", "800Mbps", "800Mb/s", "0.8Gbit"], 100_000_000, "800Mbit/s"],
   [["4.5Mbit"], 562_500, "4.5Mbit/s"],
-  [["none", "None"], Infinity, ""],
+  [["none", "None"], Infinity, "none"],
 ])("%j is %d bytes per second, and is shown as %j", (texts, bytesPerSecond, shown) => {
-  for (const text of [...texts, shown || "none"]) expect(parseTransferBandwidth(text), text).toBe(bytesPerSecond);
+  for (const text of [...texts, shown]) expect(parseTransferBandwidth(text), text).toBe(bytesPerSecond);
   const options = { name: "n1", listen: "127.0.0.1:7100", dataDir: "n1", transferBytesPerSecond: bytesPerSecond };
   expect(checkedSettings(options).find(({ name }) => name === "transfer-bandwidth")?.value).toBe(shown);
 });
