@@ -19,10 +19,9 @@ async function markRemoved(node: TestNode): Promise<void> {
 }
 
 async function refusalOf(node: TestNode): Promise<string> {
-  const before = node.log.length;
   node.launch();
   expect((await node.ended).status).not.toBe(0);
-  return node.log.slice(before);
+  return node.log;
 }
 
 test("it starts when a member confirms it, and not after a real removal", async () => {
