@@ -326,7 +326,7 @@ export class QemuLink implements VmLink {
 
   /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
   async #fillAndLink({ link, base, pace }: CopyTarget, onProgress: OnProgress): Promise<void> {
-    const jobs = new PacedJobs(job, this.#nodes.run, pace);
+    const jobs = new PacedJobs(job, (command, args) => this.#nodes.run(command, args), pace);
     const file = await this.#nodes.belowTop();
     await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
     if (base === "") await jobs.mirror((paced) => this.#sendAll(paced, onProgress));
