@@ -39,7 +39,7 @@ test("a compiler that allows every step deceives `verify`, and not `verify --int
   expect(await verdictOf(...args, "--interpret", "--follow")).toMatchObject(rejected);
 });
 
-test("threads are told to use the interpreter", async () => {
+test("threads use the interpreter, too", async () => {
   const sent = vi.spyOn(Worker.prototype, "postMessage");
   const options = { paths: [samplePath("accepted/networks")], specDirectory: ownSpecDirectory() };
   const stop = new AbortController();
