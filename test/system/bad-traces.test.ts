@@ -145,11 +145,14 @@ test("incomplete and missing traces, and other files, are refused", async () => 
   rmSync(text);
 });
 
-test("traces of two clusters are distinguished or refused", async () => {
+test("traces of two clusters are checked as two runs", async () => {
   const other = await run.cluster(1);
   await other.any.json(["kv", "put", "/a", "b"]);
   await other.any.stop();
   const [stranger] = other.nodes;
   const outcome = await verify(join(original, "n1"), join(original, "n2"), stranger!.traces);
-  expect(outcome.status, outcome.stdout + outcome.stderr).toBe(8);
+  expect(outcome.status, outcome.stdout + outcome.stderr).toBe(0);
+  expect(outcome.stdout).toMatch(
+    /2 of 2 runs judged accepted\n.*n1 .*n2: \d+ steps of 2 nodes\n.*: \d+ steps of 1 node/,
+  );
 });
