@@ -2,6 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { BaseSequencer, type Reporter, type TestSpecification } from "vitest/node";
 import { defineConfig } from "vitest/config";
+import { builtModule, builtModules } from "./test/built-modules.ts";
 import { cacheDirectory } from "./test/cache-directory.ts";
 import { ProofCache } from "./test/proofs/cache/proof-cache.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
@@ -65,6 +66,7 @@ const projects = [
     include: tiers.proofs.files,
     exclude: [...(proofCache?.known.keys() ?? [])],
     ...computing,
+    globalSetup: ["test/built-modules.ts"],
     maxWorkers: 2,
     sequence: { groupOrder: 1 },
   },
@@ -138,7 +140,10 @@ export default defineConfig({
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,
+      // Unit tests read the sources, so that they need no build. With BLIXARD_UNDER_TEST, nothing is built.
+      plugins: "globalSetup" in project && process.env["BLIXARD_UNDER_TEST"] === undefined ? [builtModules] : [],
       test: {
+        server: { deps: { external: [builtModule] } },
         // Files share a process, which loads and compiles the program once. This halves the time of most files.
         isolate: false,
         // Tests with daemons wait for more than half of the time, so five files are needed to use two processors.
