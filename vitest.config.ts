@@ -66,7 +66,7 @@ const projects = [
     include: tiers.proofs.files,
     exclude: [...(proofCache?.known.keys() ?? [])],
     ...computing,
-    globalSetup: ["test/built-modules.ts"],
+    globalSetup: ["test/system/build-once.ts"],
     maxWorkers: 2,
     sequence: { groupOrder: 1 },
   },

@@ -28,9 +28,3 @@ export const builtModules: Plugin = {
     return existsSync(built) ? built : null;
   },
 };
-
-/** The global set-up of a project that has no other. */
-export async function setup(): Promise<void> {
-  const { build } = (await import(join(root, "bin/build.js"))) as { build: () => Promise<void> };
-  await build();
-}
