@@ -18,6 +18,7 @@ import {
   shardHealth,
   shardSentence,
 } from "../views/shard-health.ts";
+import { bestReport, contactProblem, reportsOf } from "./member-contact.ts";
 import type { ReachedNode } from "./node-survey.ts";
 import { type Cell, renderTable } from "../views/table.ts";
 
@@ -34,6 +35,7 @@ interface GroupHealth {
   readonly health: Health;
   readonly voters: number;
   readonly answering: number;
+  readonly peers: readonly PeerState[];
 }
 
 /** Each member reports its own state. The cluster is as well as its worst group. */
@@ -41,19 +43,18 @@ export function clusterHealth(
   survey: ClusterSurvey,
   warnings: readonly string[] = [],
 ): { readonly answer: Answer; readonly exit: number } {
-  const { nodes, wantedVoters, sharding } = survey;
+  const { nodes, sharding } = survey;
   const asked =
     nodes.find(({ status }) => (status?.groups.length ?? 0) > 0 && status?.clusterId !== "")?.status ?? null;
   if (asked === null)
     throw new UserError("NOT_INITIALIZED", "the daemon is in no cluster", {
       next: "Run `blixard cluster init` or `blixard cluster join`.",
     });
-  const groups = asked.groups.filter((group) => !isShard(group)).map((group) => groupHealth(group, survey));
-  const shards = (sharding?.shards ?? []).map((shard) => shardHealth(shard, nodes));
-  const peers = [
-    ...groups.flatMap(({ group }) => nodes.map((node) => peerState(node, group, wantedVoters))),
-    ...shards.flatMap((shard) => shard.peers),
-  ];
+  const groups = asked.groups
+    .filter((group) => !isShard(group))
+    .map((group) => groupHealth(bestReport(reportsOf(nodes, group)) ?? group, survey));
+  const shards = (sharding?.shards ?? []).map((shard) => withContacts(shardHealth(shard, nodes), nodes));
+  const peers = [...groups, ...shards].flatMap((group) => group.peers);
   const checks = checksOf(nodes);
   const ofTraces: Health = checks.some(({ state }) => state === "violation") ? "degraded" : "healthy";
   const health = [...groups, ...shards]
@@ -74,11 +75,26 @@ function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey)
   const answering = reports.length;
   const term = Math.max(0, ...reports.map((own) => own.term));
   const following = reports.filter((own) => own.leaderId !== "" && own.term === term).length;
-  const well = nodes.every((node) => peerState(node, group, wantedVoters).state === "formed");
+  const peers = nodes.map((node) => withContact(peerState(node, group, wantedVoters), group, nodes));
   const busy = [...isVoter].filter((id) => isBusy(nodes, id)).length;
-  const health = healthBy({ voters, answering, following, busy }, well);
-  return { group, health, voters, answering };
+  const health = healthBy({ voters, answering, following, busy }, peers.every(isFormed));
+  return { group, health, voters, answering, peers };
 }
+
+function withContacts(shard: ShardHealth, nodes: readonly ReachedNode[]): ShardHealth {
+  const { status, health } = shard;
+  const peers = shard.peers.map((peer) => (status === null ? peer : withContact(peer, status, nodes)));
+  return { ...shard, peers, health: health === "healthy" && !peers.every(isFormed) ? "degraded" : health };
+}
+
+/** A member that answers has failed all the same if it does not follow the leader. */
+function withContact(peer: PeerState, group: GroupStatus, nodes: readonly ReachedNode[]): PeerState {
+  const node = nodes.find(({ address }) => address === peer.address);
+  const lastError = node === undefined ? null : contactProblem(node, group, nodes);
+  return lastError === null ? peer : { ...peer, state: "failed", lastError };
+}
+
+const isFormed = ({ state }: PeerState): boolean => state === "formed";
 
 interface ClusterState {
   readonly health: Health;

@@ -7,6 +7,7 @@ import type { GroupStatus, MissingCopies, NotifyTargetView, Sharding } from "../
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
+import { bestReport, reportsOf } from "./member-contact.ts";
 import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
 import {
   isShard,
@@ -75,7 +76,10 @@ export function checkGoals(
   goals: WaitGoals,
   targets: ReadonlyMap<string, number>,
 ): CheckResult<Answer> {
-  const groups = nodes.find(({ status }) => status !== null)?.status?.groups.filter((own) => !isShard(own)) ?? [];
+  const groups = (nodes.find(({ status }) => status !== null)?.status?.groups ?? [])
+    .filter((own) => !isShard(own))
+    // The first member may be the only one without a leader.
+    .map((own) => (own.leaderId === "" ? (bestReport(reportsOf(nodes, own)) ?? own) : own));
   if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
   const peers = groups.flatMap((group) =>
     nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
