@@ -26,7 +26,7 @@ export type VoterChange = { readonly kind: "promote" | "demote" | "prefer"; read
 
 /** A machine that restarts is back before this. */
 export const replacedAfterMs = 300_000;
-/** A learner is promoted only if it was heard within this time. */
+/** A learner is promoted only if it was heard within this time, and a voter that was not is demoted first. */
 export const heardWithinMs = 5_000;
 
 /** Returns the label of the zone; "" for a member without one. */
@@ -46,7 +46,10 @@ export function nextVoterChange(options: VoterOptions): VoterChange | null {
   const learner = bestLearner(options);
   if (voters.length < count) return promote(learner);
   const leaving = silent ?? leastNeeded(options);
-  if (voters.length > count) return leaving === undefined ? null : { kind: "demote", id: leaving.id };
+  if (voters.length > count) {
+    const demoted = longestSilent(options) ?? leaving;
+    return demoted === undefined ? null : { kind: "demote", id: demoted.id };
+  }
   if (isHeld || learner === undefined) return null;
   return silent !== undefined || isBetterSpread(options, learner, leaving) ? promote(learner) : null;
 }
@@ -80,6 +83,12 @@ function bestLearner(options: VoterOptions): Member | undefined {
     ({ id, standby }) => standby !== true && silentMs(id) < heardWithinMs && hasCaughtUp(id),
   );
   return able.toSorted((one, other) => crowdOf(options, one) - crowdOf(options, other))[0];
+}
+
+/** Silent voters are demoted first, so that those that stay are a quorum. */
+function longestSilent({ configuration, self, silentMs }: VoterOptions): Member | undefined {
+  const silent = configuration.voters.filter(({ id }) => id !== self && silentMs(id) >= heardWithinMs);
+  return silent.toSorted((one, other) => silentMs(other.id) - silentMs(one.id))[0];
 }
 
 /** Returns the latest voter of the zone with the most voters, apart from the leader and the preferred leader. */

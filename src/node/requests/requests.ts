@@ -12,9 +12,11 @@ import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../replica/traced.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
+import { awaitAnswers } from "../../shell/guarded-change.ts";
 import type { LevelQuestion, LevelRaise } from "../../shell/level-raise.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { Clock } from "../../shell/ports.ts";
+import { type Task, wait } from "../../shell/task.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 
 /** Functions of the daemon that `Requests` needs. */
@@ -50,7 +52,7 @@ export class Requests {
   readonly #group: GroupId;
   readonly #replica: Replica;
   readonly #attempts: Attempts;
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #parts: RequestsParts;
   #wake: (() => void)[] = [];
   readonly #listeners = new Set<() => void>();
@@ -59,7 +61,7 @@ export class Requests {
     this.#group = group;
     this.#replica = replica;
     this.#attempts = attempts;
-    this.#clock = clock;
+    this.clock = clock;
     this.#parts = parts;
   }
 
@@ -95,13 +97,13 @@ export class Requests {
    * itself, so a later read on this node sees the write (row P3).
    */
   async submit(envelope: Envelope, timeoutMs: number): Promise<Reply> {
-    const deadline = this.#clock() + timeoutMs;
+    const deadline = this.clock() + timeoutMs;
     const attempt = await this.#persist({ kind: "submit", envelope }, timeoutMs, this.#replica.appliedIndex);
     if (attempt.kind !== "replied") throw this.#failure(attempt, timeoutMs);
     const { reply } = attempt;
     // At the deadline the reply is returned anyway: the command was applied, and only this node is behind.
-    while (reply.ok && this.#replica.appliedIndex < reply.index && this.#clock() < deadline) {
-      await this.nextChange(deadline - this.#clock());
+    while (reply.ok && this.#replica.appliedIndex < reply.index && this.clock() < deadline) {
+      await this.nextChange(deadline - this.clock());
     }
     return reply;
   }
@@ -135,21 +137,21 @@ export class Requests {
    * acknowledges the first entries of its successor.
    */
   async transferLeadership(timeoutMs: number): Promise<void> {
-    const deadline = this.#clock() + timeoutMs;
+    const deadline = this.clock() + timeoutMs;
     await this.attemptHere({ kind: "transfer", to: null }, timeoutMs);
     const { raft } = this.#replica;
-    while ((raft.leader === null || this.#attempts.open > 0) && this.#clock() < deadline)
-      await this.nextChange(deadline - this.#clock());
+    while ((raft.leader === null || this.#attempts.open > 0) && this.clock() < deadline)
+      await this.nextChange(deadline - this.clock());
   }
 
   /** Returns when this node has applied everything that was committed before the call (row R3). */
   async linearize(timeoutMs: number): Promise<void> {
-    const deadline = this.#clock() + timeoutMs;
+    const deadline = this.clock() + timeoutMs;
     const attempt = await this.#persist({ kind: "read-index" }, timeoutMs);
     if (attempt.kind !== "readable") throw this.#failure(attempt, timeoutMs);
     while (this.#replica.appliedIndex < attempt.index) {
-      if (this.#clock() >= deadline) throw this.#failure({ kind: "late" }, timeoutMs);
-      await this.nextChange(deadline - this.#clock());
+      if (this.clock() >= deadline) throw this.#failure({ kind: "late" }, timeoutMs);
+      await this.nextChange(deadline - this.clock());
     }
   }
 
@@ -203,12 +205,8 @@ export class Requests {
       }
       case "read-index":
         return new Promise((done) => this.#attempts.read(timeoutMs, done));
-      case "change": {
-        const refusal = this.#parts.levelRaise().refusalOfChange;
-        return refusal === null
-          ? new Promise((done) => this.#attempts.change(question.change, timeoutMs, done))
-          : Promise.resolve({ kind: "refused", refusal });
-      }
+      case "change":
+        return promiseOf(this.#changeHere(question.change, timeoutMs));
       case "transfer":
         return new Promise((done) => this.#attempts.transfer(question.to, timeoutMs, done));
       case "renew-lease":
@@ -221,10 +219,18 @@ export class Requests {
     }
   }
 
+  *#changeHere(change: ConfigurationChange, timeoutMs: number): Task<Attempt> {
+    const deadline = this.clock() + timeoutMs;
+    const group = { raft: this.#replica.raft, clock: this.clock, pause: (ms: number) => this.nextChange(ms) };
+    const refusal = (yield* awaitAnswers(group, change, timeoutMs)) ?? this.#parts.levelRaise().refusalOfChange;
+    if (refusal !== null) return { kind: "refused", refusal };
+    return yield* wait(new Promise<Attempt>((done) => this.#attempts.change(change, deadline - this.clock(), done)));
+  }
+
   async #attemptLater(question: Question, timeoutMs: number): Promise<Attempt> {
-    const deadline = this.#clock() + timeoutMs;
+    const deadline = this.clock() + timeoutMs;
     await this.nextChange(timeoutMs);
-    return this.attemptHere(question, deadline - this.#clock());
+    return this.attemptHere(question, deadline - this.clock());
   }
 
   /**
@@ -234,11 +240,11 @@ export class Requests {
    */
   async #persist(first: Question, timeoutMs: number, opened = 0): Promise<Attempt> {
     let question = first;
-    const deadline = this.#clock() + timeoutMs;
+    const deadline = this.clock() + timeoutMs;
     let mayBeInLog = false;
     let successor: NodeId | null = null;
     for (;;) {
-      const left = deadline - this.#clock();
+      const left = deadline - this.clock();
       if (left <= 0) return mayBeInLog ? { kind: "late" } : noLeader;
       const { role } = this.#replica.raft;
       const leader: NodeId | null = successor ?? this.#replica.raft.leader;
@@ -257,8 +263,8 @@ export class Requests {
         question = { kind: "submit", envelope: { opened, ...question.envelope } };
       // Try the named leader at once, but only once without a pause: two nodes may each take the other for the leader.
       successor = successor === null ? this.#successorIn(last, leader) : null;
-      if (successor === null && deadline - this.#clock() > 0)
-        await this.nextChange(Math.min(retryPauseMs, deadline - this.#clock()));
+      if (successor === null && deadline - this.clock() > 0)
+        await this.nextChange(Math.min(retryPauseMs, deadline - this.clock()));
     }
   }
 

@@ -12,6 +12,7 @@ import { spawn, tried, wait, type Task } from "../../shell/task.ts";
 import { pulledSnapshot } from "../node/snapshot-pull.ts";
 import { pending } from "../node/virtual-timers.ts";
 import { disturb } from "./late-commands.ts";
+import { awaitAnswers } from "../../shell/guarded-change.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { attemptMs, noAnswer } from "./shard-world.ts";
 
@@ -88,6 +89,8 @@ export class SimulatedGroup implements Group, GroupRequests {
   }
 
   *#change(change: ConfigurationChange): Task<void> {
+    const group = { raft: this.replica.raft, clock: this.clock, pause: (ms: number) => this.nextChange(ms) };
+    if ((yield* awaitAnswers(group, change, attemptMs)) !== null) throw noAnswer;
     yield* this.#attempt("changed", (attempts, done) => attempts.change(change, attemptMs, done));
     this.#node.world.stats.configurationChanges += 1;
   }

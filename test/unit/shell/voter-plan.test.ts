@@ -1,7 +1,13 @@
 /** Which members vote (`src/shell/voter-plan.ts`). Members have names such as `a1`: the first letter is the zone. */
 
 import { expect, test } from "vitest";
-import { type VoterOptions, nextPreferred, nextVoterChange, replacedAfterMs } from "../../../src/shell/voter-plan.ts";
+import {
+  type VoterOptions,
+  heardWithinMs,
+  nextPreferred,
+  nextVoterChange,
+  replacedAfterMs,
+} from "../../../src/shell/voter-plan.ts";
 import type { Configuration, Member } from "../../../src/raft/configuration.ts";
 import { nextConfiguration } from "../../../src/raft/next-configuration.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
@@ -101,4 +107,11 @@ test("a voter of the region that answers is preferred, the leader first, and kee
   expect([next("a1 b1 b2"), next("a1 b1 b2", { self: "b2" }), next("a1 b1 b2", {}, "a1")]).toEqual(["b1", "b2", "b1"]);
   expect([next("a1 b1 b2", {}, "b2"), next("a1 b1 b2", { silent: "b1" }, "b1")]).toEqual([null, "b2"]);
   expect([next("a1 a2 b1", { silent: "b1" }), next("a1 b1 a2", { hasCaughtUp: () => false })]).toEqual([null, null]);
+});
+
+test("silent voters are demoted first, also the preferred leader, although they are not due to be replaced", () => {
+  const voters = listOf("a1 a2 a3 a4 a5").map((one) => (one.id === "a2" ? { ...one, preferred: true as const } : one));
+  const silentMs = (id: string): number => ({ a2: heardWithinMs, a3: 2 * heardWithinMs })[id] ?? 0;
+  const options = { ...optionsFor({ voters, learners: [] }, { count: 3 }), silentMs };
+  expect(settle(options)).toEqual({ steps: ["demote a3", "demote a2"], voters: "a1 a4 a5" });
 });

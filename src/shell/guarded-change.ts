@@ -1,0 +1,49 @@
+/** On the leader of any group: holds a membership change back until its guard agrees (`raft/change-guard.ts`). */
+
+import { responseReserveMs } from "../base/time-limits.ts";
+import { answersSince, type SilentVoters, silentVoters } from "../raft/change-guard.ts";
+import { isJoint } from "../raft/configuration.ts";
+import type { ConfigurationChange, Refusal } from "../raft/event.ts";
+import { lagOf } from "../raft/learner-turns.ts";
+import { nextConfiguration } from "../raft/next-configuration.ts";
+import { configurationInForce, type RaftState } from "../raft/state.ts";
+import type { Clock, Pending } from "./ports.ts";
+import { type Task, wait } from "./task.ts";
+
+const checkEveryMs = 5;
+
+export interface GuardedGroup {
+  readonly raft: RaftState;
+  /** The clock of the group's loop. */
+  readonly clock: Clock;
+  /** Waits at most this long. */
+  readonly pause: (ms: number) => Pending<unknown>;
+}
+
+/**
+ * Returns null when the change may go to the core, which must happen before any other event. Returns a refusal shortly
+ * before the timeout, so that the caller learns that nothing has changed.
+ */
+export function* awaitAnswers(
+  { raft, clock, pause }: GuardedGroup,
+  change: ConfigurationChange,
+  timeoutMs: number,
+): Task<Refusal | null> {
+  const sinceMs = clock();
+  const deadlineMs = sinceMs + timeoutMs - responseReserveMs(timeoutMs);
+  for (;;) {
+    const silent = obstacleOf(raft, change, sinceMs);
+    if (silent === null) return null;
+    if (clock() >= deadlineMs)
+      return { code: "WRONG_STATE", message: `${silent.problem}. ${silent.advice}`, leader: raft.self };
+    yield* wait(pause(checkEveryMs));
+  }
+}
+
+/** A change that the core refuses does not wait. */
+function obstacleOf(raft: RaftState, change: ConfigurationChange, sinceMs: number): SilentVoters | null {
+  const { configuration } = configurationInForce(raft);
+  if (raft.role !== "Leader" || isJoint(configuration)) return null;
+  const next = nextConfiguration(configuration, change, (id) => lagOf(raft, id), raft.options.maxPromoteLag);
+  return "code" in next ? null : silentVoters(configuration, next, answersSince(raft, sinceMs));
+}
