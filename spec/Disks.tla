@@ -34,6 +34,17 @@ SecondOf(disk)  == {c \in CopiesOf(disk) : IsSecond(c)}
 InSync(disk)    == {c.node : c \in {x \in CopiesOf(disk) : x.state = "in-sync"}}
 LastOf(s)       == s[Len(s)]
 
+(* From level 7 on, `synced` has the entry until which a copy had all data *)
+(* of its VM.  0: this is not known.                                       *)
+Synced(disk)      == IF "synced" \in DOMAIN disk THEN {disk.synced[n] : n \in 1..Len(disk.synced)} ELSE {}
+SyncedAt(disk, w) == IF \E x \in Synced(disk) : x.node = w THEN (CHOOSE x \in Synced(disk) : x.node = w).index ELSE 0
+
+HasAllData(disk, w) ==
+    IF w = disk.home THEN disk.state \in {"made", "given-up"} ELSE w \in InSync(disk) \/ (disk.arrived /\ disk.target = w)
+
+(* The copy at v is known to have been in sync as late as that at w.       *)
+IsAsNew(disk, v, w) == SyncedAt(disk, w) # 0 /\ SyncedAt(disk, v) >= SyncedAt(disk, w)
+
 (* Keys of `filled`.  Worker w has a complete copy for the present move.   *)
 (* The plain key would not do: the owner may fill the same file after an   *)
 (* abort, and no message orders the two lines.                             *)
@@ -103,6 +114,12 @@ MigrateOrStay(s) ==
                    \/ /\ CopyAt(s.before, w).state = "none" /\ Others(s.after, {w}) = CopiesOf(s.before)
                       /\ CopyAt(s.after, w) = Copy(w, IF s.before.arrived THEN "kept" ELSE "forgotten", s.index)
 
+(* A VM that starts without its disk passes over copy c, which may be      *)
+(* newer than the one that it gets.  Below level 7, no line says that.     *)
+IsPassedOver(s, c) ==
+    /\ s.before.state = "given-up" /\ Synced(s.after) # {}
+    /\ c.state \in {"kept", "behind"} /\ ~IsAsNew(s.before, s.after.home, c.node)
+
 (* A disk with data gets another home only where all of it is.  The former *)
 (* home keeps its file.  No start follows a live migration, so its entry   *)
 (* excludes the second copy, unless that was in sync since the move began  *)
@@ -114,7 +131,8 @@ Switch(s) ==
         whole == (s.before.arrived /\ s.before.target = new) \/ there.state = "in-sync"
         live  == s.op = "vm-hand-over"
         Second(w, state) == IF live /\ s.since # 0 THEN Copy(w, "in-sync", s.since) ELSE Copy(w, state, s.index)
-        Third(c) == IF live /\ IsSecond(c) THEN Second(c.node, IF c.state = "empty" THEN "empty" ELSE "behind") ELSE c
+        Third(c) == IF live /\ IsSecond(c) THEN Second(c.node, IF c.state = "empty" THEN "empty" ELSE "behind")
+                    ELSE IF IsPassedOver(s, c) THEN [c EXCEPT !.state = "only"] ELSE c
         left  == CASE s.before.state = "made"     -> {IF IsSecond(there) THEN Second(old, "behind") ELSE Copy(old, "kept", s.index)}
                    [] s.before.state = "given-up" -> {Copy(old, "only", s.index)}
                    [] OTHER                       -> {}
@@ -125,7 +143,11 @@ Switch(s) ==
         /\ s.after.state = (IF whole \/ there.state \notin {"none", "empty"} THEN "made" ELSE "absent")
         /\ CopiesOf(s.after) = {Third(c) : c \in Others(s.before, {new})} \cup left
 
-GiveUp(s) == InSync(s.before) = {} /\ s.after = [s.before EXCEPT !.state = "given-up"]
+(* A copy in sync is given up with the disk only if the entry excludes it. *)
+GiveUp(s) ==
+    /\ s.after.state = "given-up" /\ s.after.home = s.before.home /\ SameMove(s)
+    /\ CopiesOf(s.after) = {IF c.state = "in-sync" THEN Copy(c.node, "behind", s.index) ELSE c : c \in CopiesOf(s.before)}
+    /\ \A w \in InSync(s.before) : SyncedAt(s.after, w) = s.index
 
 (* The report is about the copy as it is: an exclusion changes `since`.    *)
 Include(s) ==
@@ -170,6 +192,18 @@ IsDiskChange(s) ==
                      ELSE IF s.after.home # s.before.home THEN Switch(s)
                      ELSE IF s.op = "vm-set" THEN OnlyCopies(s, Released(s.before)) \/ (SameHome(s) /\ SameMove(s) /\ Place(s))
                      ELSE MigrateOrStay(s)
+
+(* No fill overwrites a copy that was in sync later than its source.  The  *)
+(* source is the disk at the home, which is the newest unless the VM has   *)
+(* started without its disk.  Then every copy that may be newer becomes    *)
+(* "only" (Switch).  Neither a second copy (Place) nor a move goes there,  *)
+(* until an entry has given up that very copy.  The order on which this    *)
+(* rests follows from the changes.                                         *)
+NoFillOfNewer(s) ==
+    /\ s.after.target \notin {"", s.before.target} => CopyAt(s.before, s.after.target).state # "only"
+    /\ \A x \in Synced(s.after) :
+          IF ~HasAllData(s.before, x.node) THEN x.index = SyncedAt(s.before, x.node)
+          ELSE x.index = s.index \/ (HasAllData(s.after, x.node) /\ x.index = SyncedAt(s.before, x.node))
 
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
               "volume-found", "volume-forget", "volume-dropped", "volume-add"}
@@ -238,6 +272,7 @@ ApplyToDisks(i, n, changes, vmChanges) ==
                 history == Recorded([ok |-> TRUE, unfilled |-> {}, disks |-> disks, filled |-> filled], fresh)
             IN  /\ \A m \in 1..Len(changes) : IsDiskChange(changes[m])
                 /\ \A m \in 1..Len(fresh) : LeavesNoGuest(fresh[m])
+                /\ \A m \in 1..Len(fresh) : NoFillOfNewer(fresh[m])
                 /\ \A m \in 1..Len(changes) :
                       LET s == changes[m]
                       IN  /\ s.index \in span /\ FitsEntry(s, log[i][s.index])

@@ -36,6 +36,7 @@ import { isWebCommand } from "./model/web-record.ts";
 import { decideAddresses } from "./decisions/vm-addresses.ts";
 import { decideVm } from "./decisions/vm-decision.ts";
 import { withVolume } from "./decisions/volume-laws.ts";
+import { withCopyOrder } from "./decisions/copy-order.ts";
 import { decideVolume } from "./decisions/volume.ts";
 import { decideTrace } from "./decisions/trace.ts";
 import { decideAcknowledge, decideViolation } from "./decisions/violation.ts";
@@ -261,7 +262,7 @@ function decide(state: MachineState, command: Command, moment: Moment, newest: n
   if (state.cluster.size === 0 && command.kind !== "cluster-init")
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
   const decision = withinLimits(state, command, decideByKind(state, command, moment, newest));
-  return withIncident(state, command, decision, moment);
+  return withIncident(state, command, withCopyOrder(state, decision, moment.index), moment);
 }
 
 function decideByKind(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
@@ -335,7 +336,8 @@ type OtherCommand =
   | ViolationCommand
   | UserCommand
   | VolumeCommand
-  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "lease-off" | "survivor-report" }>;
+  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "worker-leave" }>
+  | Extract<Command, { kind: "lease-off" | "survivor-report" }>;
 
 function decideOther(state: MachineState, command: OtherCommand, moment: Moment): Decision {
   switch (command.kind) {
@@ -357,6 +359,7 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
     case "trace-acknowledge":
       return decideAcknowledge(state, command, moment);
     case "worker-report":
+    case "worker-leave":
       return decideWorker(state, command, moment.index);
     case "voters-set":
       return decideVoters(command);

@@ -262,7 +262,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       failure: orNull(isMessage),
     }),
   ],
-  ["volume-give-up", shape({ kind: isKind, name: isName })],
+  ["volume-give-up", shape({ kind: isKind, name: isName }, { from: isIdentifier })],
   [
     "volume-add",
     shape({ kind: isKind, name: isName, disk: isShape(shape({ name: isDiskName, diskMib: isCount(1, mibLimit) })) }),
@@ -292,6 +292,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ],
   ["access", shape({ kind: isKind, what: isName, subject: isMessage, node: isIdentifier })],
   ["worker-remove", shape({ kind: isKind, node: isIdentifier })],
+  ["worker-leave", shape({ kind: isKind, nodes: isListOf(isIdentifier, checkedLimit) })],
   ["cluster-init", shape({ kind: isKind, clusterId: isIdentifier }, { level: isCount(1) })],
   ["cluster-level", shape({ kind: isKind, level: isCount(1) })],
   ["failover-set", shape({ kind: isKind, afterMs: isCount(0, leaseLimitMs) })],

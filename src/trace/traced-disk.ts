@@ -16,6 +16,8 @@ export interface TracedDisk {
     /** The entry that has placed, excluded or left the copy. */
     readonly since: number;
   }[];
+  /** From level 7 on: the entry until which each copy had all data, if that is known. Absent if it is for none. */
+  readonly synced?: readonly { readonly node: string; readonly index: number }[];
 }
 
 /** The effect of an applied entry on a disk. */

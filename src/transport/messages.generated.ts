@@ -9407,6 +9407,7 @@ export interface VmNameRequest {
   readonly name: string;
   readonly acceptDataLoss: boolean;
   readonly uuid: string;
+  readonly from: string;
 }
 
 export function writeVmNameRequest(writer: Writer, message: Init<VmNameRequest>): void {
@@ -9414,6 +9415,7 @@ export function writeVmNameRequest(writer: Writer, message: Init<VmNameRequest>)
   if (message.name) writer.string(18, message.name);
   if (message.acceptDataLoss) writer.bool(24, message.acceptDataLoss);
   if (message.uuid) writer.string(34, message.uuid);
+  if (message.from) writer.string(42, message.from);
 }
 
 export function readVmNameRequest(reader: Reader, end: number): VmNameRequest {
@@ -9421,6 +9423,7 @@ export function readVmNameRequest(reader: Reader, end: number): VmNameRequest {
   let name: string = "";
   let acceptDataLoss: boolean = false;
   let uuid: string = "";
+  let from: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9436,12 +9439,15 @@ export function readVmNameRequest(reader: Reader, end: number): VmNameRequest {
       case 34:
         uuid = reader.string("uuid");
         break;
+      case 42:
+        from = reader.string("from");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, acceptDataLoss, uuid };
+  return { request, name, acceptDataLoss, uuid, from };
 }
 
 export interface VmStopRequest {
@@ -11941,18 +11947,21 @@ export interface VmResponse {
   readonly index: number;
   readonly vm: VmView | null;
   readonly freshness: Freshness | null;
+  readonly dataNote: string;
 }
 
 export function writeVmResponse(writer: Writer, message: Init<VmResponse>): void {
   if (message.index) writer.uint(8, message.index);
   if (message.vm !== undefined && message.vm !== null) writer.nested(18, writeVmView, message.vm);
   if (message.freshness !== undefined && message.freshness !== null) writer.nested(26, writeFreshness, message.freshness);
+  if (message.dataNote) writer.string(34, message.dataNote);
 }
 
 export function readVmResponse(reader: Reader, end: number): VmResponse {
   let index: number = 0;
   let vm: VmView | null = null;
   let freshness: Freshness | null = null;
+  let dataNote: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -11965,12 +11974,15 @@ export function readVmResponse(reader: Reader, end: number): VmResponse {
       case 26:
         freshness = reader.nested(readFreshness);
         break;
+      case 34:
+        dataNote = reader.string("data_note");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { index, vm, freshness };
+  return { index, vm, freshness, dataNote };
 }
 
 export interface VmView {
@@ -13580,6 +13592,8 @@ export interface WorkerView {
   readonly snapshotCount: number;
   readonly snapshotMib: number;
   readonly leftSnapshots: readonly LeftSnapshot[];
+  readonly lastCopies: readonly string[];
+  readonly blockedFailovers: readonly string[];
 }
 
 export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void {
@@ -13604,6 +13618,8 @@ export function writeWorkerView(writer: Writer, message: Init<WorkerView>): void
   if (message.snapshotCount) writer.uint(320, message.snapshotCount);
   if (message.snapshotMib) writer.uint(328, message.snapshotMib);
   for (const item of message.leftSnapshots ?? []) writer.nested(338, writeLeftSnapshot, item);
+  for (const item of message.lastCopies ?? []) writer.string(346, item);
+  for (const item of message.blockedFailovers ?? []) writer.string(354, item);
 }
 
 export function readWorkerView(reader: Reader, end: number): WorkerView {
@@ -13628,6 +13644,8 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
   let snapshotCount: number = 0;
   let snapshotMib: number = 0;
   let leftSnapshots: LeftSnapshot[] | undefined;
+  let lastCopies: string[] | undefined;
+  let blockedFailovers: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -13694,12 +13712,18 @@ export function readWorkerView(reader: Reader, end: number): WorkerView {
       case 338:
         (leftSnapshots ??= []).push(reader.nested(readLeftSnapshot));
         break;
+      case 346:
+        (lastCopies ??= []).push(reader.string("last_copies"));
+        break;
+      case 354:
+        (blockedFailovers ??= []).push(reader.string("blocked_failovers"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none, qemu, staying: staying ?? none, drain, snapshotCount, snapshotMib, leftSnapshots: leftSnapshots ?? none };
+  return { nodeId, name, admin, cpus, memoryMib, diskMib, freeMemoryMib, freeDiskMib, freeCpus, drivers: drivers ?? none, vms, health, silentMs, labels: labels ?? none, bridges: bridges ?? none, qemu, staying: staying ?? none, drain, snapshotCount, snapshotMib, leftSnapshots: leftSnapshots ?? none, lastCopies: lastCopies ?? none, blockedFailovers: blockedFailovers ?? none };
 }
 
 export interface LeftSnapshot {

@@ -1,11 +1,13 @@
 /** Names the invariant of `Volumes.tla` or `Replicas.tla` that needs the condition which a line breaks. */
 
 import type { TracedDiskChange, TraceLine } from "../trace/event.ts";
+import type { TracedDisk } from "../trace/traced-disk.ts";
 import type { BrokenLaw } from "./verdict.ts";
 
 /** `conjunct` is the false conjunct before which the most others were true. */
 export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
-  if (line.event === "Apply") return line.diskChanges?.map(lostByChange).find((law) => law !== undefined);
+  if (line.event === "Apply")
+    return line.diskChanges?.map((one) => lostByChange(one) ?? exposedByChange(one)).find((law) => law !== undefined);
   if (!("vm" in line) || !/View\(|MayWrite|c\.state|c\.since/.test(conjunct)) return undefined;
   const { node } = line;
   const disk = `the disk of \`${line.vm}\``;
@@ -37,4 +39,19 @@ function lostByChange({ index, op, since, before, after }: TracedDiskChange): Br
   const included = after.copies.find(({ state }) => state === "in-sync");
   if (op !== "volume-in-sync" || included === undefined || included.since === since) return undefined;
   return { law: "InSyncHasFlushed", facts: `entry ${index} accepts a report from before the exclusion of the copy` };
+}
+
+/** Finds a copy that a later resync may overwrite, although it may be newer than the disk of its VM. */
+function exposedByChange({ index, before, after }: TracedDiskChange): BrokenLaw | undefined {
+  const stateIn = (disk: TracedDisk, node: string): string => disk.copies.find((it) => it.node === node)?.state ?? "";
+  const syncedAt = (node: string): number => before.synced?.find((it) => it.node === node)?.index ?? NaN;
+  const isStart = before.state === "given-up" && after.home !== before.home && after.synced !== undefined;
+  const exposed = after.copies.find(
+    ({ node, state }) =>
+      (state === "kept" || state === "behind") &&
+      (stateIn(before, node) === "only" || (isStart && !(syncedAt(after.home) >= syncedAt(node)))),
+  );
+  if (exposed === undefined) return undefined;
+  const facts = `entry ${index} lets a resync overwrite the copy on ${exposed.node}, which may be newer than the disk on ${after.home}`;
+  return { law: "NoFillOfNewer", facts };
 }

@@ -49,6 +49,11 @@ function ofDiskChanges({ index, diskChanges = [] }: Step<"Apply">, conjunct: str
     return only === undefined || more.length > 0 ? undefined : law(only, `${entry} ${facts}`);
   };
   if (conjunct.includes("LeavesNoGuest")) return law("NoStaleStart", `${entry} takes a disk from a guest that runs`);
+  if (conjunct.includes("NoFillOfNewer"))
+    return law(
+      "NoFillOfNewer",
+      `${entry} moves a disk over a copy with data of its own, or misstates the age of a copy`,
+    );
   if (conjunct.includes("IsDiskChange")) return named(diskChanges, "changes a disk in a way that its command may not");
   if (!conjunct.includes("unfilled")) return undefined;
   const reports = diskChanges.filter(({ op }) => ["volume-made", "volume-copied", "volume-in-sync"].includes(op));

@@ -6,6 +6,7 @@
  *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the volume or a snapshot
  */
 
+import { existsSync } from "node:fs";
 import { link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
@@ -24,11 +25,13 @@ import {
   type VolumePiece,
 } from "./volume-transfer.ts";
 import { volumePath } from "./volume-file.ts";
+import { makeRunDirectory, readJson, writeJson } from "./run-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
 
 const ending = ".raw";
+const asideFile = "set-aside.json";
 /** Leaves room for a number in a name of 63 characters. */
 const numberedNameLength = 56;
 
@@ -187,6 +190,25 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string): 
     throw error;
   }
   await syncDirectory(dir.path);
+}
+
+/**
+ * Makes the volume a snapshot, unless that was done for entry `index` or a later one before. Returns the name of the
+ * snapshot, or null. Nothing may use the volume.
+ */
+export async function setVolumeAside(dir: RunDir, index: number): Promise<string | null> {
+  if (Number((await readJson(dir, asideFile))?.["index"] ?? 0) >= index) return null;
+  const name = `passed-over-${index}`;
+  await makeRunDirectory(dir);
+  // After a crash before the mark, the snapshot exists.
+  const isNeeded = existsSync(volumePath(dir)) && !existsSync(pathOf(dir, name));
+  if (isNeeded) {
+    await makeFolder(dir);
+    await rename(volumePath(dir), pathOf(dir, name));
+    for (const folder of [folderOf(dir), dir.path]) await syncDirectory(folder);
+  }
+  await writeJson(dir, asideFile, { index });
+  return isNeeded ? name : null;
 }
 
 /** Removes what a crash in `replaceVolume` has left in the run directories in `parent`. */

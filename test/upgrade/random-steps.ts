@@ -37,7 +37,7 @@ type LaterCommand =
   | UserCommand
   | ViolationCommand
   | AddressReport
-  | Extract<Command, { kind: "vm-set" | "vm-rename" }>;
+  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" }>;
 type CommandKind = Exclude<
   Command["kind"],
   "cluster-level" | "failover-set" | "terms-set" | (LaterCommand | MaintenanceCommand)["kind"]

@@ -104,7 +104,12 @@ export function workerChanged(node: string, what: string, { worker, index }: Wor
 
 function stayingNotes(worker: WorkerView): readonly string[] {
   const waits = worker.staying.map(({ reason }) => `the drain of ${worker.name} waits: ${reason}`);
-  return [...waits, ...stayingSnapshots(worker)];
+  const undrain = `\`blixard worker undrain ${worker.name}\``;
+  const blocked = worker.blockedFailovers.map(
+    (vm) =>
+      `VM ${vm} cannot fail over until ${undrain}: its second copy stays there, because no other worker can take it`,
+  );
+  return [...waits, ...blocked, ...stayingSnapshots(worker)];
 }
 
 /** Says how far the return of the VMs is that `worker undrain --return` has asked for. */

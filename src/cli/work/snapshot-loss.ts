@@ -1,21 +1,30 @@
-/** Says which snapshots a command deletes or leaves behind. */
+/** Says which snapshots and copies a command deletes or leaves behind. */
 
 import { UserError } from "../../base/errors.ts";
+import type { WorkerView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
-/** Returns a sentence for each of these nodes, by name or id, whose removal takes snapshots from their VMs. */
+/** Returns sentences about the snapshots and the last copies that are lost with these nodes, by name or id. */
 export async function lossByRemoval(daemon: DaemonSession, nodes: readonly string[]): Promise<readonly string[]> {
   const { workers } = await daemon.read((asked, options) => asked.worker.list({}, options));
   return workers
-    .filter(
-      ({ nodeId, name, leftSnapshots }) =>
-        leftSnapshots.length > 0 && nodes.some((one) => one === nodeId || one === name),
-    )
-    .map(({ name, leftSnapshots, snapshotCount }) => {
-      const named = leftSnapshots.map(({ vm, snapshot }) => `${snapshot} of VM ${vm}`).join(", ");
-      const more = snapshotCount > leftSnapshots.length ? ` and ${snapshotCount - leftSnapshots.length} more` : "";
-      return `these snapshots are lost with worker ${name}: ${named}${more}; their files remain in its data directory`;
-    });
+    .filter(({ nodeId, name }) => nodes.some((one) => one === nodeId || one === name))
+    .flatMap((worker) => [...lostSnapshots(worker), ...lostCopies(worker)]);
+}
+
+function lostSnapshots({ name, leftSnapshots, snapshotCount }: WorkerView): readonly string[] {
+  if (leftSnapshots.length === 0) return [];
+  const named = leftSnapshots.map(({ vm, snapshot }) => `${snapshot} of VM ${vm}`).join(", ");
+  const more = snapshotCount > leftSnapshots.length ? ` and ${snapshotCount - leftSnapshots.length} more` : "";
+  return [`these snapshots are lost with worker ${name}: ${named}${more}; their files remain in its data directory`];
+}
+
+function lostCopies({ name, lastCopies }: WorkerView): readonly string[] {
+  if (lastCopies.length === 0) return [];
+  const vms = lastCopies.join(", ");
+  return [
+    `worker ${name} may have data of these VMs that no other worker has: ${vms}; the files remain in its data directory`,
+  ];
 }
 
 /** Returns a sentence if `volume forget` deletes snapshots with the copy. */

@@ -162,7 +162,7 @@ function watchVm(
         return check(await getWorkload(asked, name, options));
       } catch (thrown) {
         if (goal === "gone" && userErrorOf(thrown)?.code === "NOT_FOUND")
-          return { done: true, value: { index: 0, vm: null, freshness: null } };
+          return { done: true, value: { index: 0, vm: null, freshness: null, dataNote: "" } };
         throw thrown;
       }
     },

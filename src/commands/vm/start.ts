@@ -1,8 +1,13 @@
 import { Flags } from "@oclif/core";
+import { UserError } from "../../base/errors.ts";
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import type { DaemonSession } from "../../cli/session/daemon-session.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+
+/** Daemons that support this level know the field `from`. */
+const firstLevelWithChoice = 7;
 
 export default class VmStart extends DaemonCommand {
   static override summary = "Start a VM.";
@@ -11,7 +16,13 @@ export default class VmStart extends DaemonCommand {
   static override flags = {
     "accept-data-loss": Flags.boolean({
       description:
-        "If the worker that has the disk does not answer, start the VM on another one: from the latest older copy, or with an empty disk.",
+        "If the worker that has the disk does not answer, start the VM on another one: from the newest copy that can be reached. If none can, it starts with an empty disk.",
+    }),
+    from: Flags.string({
+      description:
+        "The worker of the copy from which the VM starts. Needed if it is not known which copy is the newest.",
+      helpValue: "WORKER",
+      dependsOn: ["accept-data-loss"],
     }),
     wait: waitFlag,
   };
@@ -20,9 +31,13 @@ export default class VmStart extends DaemonCommand {
     const { args, flags } = await this.parse(VmStart);
     const { name } = args;
     const daemon = this.daemon(flags);
+    const { from = "" } = flags;
+    if (from !== "") await requireChoice(daemon);
     const changed = await daemon.write((asked, request, options) =>
-      asked.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"] }, options),
+      asked.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
     );
+    // The operator must also learn the source if the wait fails.
+    if (changed.dataNote !== "") this.notify(changed.dataNote);
     await this.print(
       flags,
       vmChanged(
@@ -32,4 +47,13 @@ export default class VmStart extends DaemonCommand {
       ),
     );
   }
+}
+
+/** An older daemon would ignore the choice, and start from another copy. */
+async function requireChoice(daemon: DaemonSession): Promise<void> {
+  const { name, program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  if ((program?.most ?? 1) < firstLevelWithChoice)
+    throw new UserError("NOT_IMPLEMENTED", `the daemon of ${name} is too old to start a VM from a chosen copy`, {
+      next: "Ask a daemon that is upgraded, with --addr.",
+    });
 }

@@ -6,7 +6,7 @@ import { lossByRemoval } from "../../cli/work/snapshot-loss.ts";
 export default class WorkerRemove extends DaemonCommand {
   static override summary = "Remove a worker that has no VMs.";
   static override description =
-    "A worker that stores snapshots must be drained first. If it has failed, the command names the snapshots that are lost.";
+    "A worker that stores snapshots must be drained first. The command is refused if a VM needs a copy of its disk there. If the worker has failed, the command names the snapshots and copies that are lost.";
   static override examples = ["<%= config.bin %> worker remove n2"];
   static override args = { node: nodeArgument({ required: true, description: "The worker, by name or id." }) };
 

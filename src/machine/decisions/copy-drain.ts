@@ -2,9 +2,10 @@
 
 import { isDrainedBriefly, isEmptied } from "../model/drain-record.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import { type CopyRecord, copyKey } from "../model/volume-record.ts";
-import { getVmByUuid, secondCopyOf } from "../state/query.ts";
+import { type CopyRecord, copyKey, holdsData, isAsNew } from "../model/volume-record.ts";
+import { getVmByUuid, isAlive, secondCopyOf } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
+import { type HeldCopy, lastCopiesOn } from "./copy-guard.ts";
 import { isExpired } from "./lease.ts";
 import { placeSecondCopy } from "./placement.ts";
 
@@ -25,9 +26,21 @@ export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ v
     const isUnderWay =
       copy.node === node
         ? typeof placeSecondCopy(state, vm) === "string"
-        : copy.state !== "in-sync" && !isExpired(state, copy.node);
+        : copy.state !== "in-sync" && (!isExpired(state, copy.node) || isBetterOn(state, node, copy));
     if (isUnderWay) yield { vm, copy };
   }
+}
+
+/** Returns whether `node` keeps a newer copy than this one, which may then be the successor that has failed. */
+function isBetterOn(state: MachineState, node: NodeId, copy: CopyRecord): boolean {
+  const kept = state.copies.get(copyKey(copy.uuid, node));
+  if (kept === undefined || !holdsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
+  return !isAsNew(copy, kept);
+}
+
+/** Returns the copies that a drain must not leave behind, because the workers of their VMs have failed. */
+export function strandedCopies(state: MachineState, node: NodeId): readonly HeldCopy[] {
+  return isAlive(state, node) && !isDrainedBriefly(state.workers.get(node)) ? lastCopiesOn(state, node) : [];
 }
 
 /** Returns whether the owner sees to the copy, now or when a start or a stop is over. */

@@ -5,14 +5,14 @@ import { type Drain, drainOf } from "../model/drain-record.ts";
 import { levelOf } from "../model/level.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { isOver, isTask } from "../model/task-state.ts";
-import { copyInSync, listVms } from "../state/query.ts";
+import { copyInSync, listVms, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
 import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
 import { volumeWait, mayHaveData } from "./local-volume.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
-import { copiesInDrain } from "./copy-drain.ts";
+import { copiesInDrain, strandedCopies } from "./copy-drain.ts";
 import { isUp, planDeparture } from "./planned-move.ts";
 import { snapshotsInDrain } from "./snapshot-drain.ts";
 
@@ -34,9 +34,16 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
   }
   for (const { vm, copy } of copiesInDrain(state, node)) {
     const { name } = vm.spec;
-    const there = state.workers.get(copy.node)?.name ?? copy.node;
-    const what = copy.node === node ? "has not left yet" : `is not in sync on ${there} yet`;
+    const there = workerName(state, copy.node);
+    const filling = isExpired(state, copy.node) ? `${there}, which has failed` : `${there} yet`;
+    const what = copy.node === node ? "has not left yet" : `is not in sync on ${filling}`;
     if (obstacles.push({ name, reason: `the second copy of ${titleOf(name)} ${what}` }) === limit) return obstacles;
+  }
+  for (const { vm } of strandedCopies(state, node)) {
+    const { name } = vm.spec;
+    const undrain = `\`blixard worker undrain ${workerName(state, node)}\` lets the VM start here`;
+    const reason = `${titleOf(name)} has its newest data here, because ${workerName(state, vm.owner)} has failed; ${undrain}`;
+    if (obstacles.push({ name, reason }) === limit) return obstacles;
   }
   for (const { vm, name: snapshot } of snapshotsInDrain(state, node)) {
     const { name } = vm.spec;
@@ -54,7 +61,7 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const bond = bondProblem(state, vm);
   if (bond !== null) return textOf(bond.message, level);
   if (isStranded(state, vm))
-    return `${title} cannot move, because its disk is on a worker that was removed from the cluster. \`blixard vm start ${name} --accept-data-loss\` starts it elsewhere, from its latest older copy or with an empty disk`;
+    return `${title} cannot move, because its disk is on a worker that was removed from the cluster. \`blixard vm start ${name} --accept-data-loss\` starts it elsewhere, from the newest copy that can be reached, or else with an empty disk`;
   const wait = volumeWait(state, vm);
   if (wait !== null) return `${title} waits for ${wait}`;
   if (isExpired(state, vm.owner) && (vm.desired === "deleted" || mayHaveData(vm)))

@@ -11,7 +11,8 @@ import { recordEvent } from "../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../model/records.ts";
 import { isBound } from "../model/bond.ts";
 import { bondProblem, boundTo, returnEvents } from "./bond.ts";
-import { placeAgain, placeAtCopy, placeBeside } from "./placement.ts";
+import { placeWithoutVolume } from "./data-loss.ts";
+import { placeBeside } from "./placement.ts";
 import type { MachineState } from "../state/state.ts";
 import { reassignTask } from "./task.ts";
 import { isTask } from "../model/task-state.ts";
@@ -127,7 +128,7 @@ export function decideReassign(
   if (vm.desired === "deleted") return accept(answerFor(vm, true), { table: "vm", key: name, record: null });
   if (isTask(vm)) return reassignTask(state, vm, index);
   const copy = copyInSync(state, vm);
-  const placed = copy === undefined ? (placeAtCopy(state, vm) ?? placeAgain(state, vm)) : placeBeside(state, vm, copy);
+  const placed = copy === undefined ? placeWithoutVolume(state, vm) : placeBeside(state, vm, copy);
   if ("accepted" in placed) return placed;
   const { placement } = placed;
   // If the VM was stopped for a move, this completes the move.

@@ -24,7 +24,7 @@ import { pendingAdmissions } from "./waiting.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import type { VolumeTransfer } from "../model/placement-record.ts";
-import { copiesInDrain } from "./copy-drain.ts";
+import { copiesInDrain, strandedCopies } from "./copy-drain.ts";
 import { snapshotsInDrain } from "./snapshot-drain.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
@@ -249,7 +249,8 @@ export const drainMigrationsAtOnce = 16;
 
 function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) {
-    const isEmpty = copiesInDrain(state, node).next().done === true && snapshotsInDrain(state, node).length === 0;
+    const hasCopies = copiesInDrain(state, node).next().done !== true || strandedCopies(state, node).length > 0;
+    const isEmpty = !hasCopies && snapshotsInDrain(state, node).length === 0;
     return isEmpty ? [{ kind: "worker-admin", node, admin: "drained" }] : [];
   }
   const worker = state.workers.get(node);

@@ -135,8 +135,8 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
 }
 
 /**
- * Places a VM that has lost its volume on a worker with an older copy, preferably the latest. Returns null if there is
- * none.
+ * Places a VM that has no volume on a worker with an older copy. Returns null if there is none. The order is only a
+ * guess, so from level 7 on `chooseSource` decides for a volume that was given up.
  */
 export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
   const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
@@ -153,6 +153,14 @@ export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
 export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
   const need = needOf(vm);
   return placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
+}
+
+/** Returns why `placeBeside` refuses, or null. The text follows the name of the worker. */
+export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Phrase | null {
+  const [worker, need] = [state.workers.get(node), needOf(vm)];
+  if (worker === undefined) return phrase("not-registered");
+  const spec = { ...need, diskMib: need.diskMib - diskMib };
+  return unfitReason(state, worker, spec) ?? new Affinity(state, spec).problem(node);
 }
 
 /**

@@ -9,10 +9,10 @@ import { isBound } from "../model/bond.ts";
 import type { SecondCopyCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../model/decision.ts";
 import { levelOf, takeoverLevel } from "../model/level.ts";
-import type { NodeId, VmRecord } from "../model/records.ts";
+import type { VmRecord } from "../model/records.ts";
 import { copyKey, wantsSecondCopy, type CopyRecord } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
-import { secondCopyOf } from "../state/query.ts";
+import { secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
@@ -42,15 +42,21 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
 }
 
 /** The index changes also if the copy is not in sync, because a report that it is may be under way. */
-function exclude(state: MachineState, vm: VmRecord, copy: CopyRecord, reason: string, index: number): readonly Write[] {
+export function exclude(
+  state: MachineState,
+  vm: VmRecord,
+  copy: CopyRecord,
+  reason: string,
+  index: number,
+): readonly Write[] {
   const changed = { ...copy, diskMib: usedMib(vm.spec), sinceIndex: index };
   if (copy.state !== "in-sync") return [rowOf(changed)];
-  const text = phrase("copy-excluded", nameOf(state, copy.node), reason);
+  const text = phrase("copy-excluded", workerName(state, copy.node), reason);
   return [rowOf({ ...changed, state: "behind" }), recordVmEvent(state, vm, "copy-excluded", text)];
 }
 
 function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
-  const text = phrase("copy-in-sync", nameOf(state, copy.node));
+  const text = phrase("copy-in-sync", workerName(state, copy.node));
   return [rowOf({ ...copy, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
@@ -60,7 +66,7 @@ function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly
   if (typeof node !== "string") return node;
   const { spec, uuid } = vm;
   const copyState = state.copies.has(copyKey(uuid, node)) ? "behind" : "empty";
-  const text = phrase("copy-placed", nameOf(state, node));
+  const text = phrase("copy-placed", workerName(state, node));
   return [
     rowOf({ vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState }),
     recordVmEvent(state, vm, "copy-placed", text),
@@ -114,8 +120,4 @@ function rowOf(record: CopyRecord): Write {
 
 function written(writes: readonly Write[]): Decision {
   return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
-}
-
-function nameOf(state: MachineState, node: NodeId): string {
-  return state.workers.get(node)?.name ?? node;
 }

@@ -10,7 +10,7 @@ import { refuse, type Decision, type Refused, type Write } from "../model/decisi
 import { levelOf, volumeLevel } from "../model/level.ts";
 import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import { listCopies, secondCopyOf } from "../state/query.ts";
+import { listCopies, secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { copyWritesFor } from "./second-copy.ts";
@@ -75,12 +75,15 @@ function changeOwner(
   if (mayHaveData(before) && !arrived && !takesOver)
     return refuse("WRONG_STATE", "disk-elsewhere", before.spec.name, before.owner);
   if (there?.isForgotten === true) return refuse("WRONG_STATE", "copy-in-deletion", before.spec.name, record.owner);
+  const { source, ...moved } = record;
+  if (source !== undefined && source !== record.owner)
+    return refuse("WRONG_STATE", "source-differs", before.spec.name, workerName(state, source));
   const writes: Write[] = [
     {
       table: "vm",
       key: record.spec.name,
       // After the volume was given up, an older copy at the new owner is better than none.
-      record: { ...record, disk: arrived || (there !== undefined && there.state !== "empty") ? "made" : "absent" },
+      record: { ...moved, disk: arrived || (there !== undefined && there.state !== "empty") ? "made" : "absent" },
     },
   ];
   if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });

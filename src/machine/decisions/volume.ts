@@ -2,7 +2,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
+import { accept, refuse, type Accepted, type Decision, type Refused } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
 import { bondProblem } from "./bond.ts";
 import { isExpired } from "./lease.ts";
@@ -18,8 +18,11 @@ import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../model/volume-layout.ts";
-import { copyInSync } from "../state/query.ts";
-import { decideSecondCopy, withCopyRoom } from "./second-copy.ts";
+import { copyOrderLevel, levelOf } from "../model/level.ts";
+import { copyInSync, isAlive, workerName } from "../state/query.ts";
+import { copyRefusal } from "./copy-guard.ts";
+import { chooseSource } from "./data-loss.ts";
+import { decideSecondCopy, exclude, withCopyRoom } from "./second-copy.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
@@ -62,7 +65,7 @@ function vmOf(state: MachineState, { name, uuid }: Pick<Of<"volume-made">, "name
   return hasVolume(vm.spec) ? vm : refuse("WRONG_STATE", "vm-without-disk", name);
 }
 
-function write(vm: VmRecord, index: number): Decision {
+function write(vm: VmRecord, index: number): Accepted {
   const record = { ...vm, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record });
 }
@@ -78,7 +81,8 @@ function decideMade(state: MachineState, command: Of<"volume-made">, index: numb
     return refuse("CONFLICT", "report-owner-differs", command.name, vm.owner, command.node);
   const wasMade = command.made || (vm.disk === undefined && hasRun(vm));
   const disk: VolumeState = wasMade ? "made" : (vm.disk ?? "absent");
-  return disk === vm.disk ? accept(answerFor(vm, false)) : write(withVolumeTransfer(state, { ...vm, disk }), index);
+  const { source: _, ...kept } = vm;
+  return disk === vm.disk ? accept(answerFor(vm, false)) : write(withVolumeTransfer(state, { ...kept, disk }), index);
 }
 
 /**
@@ -104,19 +108,35 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
  * Gives up the volume of a VM. The leader then assigns the VM to another worker as if it had no volume. The volume is
  * kept on its worker.
  */
-function decideGiveUp(state: MachineState, { name }: Of<"volume-give-up">, index: number): Decision {
+function decideGiveUp(state: MachineState, { name, from }: Of<"volume-give-up">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
-  if (!mayHaveData(vm) || !hasVolume(vm.spec) || copyInSync(state, vm) !== undefined)
-    return accept(answerFor(vm, false));
+  if (!hasVolumeToGiveUp(state, vm)) return accept(answerFor(vm, false));
   if (!isExpired(state, vm.owner)) return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
   const bond = bondProblem(state, vm);
   if (bond !== null) return bond;
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
-  const worker = state.workers.get(vm.owner)?.name ?? vm.owner;
-  const decision = write({ ...vm, disk: "given-up" }, index);
-  const event = recordVmEvent(state, vm, "disk-given-up", phrase("disk-given-up", worker));
-  return decision.accepted ? { ...decision, writes: [...decision.writes, event] } : decision;
+  const chosen = levelOf(state) < copyOrderLevel ? { copy: null } : chooseSource(state, vm, from);
+  if ("accepted" in chosen) return chosen;
+  const [worker, source] = [workerName(state, vm.owner), chosen.copy?.node];
+  const { source: _, ...kept } = vm;
+  const decision = write({ ...kept, disk: "given-up", ...(source === undefined ? {} : { source }) }, index);
+  const text =
+    source === undefined
+      ? phrase("disk-given-up", worker)
+      : phrase("disk-given-up-for", worker, workerName(state, source));
+  const lost = copyInSync(state, vm);
+  const excluded = lost === undefined ? [] : exclude(state, vm, lost, "it is given up with the disk", index);
+  return accept(decision.value, ...decision.writes, recordVmEvent(state, vm, "disk-given-up", text), ...excluded);
+}
+
+/** From level 7 on, an operator can also give up a copy in sync on a failed worker, and choose another copy again. */
+function hasVolumeToGiveUp(state: MachineState, vm: VmRecord): boolean {
+  if (!hasVolume(vm.spec)) return false;
+  const copy = copyInSync(state, vm);
+  if (levelOf(state) < copyOrderLevel) return mayHaveData(vm) && copy === undefined;
+  const failsOver = copy !== undefined && (isAlive(state, copy.node) || !isExpired(state, vm.owner));
+  return (mayHaveData(vm) || vm.disk === "given-up") && !failsOver;
 }
 
 /** Enlarges the disk. Its worker enlarges the file at once if the VM runs, otherwise at the next start. */
@@ -128,7 +148,7 @@ function decideGrow(state: MachineState, { name, diskMib, disk }: Of<"volume-gro
   if (spec === vm.spec) return accept(answerFor(vm, false));
   const decision = write({ ...vm, spec }, index);
   const event = recordVmEvent(state, vm, "disk-grown", phrase("disk-grown", diskMib));
-  return decision.accepted ? { ...decision, writes: [...decision.writes, event] } : decision;
+  return accept(decision.value, ...decision.writes, event);
 }
 
 /** Records a copy that was unknown. It may have data that no other copy has, so no move may overwrite it. */
@@ -155,6 +175,8 @@ function decideForget(state: MachineState, { uuid, node }: Of<"volume-forget">):
   const vm = state.vms.get(copy.vm);
   if (vm?.uuid === uuid && vm.migration?.disk?.to === node) return refuse("CONFLICT", "copy-in-use", copy.vm, node);
   if (vm?.uuid === uuid && vm.disk !== "made") return refuse("WRONG_STATE", "copy-is-last", copy.vm);
+  const needed = copyRefusal(state, { kind: "forget", node, uuid });
+  if (needed !== null) return needed;
   return accept({ changed: true } satisfies WorkerAnswered, {
     table: "copy",
     key,

@@ -19,6 +19,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyOfOverlay, isSameOverlay } from "../model/network-record.ts";
 import { copyOfSnapshots, isSameSnapshots, type WorkerSnapshots } from "../model/snapshot-record.ts";
+import { copyRefusal } from "./copy-guard.ts";
 import { withDrain, withReturn } from "./origin.ts";
 
 export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
@@ -31,6 +32,8 @@ export function decideWorker(state: MachineState, command: WorkerCommand, index:
       return decideAdmin(state, command, index);
     case "worker-remove":
       return decideRemove(state, command.node);
+    case "worker-leave":
+      return decideLeave(state, command.nodes);
     default:
       return unreachable(command);
   }
@@ -122,6 +125,8 @@ function decideAdmin(state: MachineState, command: AdminCommand, index: number):
     if (worker.admin !== "draining") return refuse("WRONG_STATE", "worker-not-draining", worker.name);
     if (vms > 0) return refuse("WRONG_STATE", "worker-not-drained", worker.name, held(state, node));
   }
+  const needed = admin === "draining" && worker.admin === "active" ? copyRefusal(state, { kind: "drain", node }) : null;
+  if (needed !== null) return needed;
   const turn = runningRound(state)?.turn;
   if (admin === "active" && turn?.node === node && turn.step !== "return")
     return refuse("CONFLICT", "worker-in-round", worker.name);
@@ -148,10 +153,17 @@ function decideRemove(state: MachineState, node: string): Decision {
   if (vms > 0) {
     return refuse("WRONG_STATE", "worker-in-use", worker.name, node, held(state, node));
   }
+  const needed = copyRefusal(state, { kind: "remove", node });
+  if (needed !== null) return needed;
   // Delete the records of the node's copies of volumes: only a worker can use or delete such copies.
   const copies = listCopies(state).filter((copy) => copy.node === node);
   const writes = copies.map(({ uuid }): Write => ({ table: "copy", key: copyKey(uuid, node), record: null }));
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record: null }, ...writes);
+}
+
+function decideLeave(state: MachineState, nodes: readonly NodeId[]): Decision {
+  const [needed] = nodes.flatMap((node) => copyRefusal(state, { kind: "remove", node, others: nodes }) ?? []);
+  return needed ?? accept({ changed: false } satisfies WorkerAnswered);
 }
 
 function isSame(one: WorkerRecord, other: WorkerRecord): boolean {

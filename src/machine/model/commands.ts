@@ -229,8 +229,8 @@ export type VolumeCommand =
       readonly move: number;
       readonly failure: string | null;
     }
-  /** Allows the VM to start without its volume, which is on a worker that does not answer. */
-  | { readonly kind: "volume-give-up"; readonly name: Name }
+  /** Allows the VM to start without its volume, which is on a worker that does not answer. `from` names a copy. */
+  | { readonly kind: "volume-give-up"; readonly name: Name; readonly from?: NodeId }
   /** Creates another disk. */
   | { readonly kind: "volume-add"; readonly name: Name; readonly disk: NewDisk }
   /** Gives the guest a disk, or takes it away. Its content does not change. */
@@ -288,7 +288,9 @@ export type WorkerCommand =
       readonly snapshots?: WorkerSnapshots;
     }
   | AdminCommand
-  | { readonly kind: "worker-remove"; readonly node: NodeId };
+  | { readonly kind: "worker-remove"; readonly node: NodeId }
+  /** Precedes the configuration that removes these members, and is refused if VMs need their copies. */
+  | { readonly kind: "worker-leave"; readonly nodes: readonly NodeId[] };
 
 /** `epoch` is that of the lease that is replaced (0 if there is none), or of the lease that expired. */
 export type LeaseCommand =

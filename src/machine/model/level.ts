@@ -169,6 +169,14 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: ["web", "login", "round", "acknowledgement", "target", "incident"],
     entryKinds: [],
   },
+  7: {
+    summary:
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over",
+    commands: ["worker-leave"],
+    fields: ["volume-give-up.from"],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -238,7 +246,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 6;
+export const newestLevel: number = 7;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
@@ -307,3 +315,6 @@ export const mitigationLevel = 6;
 
 /** From this level on, traces contain the quotas of projects and the ranges of addresses. */
 export const quotaTraceLevel = 6;
+
+/** From this level on, copies record when they were last in sync, and the state guards them (`copy-order.ts`). */
+export const copyOrderLevel = 7;

@@ -269,6 +269,8 @@ export interface VmRecord {
    * Absent if the VM has no volume, or if its owner has not reported yet whether a volume from before level 4 exists.
    */
   readonly disk?: VolumeState;
+  /** Only while the volume is given up: the worker of the copy from which the VM starts. */
+  readonly source?: NodeId;
   /**
    * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.
    * `settings` has the other fields that differ from `spec`.

@@ -21,6 +21,11 @@ export interface CopyRecord {
   readonly isForgotten?: true;
   /** Set for the second copy, which the VM writes, too. Each exclusion gives it another `sinceIndex`. */
   readonly state?: CopyState;
+  /**
+   * Index of the entry until which this copy had all data of its VM. Absent if it still has, if it has no data, or if
+   * this is not known: for a copy from before level 7, for one that was found, and after a recovery.
+   */
+  readonly syncedIndex?: number;
 }
 
 /** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */
@@ -54,6 +59,16 @@ export function isVolumeAtRest(vm: VmRecord): boolean {
   const hasEnded = vm.observed === "stopped" || vm.observed === "failed" || vm.desired === "stopped";
   const isSettled = hasEnded && vm.observedGeneration === vm.generation;
   return isSettled && vm.disk === "made" && vm.desired !== "deleted" && vm.migration === undefined;
+}
+
+export function holdsData({ isForgotten, state }: CopyRecord): boolean {
+  return isForgotten !== true && state !== "empty";
+}
+
+/** Returns whether `one` is known to have been in sync at least as late as `other`. */
+export function isAsNew(one: CopyRecord, other: CopyRecord): boolean {
+  if (one.state === "in-sync") return true;
+  return one.syncedIndex !== undefined && other.syncedIndex !== undefined && one.syncedIndex >= other.syncedIndex;
 }
 
 export function copyKey(uuid: string, node: NodeId): string {

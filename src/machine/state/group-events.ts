@@ -120,13 +120,14 @@ function cancelRound(store: Store): readonly RowChange[] {
 
 /**
  * The recovered state may lack exclusions and failovers. So a second copy may be behind although its row denies it, or
- * newer than the volume: it must neither take over nor be replaced.
+ * newer than the volume: it must neither take over nor be replaced. Any copy may be newer than its row says.
  */
 function setCopiesAside(store: Store): readonly RowChange[] {
   const changes: RowChange[] = [];
-  for (const { state, ...copy } of listCopies(store)) {
-    if (state === undefined) continue;
-    carryOut(store, { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...copy, isOnly: true } }, changes);
+  for (const { state, syncedIndex, ...copy } of listCopies(store)) {
+    if (state === undefined && syncedIndex === undefined) continue;
+    const record = state === undefined ? copy : { ...copy, isOnly: true as const };
+    carryOut(store, { table: "copy", key: copyKey(copy.uuid, copy.node), record }, changes);
   }
   return changes;
 }

@@ -165,6 +165,16 @@ export function copyInSync(state: MachineState, { uuid }: Pick<VmRecord, "uuid">
   return copy?.state === "in-sync" ? copy : undefined;
 }
 
+/** Returns whether the node has neither lost its lease nor left the cluster. */
+export function isAlive(state: MachineState, node: NodeId): boolean {
+  return state.leases.get(node)?.held !== false && !state.former.has(node);
+}
+
+/** Returns the name of a worker, or the id of a node that is none. */
+export function workerName(state: MachineState, node: NodeId): string {
+  return state.workers.get(node)?.name ?? node;
+}
+
 /** Returns all workers by node id. */
 export function listWorkers(state: MachineState): readonly WorkerView[] {
   return recordsOf(state.workers).map((worker) => ({ worker, usage: state.usage.get(worker.node) ?? noUsage }));

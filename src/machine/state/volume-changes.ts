@@ -19,6 +19,7 @@ interface VolumePlaces {
     readonly state: CopyState | "kept" | "only" | "forgotten";
     readonly since: number;
   }[];
+  readonly synced?: readonly { readonly node: NodeId; readonly index: number }[];
 }
 
 /** See `TracedDiskChange`. */
@@ -65,12 +66,15 @@ function placesOf(state: MachineState, uuid: string): VolumePlaces {
   const found = getVmByUuid(state, uuid);
   const vm = found !== undefined && hasVolume(found.spec) ? found : undefined;
   const move = vm?.migration?.disk;
+  const copies = listCopies(state, uuid);
+  const synced = copies.flatMap(({ node, syncedIndex: index }) => (index === undefined ? [] : [{ node, index }]));
   return {
     home: vm?.owner ?? "",
     state: vm === undefined ? "none" : (vm.disk ?? "unknown"),
     target: move?.to ?? "",
     arrived: move?.state === "complete",
-    copies: listCopies(state, uuid).map((copy) => ({ node: copy.node, state: stateOf(copy), since: copy.sinceIndex })),
+    copies: copies.map((copy) => ({ node: copy.node, state: stateOf(copy), since: copy.sinceIndex })),
+    ...(synced.length === 0 ? {} : { synced }),
   };
 }
 

@@ -23,6 +23,7 @@ import { traceWordings } from "./trace-wording.ts";
 import { networkWordings } from "./network-wording.ts";
 import { backupWordings } from "./backup-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
+import { copyGuardWordings } from "./copy-guard-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { notifyWordings } from "./notify-wording.ts";
 import { projectWordings } from "./project-wording.ts";
@@ -35,6 +36,7 @@ const wordings = {
   ...eventWordings,
   ...networkWordings,
   ...volumeWordings,
+  ...copyGuardWordings,
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,

@@ -70,6 +70,7 @@ import {
   replaceVolume,
   revertVolume,
   revertVolumeFrom,
+  setVolumeAside,
   undoReplacements,
 } from "../../vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
@@ -368,6 +369,7 @@ export const snapshotFiles = {
   receive: receiveSnapshot,
   read: readSnapshot,
   replace: replaceVolume,
+  setAside: setVolumeAside,
   remove: removeSnapshot,
 };
 

@@ -20,11 +20,17 @@ import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { hasEnoughVoters, setVoters } from "./voter-keeping.ts";
 import { leaveShards } from "./shard-leaving.ts";
+import { copyOrderLevel, levelOf } from "../../machine/model/level.ts";
+import { silentVoters } from "../../raft/change-guard.ts";
+import type { DialNode } from "../host/concrete.ts";
+import { guardCopies } from "./guarded-copies.ts";
+import { callRoll } from "./roll-call.ts";
 
 export interface MemberChangesOptions {
   readonly self: NodeId;
   readonly replica: Replica;
   readonly requests: Requests;
+  readonly dialNode: DialNode;
   readonly clock: Clock;
   /** Returns the member with this id or name. */
   readonly resolve: (node: string) => Member;
@@ -54,8 +60,8 @@ export class MemberChanges {
 
   /**
    * Replaces several members at once: removes `leaving`, and lets the learners `entering` vote. Waits until these have
-   * caught up and the change is complete. If a name is wrong or a leaving member still has VMs, it throws before
-   * anything is proposed.
+   * caught up and the change is complete. If a name is wrong, a leaving member still has VMs, or a guard objects,
+   * it throws before anything is changed.
    */
   async replace(leaving: readonly string[], entering: readonly string[], timeoutMs: number): Promise<Changed> {
     const { requests, self } = this.#options;
@@ -65,6 +71,8 @@ export class MemberChanges {
     let begun = isUnderWay(this.#inForce.configuration, change);
     if (!begun) {
       this.#check(change);
+      await this.#guardQuorum(change, deadline);
+      await this.#guardCopies(change.leaving, deadline);
       await leaveShards(this.#options, change.leaving.map(this.#options.resolve), deadline);
     }
     return this.#until(deadline, async (left) => {
@@ -80,7 +88,7 @@ export class MemberChanges {
     });
   }
 
-  /** Removes a member by id or name. Throws if the member still has VMs. */
+  /** Removes a member by id or name. Throws if the member still has VMs, or a guard objects. */
   async remove(node: string, timeoutMs: number): Promise<Changed & { readonly id: NodeId }> {
     const { requests, replica, clock, resolve } = this.#options;
     const deadline = clock() + timeoutMs;
@@ -94,6 +102,8 @@ export class MemberChanges {
       });
     }
     refuseOccupied(replica.machine, { id, name });
+    await this.#guardQuorum({ kind: "remove", id }, deadline);
+    await this.#guardCopies([id], deadline);
     await leaveShards(this.#options, [{ id, name }], deadline);
     if (getWorker(replica.machine, id) !== undefined) {
       const command: Command = { kind: "worker-remove", node: id };
@@ -129,6 +139,7 @@ export class MemberChanges {
     const { id, name } = resolve(node);
     if (staysVoter(this.#inForce.configuration, id))
       throw new UserError("ALREADY_EXISTS", `${name} votes already`, { node: id });
+    await this.#guardQuorum({ kind: "promote", id }, deadline);
     const { count, isHeld } = wantedVoters(replica.machine);
     if (hasEnoughVoters(replica)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
     const done = await this.#until(deadline, async (left) => {
@@ -175,6 +186,27 @@ export class MemberChanges {
       await requests.change({ kind: "readdress", changes }, left);
       return undefined;
     });
+  }
+
+  /** Asks the guard that the leader asks for the change itself, before the steps that precede the change. */
+  async #guardQuorum(change: ConfigurationChange, deadline: number): Promise<void> {
+    const silent = await callRoll(this.#options, deadline - this.#options.clock(), (hasAnswered) => {
+      // A change that is in progress ends with its new voters.
+      const { voters, learners } = this.#inForce.configuration;
+      const next = nextConfiguration({ voters, learners }, change, () => 0, 0);
+      return "code" in next ? null : silentVoters({ voters, learners }, next, hasAnswered);
+    });
+    if (silent !== null)
+      throw new UserError("WRONG_STATE", silent.problem, { next: `Nothing was changed. ${silent.advice}` });
+  }
+
+  /** A configuration cannot be refused when it is applied, so from level 7 on an entry before it asks the guard. */
+  async #guardCopies(leaving: readonly NodeId[], deadline: number): Promise<void> {
+    const { replica, requests, clock } = this.#options;
+    for (const node of leaving)
+      await guardCopies(this.#options, { kind: "remove", node, others: leaving }, (deadline - clock()) / 2);
+    if (levelOf(replica.machine) >= copyOrderLevel)
+      await requests.execute(oneTimeEnvelope({ kind: "worker-leave", nodes: leaving }), deadline - clock());
   }
 
   get #inForce(): PlacedConfiguration {

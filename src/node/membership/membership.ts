@@ -36,6 +36,7 @@ import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
 import type { Security } from "../../transport/security.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { addMember } from "./add-member.ts";
+import type { DialNode } from "../host/concrete.ts";
 
 /** Identity of this node. */
 export interface Self {
@@ -48,6 +49,7 @@ export interface MembershipOptions {
   readonly self: Self;
   readonly replica: Replica;
   readonly requests: Requests;
+  readonly dialNode: DialNode;
   readonly clock: Clock;
   readonly log: Log;
   readonly clusterId: () => string;
@@ -110,12 +112,13 @@ export class Membership {
         options.removed(index);
       },
     });
-    const { self, replica, requests, clock } = options;
+    const { self, replica, requests, dialNode, clock } = options;
     this.#voters = new VoterKeeping(options);
     this.changes = new MemberChanges({
       self: self.id,
       replica,
       requests,
+      dialNode,
       clock,
       resolve: (node) => this.resolve(node),
     });

@@ -4,6 +4,7 @@ import { ownCommitMs } from "../../base/time-limits.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
+import type { HasAnswered } from "../../raft/change-guard.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
 import { lagOf } from "../../raft/learner-turns.ts";
 import type { NodeId } from "../../raft/message.ts";
@@ -12,12 +13,22 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type VoterChange, type VoterOptions, nextPreferred, nextVoterChange, zoneOf } from "../../shell/voter-plan.ts";
+import { callRoll } from "./roll-call.ts";
+import type { DialNode } from "../host/concrete.ts";
+import {
+  type VoterChange,
+  type VoterOptions,
+  heardWithinMs,
+  nextPreferred,
+  nextVoterChange,
+  zoneOf,
+} from "../../shell/voter-plan.ts";
 
 export interface VoterKeepingOptions {
   readonly self: { readonly id: NodeId };
   readonly replica: Replica;
   readonly requests: Requests;
+  readonly dialNode: DialNode;
   readonly log: Log;
 }
 
@@ -52,9 +63,28 @@ export class VoterKeeping {
     // While a voter is being replaced, one more votes. So write down their number before. An older cluster keeps it.
     if (change.kind !== "prefer" && hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
       return setVoters(requests, { count: length, isHeld: false }, ownCommitMs);
+    if (!(await this.#isConfirmed(change))) return;
     await requests.change(change, ownCommitMs);
     const name = members(configuration).find(({ id }) => id === change.id)?.name;
     log.info(changeTexts[change.kind], { member: change.id, name });
+  }
+
+  /** A member that has just died still counts as heard. After the roll call it does not, and the next plan differs. */
+  async #isConfirmed(change: VoterChange): Promise<boolean> {
+    const { raft } = this.#options.replica;
+    const { voters } = configurationInForce(raft).configuration;
+    const needed = change.kind === "demote" ? voters.map(({ id }) => id) : [change.id];
+    const awaited = needed.filter((id) => this.#silentMs(id) < heardWithinMs);
+    const missing = (hasAnswered: HasAnswered): NodeId | null => awaited.find((id) => !hasAnswered(id)) ?? null;
+    if ((await callRoll(this.#options, heardWithinMs, missing)) !== null || raft.role !== "Leader") return false;
+    const planned = this.#next();
+    return planned?.kind === change.kind && planned.id === change.id;
+  }
+
+  #silentMs(id: NodeId): number {
+    const { replica, requests } = this.#options;
+    const progress = replica.raft.progress.get(id);
+    return progress === undefined ? 0 : requests.clock() - progress.heardMs;
   }
 
   #next(): VoterChange | null {
@@ -67,7 +97,7 @@ export class VoterKeeping {
       configuration,
       self: self.id,
       ...(isLimited ? wantedVoters(machine) : { count: Infinity, isHeld: true }),
-      silentMs: (id) => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs),
+      silentMs: (id) => this.#silentMs(id),
       hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
       zoneOf: (id) => zoneOf(machine, id),
     };

@@ -1,16 +1,17 @@
 /** What users see of the second copies of volumes. */
 
 import { isProtected, lastingLack, takeoverLack } from "../../machine/decisions/takeover.ts";
+import { copiesOn, type HeldCopy, lastCopiesOn } from "../../machine/decisions/copy-guard.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { placeSecondCopy } from "../../machine/decisions/placement.ts";
 import { levelOf } from "../../machine/model/level.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
+import type { VmRecord, WorkerRecord } from "../../machine/model/records.ts";
 import { usedMib } from "../../machine/model/volume-layout.ts";
 import { type CopyRecord, wantsSecondCopy } from "../../machine/model/volume-record.ts";
-import { getVmByUuid, listVms, secondCopyOf } from "../../machine/state/query.ts";
+import { getVmByUuid, isAlive, listVms, secondCopyOf } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import type { MissingCopies } from "../../transport/messages.generated.ts";
+import type { MissingCopies, WorkerView } from "../../transport/messages.generated.ts";
 import { slicesOf } from "./slices.ts";
 
 export interface SecondCopyView {
@@ -69,4 +70,20 @@ export async function missingCopies(machine: MachineState): Promise<MissingCopie
     return { vm: vm.spec.name, reason: reason ?? why };
   });
   return { count: missing.length, first };
+}
+
+/** Names the VMs that depend on a worker although it has failed, or takes no VMs. */
+export function copyWarnings(
+  machine: MachineState,
+  { node, admin }: WorkerRecord,
+): Pick<WorkerView, "lastCopies" | "blockedFailovers"> {
+  const names = (held: readonly HeldCopy[]): string[] => held.slice(0, namedLimit).map(({ vm }) => vm.spec.name);
+  if (!isAlive(machine, node)) {
+    const only = copiesOn(machine, node).filter(({ copy }) => copy.isOnly === true);
+    return { lastCopies: [...new Set(names([...lastCopiesOn(machine, node), ...only]))], blockedFailovers: [] };
+  }
+  const staying = (admin === "active" ? [] : copiesOn(machine, node)).filter(
+    ({ vm, copy }) => copy.state === "in-sync" && typeof placeSecondCopy(machine, vm) !== "string",
+  );
+  return { lastCopies: [], blockedFailovers: names(staying) };
 }

@@ -46,7 +46,8 @@ import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
 import { sshOf } from "./vm-ssh.ts";
 import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
-import { giveUpVolume, volumeHandlers } from "./volume-service.ts";
+import { giveUpVolume } from "./data-loss-start.ts";
+import { volumeHandlers } from "./volume-service.ts";
 import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "./vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
@@ -152,6 +153,16 @@ export function placeAskedFor<Field extends "to" | "node">(
   return node === "" ? {} : ({ [field]: parts.resolveNode(node) } as Record<Field, NodeId>);
 }
 
+async function startVm(parts: VmServiceParts, request: VmNameRequest, context: CallContext): Promise<Init<VmResponse>> {
+  if (request.from !== "" && !request.acceptDataLoss)
+    throw new UserError("INVALID_ARGUMENT", "only a start that accepts the loss of data can name a copy", {
+      next: "Add --accept-data-loss, or leave out --from.",
+    });
+  const dataNote = request.acceptDataLoss ? await giveUpVolume(parts, request, context) : "";
+  const command = { kind: "vm-start", name: parseWorkload("vm", request.name) } as const;
+  return { ...(await changeVm(parts, request, command, context)), dataNote };
+}
+
 async function migrateVm(
   parts: VmServiceParts,
   request: VmMigrateRequest,
@@ -212,10 +223,7 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
   const consoleRecords = new ConsoleRecords(monotonicClock);
   return {
     create: (request, context) => createVm(parts, request, context),
-    async start(request, context) {
-      if (request.acceptDataLoss) await giveUpVolume(parts, request, context);
-      return changeVm(parts, request, { kind: "vm-start", name: nameOf(request.name) }, context);
-    },
+    start: (request, context) => startVm(parts, request, context),
     stop: (request, context) => changeVm(parts, request, { kind: "vm-stop", ...stopOf("vm", request) }, context),
     restart: (request, context) => changeVm(parts, request, { kind: "vm-restart", ...stopOf("vm", request) }, context),
     migrate: (request, context) => migrateVm(parts, request, context),

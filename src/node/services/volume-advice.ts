@@ -3,12 +3,13 @@
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
-import { placeAtCopy, placeBeside } from "../../machine/decisions/placement.ts";
+import { chooseSource, placeWithoutVolume } from "../../machine/decisions/data-loss.ts";
+import { placeBeside } from "../../machine/decisions/placement.ts";
 import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
 import { levelOf, rescueLevel, volumeLevel } from "../../machine/model/level.ts";
-import type { NodeId, VmRecord } from "../../machine/model/records.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsSecondCopy } from "../../machine/model/volume-record.ts";
-import { listCopies, copyInSync } from "../../machine/state/query.ts";
+import { copyInSync, isAlive, listCopies, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 
@@ -18,7 +19,12 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
   const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
   const copy = copyInSync(machine, vm);
-  if (isLost && copy !== undefined) {
+  if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
+    const placed = placeWithoutVolume(machine, vm);
+    const again = `\`blixard vm start ${vm.spec.name} --accept-data-loss\` chooses again`;
+    return "accepted" in placed ? `${textOf(placed.message, levelOf(machine))}; ${again}` : "";
+  }
+  if (isLost && copy !== undefined && isAlive(machine, copy.node)) {
     const placed = placeBeside(machine, vm, copy);
     return "accepted" in placed ? textOf(placed.message, levelOf(machine)) : "";
   }
@@ -28,10 +34,10 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
 /** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
 export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): string {
   const { name } = vm.spec;
-  const [worker, level] = [nameOf(machine, vm.owner), levelOf(machine)];
+  const [worker, level] = [workerName(machine, vm.owner), levelOf(machine)];
   const command = rescueOf(machine, vm, fault);
   const decision = decideRescue(machine, command, 0);
-  const to = `its second copy on ${nameOf(machine, command.to ?? "")}`;
+  const to = `its second copy on ${workerName(machine, command.to ?? "")}`;
   if (decision.accepted)
     return level < rescueLevel
       ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
@@ -43,7 +49,7 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
 }
 
 function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
-  const worker = nameOf(machine, owner);
+  const worker = workerName(machine, owner);
   const back = machine.former.has(owner) ? "" : `start the daemon on ${worker}, which adopts it or starts it again. `;
   return `${back}If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
 }
@@ -51,16 +57,16 @@ function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
 function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
   const { owner } = vm;
   const { name } = vm.spec;
-  const worker = nameOf(machine, owner);
+  const worker = workerName(machine, owner);
   const back = machine.former.has(owner)
     ? `its data is in vms/${vm.uuid} of the data directory of ${worker}`
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
-  const older = placeAtCopy(machine, vm);
+  const start = `\`blixard vm start ${name} --accept-data-loss\``;
+  const source = chooseSource(machine, vm);
+  if ("accepted" in source) return `${back}. ${start} is refused: ${textOf(source.message, levelOf(machine))}`;
   const other =
-    older === null || "accepted" in older
-      ? "with an empty disk"
-      : `from the older copy on ${nameOf(machine, older.placement.node)}`;
-  return `${back}. To start it elsewhere ${other}: \`blixard vm start ${name} --accept-data-loss\``;
+    source.copy === null ? "with an empty disk" : `from the older copy on ${workerName(machine, source.copy.node)}`;
+  return `${back}. To start it elsewhere ${other}: ${start}`;
 }
 
 /** The VM has started without these volumes, which may therefore have data that its present volume lacks. */
@@ -68,13 +74,9 @@ function adviceForOtherVolumes(machine: MachineState, { spec: { name }, uuid }: 
   return listCopies(machine, uuid)
     .filter(({ isOnly, isForgotten }) => isOnly === true && isForgotten !== true)
     .map(({ node }) => {
-      const worker = nameOf(machine, node);
+      const worker = workerName(machine, node);
       const use = `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with it`;
       return `worker ${worker} keeps a disk of ${name} that may have data which this one lacks: ${use}, \`blixard volume forget ${name} ${worker}\` deletes it`;
     })
     .join("; ");
-}
-
-function nameOf(machine: MachineState, node: NodeId): string {
-  return machine.workers.get(node)?.name ?? node;
 }

@@ -2,12 +2,14 @@
 
 import { UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
-import { getVm, listVms } from "../../machine/state/query.ts";
+import { copyObjection } from "../../machine/decisions/copy-guard.ts";
+import { getVm, getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../machine/model/level.ts";
 import { hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { kindOf } from "../../base/workload-name.ts";
+import { errorOf } from "../membership/guarded-copies.ts";
 import type { VmHere } from "../peers.ts";
 import { slicesOf } from "./slices.ts";
 
@@ -60,17 +62,11 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
  */
 export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Promise<void> {
   const { machine } = parts.replica;
-  const vm = getVm(machine, copy.vm);
-  if (vm?.uuid !== copy.uuid || vm.disk !== "made" || (await parts.askOwner(vm)).hasData === true) return;
-  const [owner, keeper] = [vm.owner, copy.node].map((node) => machine.workers.get(node)?.name ?? node);
-  throw new UserError(
-    "WRONG_STATE",
-    `worker ${owner} does not confirm that it has the disk of VM ${copy.vm}, so the copy on ${keeper} is kept`,
-    {
-      node: vm.owner,
-      next: `Try again when ${owner} answers. See \`blixard vm status ${copy.vm}\`.`,
-    },
-  );
+  const vm = getVmByUuid(machine, copy.uuid);
+  const isConfirmed = vm?.disk === "made" && (await parts.askOwner(vm)).hasData === true;
+  const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
+  const objection = copyObjection(machine, sacrifice, () => isConfirmed);
+  if (objection !== null) throw errorOf(machine, sacrifice, objection);
 }
 
 /**

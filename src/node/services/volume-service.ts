@@ -1,15 +1,13 @@
 /** Shows the volumes of VMs and their copies, and allows the deletion of copies. */
 
-import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { VmAnswered, VolumeCommand } from "../../machine/model/commands.ts";
 import { volumeLevel } from "../../machine/model/level.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
-import { getVm, listCopies, listVms } from "../../machine/state/query.ts";
+import { listCopies, listVms } from "../../machine/state/query.ts";
 import type {
-  VmNameRequest,
   VolumeChangeRequest,
   VolumeChangeResponse,
   VolumeCreateRequest,
@@ -167,20 +165,6 @@ async function deleteVolume(
   // Frees the room at once. Otherwise the next start does it.
   await fitDisks(parts, vmNamed(parts, name), context);
   return { index, changed: value.changed };
-}
-
-/** Allows a VM to start without its volume, which is on a worker that does not answer. */
-export async function giveUpVolume(
-  parts: VmServiceParts,
-  { name }: VmNameRequest,
-  context: CallContext,
-): Promise<void> {
-  await readAs(parts, { consistent: true }, context);
-  requireVolumeLevel(parts);
-  const vm = getVm(parts.replica.machine, parseWorkload("vm", name));
-  if (vm === undefined || vm.disk !== "made") return;
-  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
-  await execute(parts, { request }, { kind: "volume-give-up", name: vm.spec.name }, context);
 }
 
 async function execute(

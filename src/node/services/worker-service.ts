@@ -28,6 +28,8 @@ import { releaseBoundVms } from "./bound-vms.ts";
 import { balanceView, drainView, movePlanView, planned } from "./move-plans.ts";
 import { refuseDrainFromVolumes } from "./volume-refusals.ts";
 import { refuseOccupied, refuseSnapshotLoss } from "../membership/occupied-worker.ts";
+import { guardCopies } from "../membership/guarded-copies.ts";
+import { copyWarnings } from "./second-copy-view.ts";
 import type { VmHere } from "../peers.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
@@ -64,7 +66,7 @@ export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["
     async planDrain({ node, live }, context) {
       await readAs(parts, { consistent: true }, context);
       const worker = workerNamed(parts, node);
-      await refuseDrainFromVolumes(parts, worker);
+      await refuseDrain(parts, worker, context);
       const planning = planDrain(replica.machine, worker, { by: "operator", ...(live && { fallback: "restart" }) });
       return movePlanView(replica.machine, await planned(parts, planning));
     },
@@ -74,11 +76,13 @@ export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["
       return balanceView(parts, mostMoves);
     },
     async remove(asked, context) {
-      requireCluster(parts);
+      await readAs(parts, { consistent: true }, context);
       const { node } = asked;
       const id = workerNamed(parts, node);
       const named = { id, name: getWorker(replica.machine, id)?.worker.name ?? node };
       refuseSnapshotLoss(replica.machine, named);
+      if (getWorker(replica.machine, id)?.usage.vms === 0)
+        await guardCopies(parts, { kind: "remove", node: id }, memberTimeOf(context));
       return changed(parts, asked, { kind: "worker-remove", node: id }, context).catch((error: unknown) => {
         // The refusal names what the worker still has; `refuseOccupied` adds what the operator can do.
         if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(replica.machine, named);
@@ -123,9 +127,15 @@ async function setAdmin(
     if (returnVms) requireLevel(parts, maintenanceLevel, "VMs return after a drain");
     return changed(parts, asked, { kind: "worker-admin", node, admin, ...(returnVms && { returns: true }) }, context);
   }
-  await refuseDrainFromVolumes(parts, node);
+  await refuseDrain(parts, node, context);
   const isLive = live && levelOf(parts.replica.machine) >= maintenanceLevel;
   return changed(parts, asked, { kind: "worker-admin", node, admin, ...(isLive && { live: true }) }, context);
+}
+
+async function refuseDrain(parts: WorkerServiceParts, node: NodeId, context: CallContext): Promise<void> {
+  await refuseDrainFromVolumes(parts, node);
+  if (parts.replica.machine.workers.get(node)?.admin === "active")
+    await guardCopies(parts, { kind: "drain", node }, memberTimeOf(context));
 }
 
 async function register(
@@ -246,7 +256,8 @@ function viewOf(machine: MachineState, worker: Worker): Init<WorkerView> {
     .filter(({ vm }) => vm.owner !== node || isExpired(machine, node))
     .slice(0, stayingLimit)
     .map((one) => ({ vm: one.vm.spec.name, snapshot: one.name, obstacle: snapshotObstacle(machine, one) ?? "" }));
-  return { ...workerView(worker), staying, leftSnapshots, drain: drainView(machine, worker.worker) };
+  const drain = drainView(machine, worker.worker);
+  return { ...workerView(worker), staying, leftSnapshots, drain, ...copyWarnings(machine, worker.worker) };
 }
 
 /**

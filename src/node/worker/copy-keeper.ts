@@ -26,8 +26,11 @@ type Answer = Promise<Init<LinkCopyResponse>>;
 export class CopyKeeper {
   readonly #options: Options;
   readonly #vms: LocalVms;
+  readonly #beforeFill: (uuid: string) => Promise<void>;
 
-  constructor(options: Options, vms: LocalVms) {
+  /** `beforeFill` must precede each replacement of the copy. */
+  constructor(options: Options, vms: LocalVms, beforeFill: (uuid: string) => Promise<void>) {
+    this.#beforeFill = beforeFill;
     this.#options = options;
     this.#vms = vms;
   }
@@ -64,8 +67,10 @@ export class CopyKeeper {
       if (step === "grow")
         return { link, ...(await server.prepareNext({ link, bytes, ...copyPlace }, request.link, true)) };
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
+      if (step !== "open" && step !== "fill")
+        throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
+      await this.#beforeFill(uuid);
       if (step === "fill") return server.fill(fetch).then(() => ({}));
-      if (step !== "open") throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       const compare = request.isNew ? fetch : undefined;
       const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, over);
       const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";

@@ -1,6 +1,7 @@
 /** Connects the executor to the drivers, disks and images of this machine, and to the trace of the daemon. */
 
 import { randomUUID } from "node:crypto";
+import { passedOverAt } from "../../machine/decisions/data-loss.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
@@ -55,7 +56,7 @@ export class LocalExecutor {
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
-    this.copyKeeper = new CopyKeeper(options, this.#vms);
+    this.copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => this.#keepPassedOver(uuid));
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
     this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
@@ -177,8 +178,10 @@ export class LocalExecutor {
       case "keep-image":
         return void (await this.#images.keep(request.image, signal));
       case "fetch-memory":
+        await this.#keepPassedOver(request.question.uuid);
         return this.memory.fetch(request, signal);
       case "copy-volume":
+        await this.#keepPassedOver(request.uuid);
         return this.transfers.fetch(request, signal);
       case "fill-copy":
         return void (await this.links.fillStopped(request, signal));
@@ -194,6 +197,14 @@ export class LocalExecutor {
       default:
         return this.#vms.perform(request);
     }
+  }
+
+  /** Precedes each resync and each move to this worker. The file here may have data that their source lacks. */
+  async #keepPassedOver(uuid: string): Promise<void> {
+    const { machine, self, log } = this.#options;
+    const index = passedOverAt(machine(), uuid, self);
+    const snapshot = index === 0 ? null : await this.snapshots.setAside(uuid, index);
+    if (snapshot !== null) log.warn("a copy of a disk that was passed over is kept as a snapshot", { uuid, snapshot });
   }
 
   async #mirror(question: MemoryQuestion, signal: AbortSignal): Promise<void> {

@@ -161,6 +161,13 @@ export class Snapshots {
     }
   }
 
+  /** Makes the copy here a snapshot, once for each start that has passed it over. Returns the name, or null. */
+  async setAside(uuid: string, index: number): Promise<string | null> {
+    const name = await snapshotFiles.setAside(this.#runs.of(uuid), index);
+    if (name !== null) await this.#onChange(uuid);
+    return name;
+  }
+
   /** With `createdMs`, a snapshot of another time is not deleted. */
   async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
     await snapshotFiles.remove(this.#runs.of(uuid), name, createdMs);

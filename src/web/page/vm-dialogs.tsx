@@ -129,8 +129,8 @@ export function WithoutDiskDialog({ name }: { name: string }) {
       command={["vm", "start", name, "--accept-data-loss"]}
     >
       <p>
-        {name} starts on another worker, from its latest older copy or with an empty disk. It lacks what it has written
-        since. If its worker can come back, wait for that.
+        {name} starts on another worker, from the newest copy that can be reached, or else with an empty disk. It lacks
+        what it has written since. If its worker can come back, wait for that.
       </p>
     </CallDialog>
   );

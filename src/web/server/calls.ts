@@ -25,7 +25,7 @@ type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOpti
 /** A change of the workload that the field `name` names. `more` returns further fields of the request. */
 function change(kind: Kind, method: Method, more: (fields: Fields) => object = () => ({})): Call {
   const run = async ({ fields, write, workloads }: CallParts): Promise<object> => {
-    const asked = { name: fields.text("name"), acceptDataLoss: false, uuid: "", ...more(fields) };
+    const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", ...more(fields) };
     const { vm } = await write((daemon, request, options) => method(daemon)({ ...asked, request }, options));
     // The next page shows the result, also if its event has not arrived yet.
     if (vm !== null && vm.desired !== "deleted" && workloads[kind].get(vm.name) === undefined) workloads[kind].set(vm);

@@ -117,6 +117,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     "its worker": { kind: "worker-remove", node: owner.id },
     "the target": { kind: "worker-remove", node: target.id },
   }),
+  "worker-leave": ({ target }) => ({ "": { kind: "worker-leave", nodes: [target.id] } }),
   "lease-expire": () => ({ asserted: "assert-off" }),
   "lease-off": ({ owner: { id: node }, machine }) => ({
     "": { kind: "lease-off", node, epoch: machine().leases.get(node)!.epoch, asserted: "ada: powered off" },

@@ -24,6 +24,7 @@ import {
   replaceVolume,
   revertVolume,
   revertVolumeFrom,
+  setVolumeAside,
   undoReplacements,
 } from "../../../src/vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../../src/vm/held-volume.ts";
@@ -161,4 +162,19 @@ test("a replacement that fails or crashes before its rename leaves no snapshot t
   expect(await names()).toEqual(["crashed", "one"]);
   await undoReplacements(root);
   expect([await names(), readFileSync(disk, "utf8")]).toEqual([["one"], "present"]);
+});
+
+test("a copy that was passed over becomes a snapshot once, and the file that replaces it stays", async () => {
+  writeFileSync(disk, "passed over");
+  expect(await setVolumeAside(dir, 40)).toBe("passed-over-40");
+  writeFileSync(disk, "filled");
+  for (const index of [40, 39]) expect(await setVolumeAside(dir, index)).toBeNull();
+  // A crash has lost the mark.
+  rmSync(join(dir.path, "set-aside.json"));
+  expect(await setVolumeAside(dir, 40)).toBeNull();
+  expect(await setVolumeAside(dir, 90)).toBe("passed-over-90");
+  const contents = (await listSnapshots(dir)).map(({ name }) =>
+    readFileSync(join(dir.path, "snapshots", `${name}.raw`), "utf8"),
+  );
+  expect(contents).toEqual(["passed over", "filled"]);
 });

@@ -330,6 +330,7 @@ function worker(name: string, labels: readonly string[]): object {
     snapshotCount: 0,
     snapshotMib: 0,
     leftSnapshots: [],
+    blockedFailovers: [],
     silentMs: 0,
   };
 }

@@ -13,6 +13,7 @@ import type {
 const vm = (part: Partial<VmView>): VmResponse => ({
   index: 10,
   freshness: null,
+  dataNote: "",
   vm: {
     name: "web",
     uuid: "u1",
@@ -76,6 +77,7 @@ const group = (part: Partial<GroupStatus> = {}, voters: readonly string[] = ids)
     group: "meta",
     leaderId: "n1",
     appliedIndex: 10,
+    commitIndex: 10,
     members: ids.map((id) => ({
       id,
       name: id,
@@ -161,6 +163,38 @@ describe("the health of a cluster", () => {
     const { answer, exit } = clusterHealth({ nodes, wantedVoters });
     return [(answer.json as { health: string }).health, exit];
   };
+
+  describe("whose members differ", () => {
+    const timed = { electionTimeoutMs: 300, commitIndex: 10, lagMs: 0 };
+    const leader = (silentMs: number): ReachedNode => {
+      const members = group().members.map((one) => ({ ...one, heardMs: one.id === "n1" ? silentMs : 0 }));
+      return up("n2", { ...timed, leaderId: "n2", role: "leader", members });
+    };
+    const report = (first: Partial<GroupStatus>, silentMs = 0) => {
+      const follower = (id: string, part = {}): ReachedNode => up(id, { ...timed, leaderId: "n2", ...part });
+      const nodes = [follower("n1", first), leader(silentMs), follower("n3")];
+      const { answer, exit } = clusterHealth({ nodes, wantedVoters: 5 });
+      const { peers } = answer.json as { peers: readonly { lastError: string | null }[] };
+      expect(answer.notes?.[0]).toMatch(/leader n2/);
+      return [exit, ...peers.flatMap(({ lastError }) => lastError ?? [])];
+    };
+
+    test("names the leader, the member without one, and the link", () => {
+      const link = "the link between n1 and the leader n2 fails; n2 has heard nothing for 16 s";
+      expect(report({ leaderId: "" }, 16_000)).toEqual([1, `it has no leader: ${link}`]);
+      expect(report({ leaderId: "" })).toEqual([1, "it has no leader, although n2 leads the others"]);
+      // A learner keeps its leader, and so does a voter whose answers are lost.
+      expect(report({}, 16_000)).toEqual([1, link]);
+    });
+
+    test("names a member that does not catch up, but not one that is a moment behind", () => {
+      expect(report({ appliedIndex: 4, lagMs: 9_000 })).toEqual([
+        1,
+        expect.stringMatching(/does not catch up.* 4 of 10/),
+      ]);
+      expect(report({ appliedIndex: 4, lagMs: 900 }, 900)).toEqual([0]);
+    });
+  });
 
   test.each<[string, number, readonly ReachedNode[]]>([
     ["healthy", 0, [up("n1"), up("n2"), up("n3")]],

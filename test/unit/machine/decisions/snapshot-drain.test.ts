@@ -92,7 +92,10 @@ test.each(["n1", "n2"])("a drain does not wait for snapshots if %s has failed", 
   fail(node);
   drain();
   expect(obstacles()).toEqual([`worker ${node} does not answer`]);
-  expect(pendingMigrations(log.state)).toEqual(drained);
+  // Without n2, the copy of the disk on n1 is the last one, for which the drain does wait.
+  const reasons = drainObstacles(log.state, "n1", 5).map(({ reason }) => reason);
+  expect(reasons).toEqual(node === "n1" ? [] : [expect.stringMatching(/^VM db has its newest data here/)]);
+  expect(pendingMigrations(log.state)).toEqual(node === "n1" ? drained : []);
 });
 
 test("a worker that has failed can be removed with its snapshots", () => {

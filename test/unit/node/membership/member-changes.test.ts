@@ -15,8 +15,20 @@ const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 const before: Configuration = { voters: ["a", "b", "c"].map(member), learners: ["d", "e"].map(member) };
 const after: Configuration = { voters: ["b", "d", "e"].map(member), learners: [] };
 
+/** The state of the leader `b`, which keeps hearing all members but the silent ones. */
+function leaderOf(configuration: Configuration, silent: readonly string[] = []) {
+  const heardMs = (id: string): number => (silent.includes(id) ? 0 : Infinity);
+  const progress = new Map([..."acde"].map((id) => [id, { matchIndex: 1, heardMs: heardMs(id), delayMs: 0 }]));
+  return { role: "Leader", self: "b", progress, configurations: [{ index: 1, configuration }], commitIndex: 1 };
+}
+
+function changesAt(replica: Replica, requests: Requests, clock = () => performance.now()): MemberChanges {
+  const timed = Object.assign(requests, { clock });
+  return new MemberChanges({ self: "b", replica, requests: timed, clock, resolve: member, dialNode: () => null });
+}
+
 test("a replacement that the next leader continues is not requested again", async () => {
-  const raft = { configurations: [{ index: 1, configuration: before }], commitIndex: 1 };
+  const raft = leaderOf(before);
   let asked = 0;
   let pauses = 0;
   const requests = {
@@ -39,7 +51,7 @@ test("a replacement that the next leader continues is not requested again", asyn
     },
   } as unknown as Requests;
   const replica = { raft, machine: emptyState() } as unknown as Replica;
-  const changes = new MemberChanges({ self: "b", replica, requests, clock: () => performance.now(), resolve: member });
+  const changes = changesAt(replica, requests);
   expect(await changes.replace(["a", "c"], ["d", "e"], 10_000)).toEqual({ index: 3, complete: true });
   expect(asked).toBe(1);
 });
@@ -50,7 +62,7 @@ test("a replacement that the next leader continues is not requested again", asyn
  */
 function withStoppingLeader(isDone: boolean) {
   const without: Configuration = { voters: ["b", "c"].map(member), learners: [] };
-  const raft = { configurations: [{ index: 1, configuration: before }], commitIndex: 1 };
+  const raft = leaderOf(before);
   const commit = (): number => {
     raft.configurations.push({ index: 2, configuration: without });
     return (raft.commitIndex = 2);
@@ -68,7 +80,7 @@ function withStoppingLeader(isDone: boolean) {
   } as unknown as Requests;
   const replica = { raft, machine: emptyState() } as unknown as Replica;
   return {
-    changes: new MemberChanges({ self: "b", replica, requests, clock: () => performance.now(), resolve: member }),
+    changes: changesAt(replica, requests),
     asked: () => asked,
   };
 }
@@ -83,26 +95,20 @@ test.each([
 });
 
 test("a refused removal is not requested again", async () => {
-  const raft = { configurations: [{ index: 1, configuration: before }], commitIndex: 1 };
+  const raft = leaderOf(before);
   const requests = {
     linearize: () => Promise.resolve(),
     change: () => Promise.reject(new UserError("CHANGE_PENDING", "another change is under way")),
   } as unknown as Requests;
-  const changes = new MemberChanges({
-    self: "b",
-    replica: { raft, machine: emptyState() } as unknown as Replica,
-    requests,
-    clock: () => performance.now(),
-    resolve: member,
-  });
+  const changes = changesAt({ raft, machine: emptyState() } as unknown as Replica, requests);
   await expect(changes.remove("a", 10_000)).rejects.toMatchObject({ code: "CHANGE_PENDING" });
 });
 
 describe("with a leader that commits each change at once", () => {
   /** Each pause takes its full time. The learners in `lagging` never catch up. */
-  function cluster(configuration = before, lagging: readonly string[] = []) {
+  function cluster(configuration = before, lagging: readonly string[] = [], silent: readonly string[] = []) {
     const log = MachineLog.started();
-    const raft = { configurations: [{ index: 1, configuration }], commitIndex: 1 };
+    const raft = leaderOf(configuration, silent);
     const asked: string[] = [];
     const time = { nowMs: 5_000 };
     const requests = {
@@ -120,7 +126,7 @@ describe("with a leader that commits each change at once", () => {
       },
     } as unknown as Requests;
     const replica = { raft, machine: log.state } as unknown as Replica;
-    const changes = new MemberChanges({ self: "b", replica, requests, clock: () => time.nowMs, resolve: member });
+    const changes = changesAt(replica, requests, () => time.nowMs);
     return { changes, log, asked, time };
   }
 
@@ -158,6 +164,22 @@ describe("with a leader that commits each change at once", () => {
     for (const node of ["d", "d", null]) await changes.prefer(node, 1_000);
     expect(await changes.replace(["a"], ["e"], 1_000)).toEqual({ index: 5, complete: true });
     expect(asked).toEqual(["promote", "prefer", "prefer", "replace"]);
+  });
+
+  test("a change that the members which answer could not commit waits, and is refused before its first step", async () => {
+    const { changes, log, asked, time } = cluster(before, [], ["a", "d"]);
+    log.accept(worker("c"));
+    await expect(changes.remove("c", 1_000)).rejects.toMatchObject({
+      code: "WRONG_STATE",
+      message: expect.stringMatching(/1 of 2 voters answer, and 2 are needed; the leader gets no answer from a$/),
+      place: { next: expect.stringMatching(/^Nothing was changed.*`blixard cluster remove a`/) },
+    });
+    expect(time.nowMs).toBe(6_000);
+    await expect(changes.promote("d", 1_000)).rejects.toThrow("d cannot become a voter");
+    await expect(changes.replace(["c"], ["d"], 1_000)).rejects.toThrow("d cannot become a voter");
+    expect(asked).toEqual([]);
+    await changes.remove("a", 1_000);
+    expect(asked).toEqual(["remove"]);
   });
 
   test("a learner that lags is awaited exactly until the timeout, and the error says why", async () => {

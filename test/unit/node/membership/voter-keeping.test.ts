@@ -26,13 +26,17 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
   };
   const raft = {
     ...{ role, commitIndex: 1, nowMs: replacedAfterMs, options: { maxPromoteLag: 1 }, log: { lastIndex: 1 + lag } },
-    progress: { get: (id: string) => ({ heardMs: id === silent ? 0 : replacedAfterMs, matchIndex: 1 }) },
+    self: "a",
+    progress: new Map(
+      [..."bcdefghi"].map((id) => [id, { heardMs: id === silent ? 0 : Infinity, matchIndex: 1, delayMs: 0 }]),
+    ),
     get configurations() {
       return [{ index: 1, configuration }];
     },
   };
   const steps: string[] = [];
   const requests = {
+    clock: () => replacedAfterMs,
     execute: ({ command }: Envelope) => Promise.resolve(log.accept(command)),
     change(change: ConfigurationChange) {
       const next = nextConfiguration(configuration, change, () => 0, 0);

@@ -1,0 +1,27 @@
+/** Asks the guard of copies (`copy-guard.ts`) before the first step of a command, at every level. */
+
+import { UserError } from "../../base/errors.ts";
+import { type CopyObjection, copyObjection, type Sacrifice } from "../../machine/decisions/copy-guard.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { textOf } from "../../machine/texts/wording.ts";
+import type { Replica } from "../../replica/replica.ts";
+import { callRoll, type RollCallParts } from "./roll-call.ts";
+
+/** Throws `WRONG_STATE`. The workers on which the command relies get `timeoutMs` to answer. */
+export async function guardCopies(
+  parts: RollCallParts & { readonly replica: Pick<Replica, "machine"> },
+  sacrifice: Sacrifice,
+  timeoutMs: number,
+): Promise<void> {
+  const { replica } = parts;
+  const objection =
+    copyObjection(replica.machine, sacrifice) ??
+    (await callRoll(parts, timeoutMs, (hasAnswered) => copyObjection(replica.machine, sacrifice, hasAnswered)));
+  if (objection !== null) throw errorOf(replica.machine, sacrifice, objection);
+}
+
+export function errorOf(machine: MachineState, { node }: Sacrifice, { problem, advice }: CopyObjection): UserError {
+  const level = levelOf(machine);
+  return new UserError("WRONG_STATE", textOf(problem, level), { node, next: textOf(advice, level) });
+}
