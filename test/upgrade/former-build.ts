@@ -26,6 +26,9 @@ export const level4Commit = "d64cba69";
 /** The last program of level 5. */
 export const level5Commit = "5e49073e";
 
+/** The last program of level 6. */
+export const level6Commit = "7f81afda";
+
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
 export type FormerBuild =
   | { readonly directory: string; readonly missing?: undefined }
@@ -160,7 +163,7 @@ function run(program: string, args: readonly string[], cwd: string): string {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  for (const commit of [level1Commit, level4Commit, level5Commit]) {
+  for (const commit of [level1Commit, level4Commit, level5Commit, level6Commit]) {
     const { missing } = await formerBuild(commit);
     if (missing === undefined) continue;
     console.error(missing);
