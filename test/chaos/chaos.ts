@@ -32,6 +32,7 @@ const { values } = parseArgs({
     volumes: { type: "boolean", default: false },
     replicas: { type: "boolean", default: false },
     operator: { type: "boolean", default: false },
+    "bad-days": { type: "boolean", default: false },
     commands: { type: "string", default: "200" },
     deaths: { type: "string", default: "100" },
     moves: { type: "string", default: "0" },
@@ -222,6 +223,7 @@ function operator(): Promise<number> {
     minutes,
     commands,
     onlyProcesses,
+    onlyBadDays: values["bad-days"],
     json: values.json,
     isInside: values.inside !== undefined,
   });

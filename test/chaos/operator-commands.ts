@@ -164,7 +164,11 @@ type Row = readonly [number, (d: Draw) => string];
 
 const vmChanges: readonly Row[] = [
   [12, (d) => `vm create ${newVm(d)} ${d.maybe(0.15, "--no-start") || wait(d)}`],
-  [9, (d) => `vm start ${d.vm("stopped")} ${d.maybe(0.1, "--accept-data-loss")} ${wait(d)}`],
+  [
+    9,
+    (d) =>
+      `vm start ${d.vm("stopped")} ${d.maybe(0.1, `--accept-data-loss ${d.maybe(0.3, `--from ${d.node()}`)}`)} ${wait(d)}`,
+  ],
   [5, (d) => `vm stop ${d.vm("running")} ${grace(d)} ${wait(d)}`],
   [1, (d) => `vm kill ${d.vm()} ${wait(d)}`],
   [3, (d) => `vm restart ${d.vm()} ${grace(d)} ${wait(d)}`],

@@ -39,9 +39,9 @@ export interface RoundReport {
 
 const commandEveryMs = 1_500;
 const commandsAtOnce = 4;
-const failoverMs = 14_000;
+export const failoverMs = 14_000;
 /** Slow heartbeats save processor time. The leases are short enough for failovers, and hold on a busy machine. */
-const daemonFlags = [
+export const daemonFlags = [
   ...["--heartbeat", "400ms", "--election-timeout", "2s"],
   ...["--worker-lease", "10s", "--kill-budget", "3s", "--failover-after", `${failoverMs}ms`],
 ];

@@ -8,6 +8,7 @@ import { join } from "node:path";
 
 import { missingProgram } from "../optional-programs.ts";
 import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
+import { BadDayRound } from "./bad-day-round.ts";
 import { OperatorRound, type RoundReport } from "./operator-round.ts";
 
 export interface OperatorFlags {
@@ -19,6 +20,8 @@ export interface OperatorFlags {
   readonly commands: number;
   /** By default, VMs have both drivers if this machine has QEMU. */
   readonly onlyProcesses: boolean;
+  /** By default, every fourth round has random commands. */
+  readonly onlyBadDays: boolean;
   readonly json: boolean;
   /** Whether this process has a network namespace of its own. */
   readonly isInside: boolean;
@@ -55,7 +58,8 @@ async function runInside(): Promise<number> {
 }
 
 /** The data and the list of commands are kept if a check has failed. */
-async function runRound(seed: number, { commands, onlyProcesses, isInside }: OperatorFlags): Promise<RoundReport> {
+async function runRound(seed: number, flags: OperatorFlags): Promise<RoundReport> {
+  const { commands, onlyProcesses, onlyBadDays, isInside } = flags;
   const directory = realpathSync(mkdtempSync(join(tmpdir(), `blixard-operator-${seed}-`)));
   const lastWill = guardProcessesIn(directory);
   const began = performance.now();
@@ -67,7 +71,9 @@ async function runRound(seed: number, { commands, onlyProcesses, isInside }: Ope
   };
   log(`begins at ${new Date().toISOString()}`);
   const hasQemu = !onlyProcesses && missingProgram("qemu-system-x86_64", "qemu-nbd") === null;
-  const report = await new OperatorRound({ seed, commands, directory, log, hasQemu, hasNetworks: isInside }).run();
+  // A bad day takes a quarter of the time of a round with random commands.
+  const Round = hasQemu && (onlyBadDays || seed % 4 !== 1) ? BadDayRound : OperatorRound;
+  const report = await new Round({ seed, commands, directory, log, hasQemu, hasNetworks: isInside }).run();
   await endProcessesIn(directory);
   lastWill();
   log(report.traces);

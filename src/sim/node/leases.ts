@@ -82,10 +82,10 @@ export class Leases {
    * Handles the assertion of an operator that the machine of a worker is off (row W8). Returns whether its lease was
    * declared expired.
    */
-  assertOff(node: NodeId, asserted: string): boolean {
+  assertOff(node: NodeId, asserted: string, done: (attempt: Attempt) => void = () => {}): boolean {
     const { stats } = this.#node.world;
     const before = stats.failovers;
-    this.#duties.assertOff(node, asserted, () => {});
+    this.#duties.assertOff(node, asserted, done);
     return stats.failovers > before;
   }
 

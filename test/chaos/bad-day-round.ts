@@ -1,0 +1,262 @@
+/**
+ * One cell of the table of bad days (`test/proofs/simulation/bad-days`) with real daemons, a real guest and a second
+ * copy. The guest counts on its disk, so the files show which copy is the newest.
+ */
+
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { findCommand } from "../../src/program/program.ts";
+import { Chance } from "../../src/sim/world/chance.ts";
+import { type Cell, cells, titleOf } from "../proofs/simulation/bad-days/bad-cell.ts";
+import { type Row, rows } from "../proofs/simulation/bad-days/bad-commands.ts";
+import { type Part, parts, type Role, roles } from "../proofs/simulation/bad-days/bad-day.ts";
+import { countingDisk, countsOn } from "../system/boot-disk.ts";
+import { Cluster } from "../system/cluster.ts";
+import { localOutcome } from "../system/command-here.ts";
+import { eventually } from "../system/eventually.ts";
+import { killIfThere, processesIn } from "../system/own-processes.ts";
+import { type Json, type Outcome, succeeded } from "../system/program.ts";
+import type { TestNode } from "../system/test-node.ts";
+import { pass } from "./chaos-node.ts";
+import { commandProblem } from "./operator-checks.ts";
+import { workerSizes } from "./operator-fleet.ts";
+import { daemonFlags, failoverMs, type RoundOptions, type RoundReport } from "./operator-round.ts";
+
+const settleWithinMs = 150_000;
+
+/** The daemons share one network, and a resync of this disk is too short to be interrupted. */
+const playable = cells.filter(
+  ({ command, fault, role }) =>
+    fault !== "is cut off from the leader" &&
+    !role.endsWith("being filled") &&
+    !/^cluster (join|readdress)/.test(command),
+);
+
+export class BadDayRound {
+  readonly #options: RoundOptions;
+  readonly #cell: Cell;
+  readonly #role: Role;
+  readonly #cluster: Cluster;
+  readonly #problems: string[] = [];
+  readonly #commands: Record<string, { done: number; given: number }> = {};
+  readonly #purposes = new Set<Row["purpose"]>();
+  /** Nodes that are away, or whose removal was not refused. */
+  readonly #absent = new Set<TestNode>();
+  #uuid = "";
+  #traces = "not checked";
+
+  constructor(options: RoundOptions) {
+    this.#options = options;
+    this.#cell = new Chance(options.seed).pick(playable);
+    this.#role = roles[this.#cell.role];
+    this.#cluster = new Cluster(options.directory);
+  }
+
+  async run(): Promise<RoundReport> {
+    await this.#play().catch((error: unknown) => this.#report(error instanceof Error ? error.message : String(error)));
+    const { seed } = this.#options;
+    return { seed, commands: this.#commands, faults: 1, traces: this.#traces, problems: this.#problems };
+  }
+
+  async #play(): Promise<void> {
+    const { command, aim, returns } = this.#cell;
+    this.#options.log(`BAD DAY: ${titleOf(this.#cell)}`);
+    await this.#cluster.form(3, { flags: daemonFlags, under: ["setsid"] });
+    await this.#prepare();
+    const victim = this.#node(this.#role.victim);
+    await this.#strike(victim);
+    const [newest, couldFailOver] = [await this.#newestCount(), await this.#hasCopyInSync()];
+    const line = command.replace("NODE", this.#node(aim).name);
+    const asked = rows[command]!.isAskedAtAim ? this.#node(aim) : undefined;
+    let outcome = await this.#give(line, asked);
+    await pass(1.3 * failoverMs);
+    if (returns) await this.#bringBack(victim);
+    else if (outcome !== null && outcome.status !== 0) {
+      await this.#follow(outcome.stderr);
+      outcome = await this.#give(line, asked);
+    }
+    if (outcome?.status === 0) await this.#expect("exit status 0 means what it says", () => this.#isDone(line));
+    if (!returns) await this.#follow((await this.#vm())?.advice ?? "");
+    await this.#check(newest, couldFailOver && victim !== this.#node("owner"));
+    await this.#verify();
+  }
+
+  /** The learner is the last node. */
+  #node(part: Part): TestNode {
+    const learner = this.#role.learner ?? "spare";
+    return this.#cluster.nodes[[...parts.filter((one) => one !== learner), learner].indexOf(part)]!;
+  }
+
+  get #living(): readonly TestNode[] {
+    return this.#cluster.live.filter((node) => !this.#absent.has(node));
+  }
+
+  async #prepare(): Promise<void> {
+    const last = await this.#cluster.make("n4");
+    last.launchOptions = this.#cluster.any.launchOptions;
+    await last.start();
+    const must = (line: string): Promise<Json> => this.#cluster.any.json([...line.split(" "), "--timeout", "2m"]);
+    await must("cluster voters 3");
+    await this.#cluster.join(last);
+    const [leader, owner, holder, spare] = parts.map((part) => this.#node(part)) as [
+      TestNode,
+      TestNode,
+      TestNode,
+      TestNode,
+    ];
+    for (const node of [owner, spare]) await node.json(["worker", "register", ...workerSizes]);
+    const image = join(this.#options.directory, "counting.raw");
+    writeFileSync(image, countingDisk());
+    await must(`image import ${image} --name counting --memory 64`);
+    await must(`vm create db --image counting --disk 2 --failover lease --offline --node ${spare.name} --wait`);
+    await must(`vm migrate db --to ${owner.name} --wait`);
+    await must(`worker drain ${spare.name} --monitor`);
+    await holder.json(["worker", "register", ...workerSizes]);
+    await must("vm set db --replicas 2");
+    await must(`worker undrain ${spare.name}`);
+    await leader.json(["worker", "register", ...workerSizes]);
+    await must(`cluster transfer ${leader.name}`);
+    await eventually(() => this.#hasCopyInSync(), settleWithinMs, "the copy is in sync");
+    if (this.#role.isStopped) await must("vm kill db --wait");
+    this.#uuid = (await this.#vm()).uuid;
+  }
+
+  async #strike(victim: TestNode): Promise<void> {
+    const { fault } = this.#cell;
+    const holder = this.#node("holder");
+    if (this.#role.copy === "behind") {
+      this.#signal(holder, "SIGSTOP");
+      await eventually(async () => !(await this.#hasCopyInSync()), settleWithinMs, "the copy is behind");
+    }
+    this.#options.log(`FAULT: ${victim.name} ${fault}`);
+    this.#absent.add(victim);
+    this.#signal(victim, fault === "is frozen" ? "SIGSTOP" : "SIGKILL");
+    if (holder !== victim) this.#signal(holder, "SIGCONT");
+    if (fault !== "is long dead") return;
+    const hasFailed = async (): Promise<boolean> =>
+      (await this.#living[0]!.json(["worker", "status", victim.name])).health === "failed";
+    await eventually(hasFailed, settleWithinMs, `${victim.name} has failed`);
+  }
+
+  /** The watchdog and the guests of a frozen daemon go on, so that its lease ends them. */
+  #signal(node: TestNode, signal: NodeJS.Signals): void {
+    const isMeant = (pid: number): boolean =>
+      signal === "SIGKILL" || (existsSync(`/proc/${pid}`) && /nbd/.test(readFileSync(`/proc/${pid}/comm`, "utf8")));
+    const others = processesIn(node.dataDir).filter(({ pid }) => isMeant(pid));
+    for (const { pid } of [node, ...others]) killIfThere(pid, signal);
+  }
+
+  async #bringBack(victim: TestNode): Promise<void> {
+    const { members } = await this.#living[0]!.groupStatus();
+    if (victim.isUp) this.#signal(victim, "SIGCONT");
+    if (!members.some(({ id }) => id === victim.id)) return;
+    if (!victim.isUp) await victim.start();
+    this.#absent.delete(victim);
+  }
+
+  async #check(newest: number, mustFailOver: boolean): Promise<void> {
+    const write = async (): Promise<boolean> => (await this.#living[0]!.cli(["kv", "put", "/after", "1"])).status === 0;
+    await this.#expect("the cluster accepts a write", write);
+    if (this.#purposes.has("all data")) return;
+    if (mustFailOver && !this.#purposes.has("failover"))
+      await this.#expect("a failover is possible", () => this.#hasCopyInSync());
+    const count = await this.#newestCount();
+    if (count < newest) this.#report(`the newest data that could be reached is gone: ${count} of ${newest} rounds`);
+  }
+
+  async #isDone(line: string): Promise<boolean> {
+    const name = /\bn\d\b/.exec(line)?.[0] ?? this.#node(this.#cell.aim).name;
+    const { members } = await this.#living[0]!.groupStatus();
+    const { workers } = await this.#living[0]!.json(["worker", "list", "--consistent"]);
+    const [member, worker] = [members.find((one) => one.name === name), workers.find((one: Json) => one.name === name)];
+    const vm = await this.#vm();
+    if (/^cluster (remove|leave|replace)/.test(line)) return member === undefined;
+    if (line.startsWith("cluster promote")) return member?.role === "voter";
+    if (line.startsWith("worker remove")) return worker === undefined;
+    if (line.startsWith("worker drain"))
+      return worker.admin === "drained" ? worker.vms === 0 : worker.staying.length > 0;
+    if (line.startsWith("vm delete")) return vm === null;
+    if (line.includes("--accept-data-loss")) return vm.observed === "running";
+    return vm.move === undefined || vm.advice !== "";
+  }
+
+  async #expect(what: string, condition: () => Promise<boolean>): Promise<void> {
+    await eventually(condition, settleWithinMs, what).catch((error: Error) => this.#report(error.message));
+  }
+
+  #vm(): Promise<Json> {
+    const status = this.#cluster.vm("db", this.#living[0]!);
+    return status.catch((error: Error) => (/there is no VM/.test(error.message) ? null : Promise.reject(error)));
+  }
+
+  /** The disk and its copies on living workers, as the cluster knows them. */
+  async #volumes(): Promise<readonly { readonly node: TestNode; readonly state: string }[]> {
+    const { volumes } = await this.#living[0]!.ask((client) => client.vm.listVolumes({ read: { consistent: true } }));
+    return volumes.flatMap(({ nodeId, state }) =>
+      this.#living.filter(({ id }) => id === nodeId).map((node) => ({ node, state })),
+    );
+  }
+
+  async #hasCopyInSync(): Promise<boolean> {
+    return (await this.#volumes()).some(({ state }) => state === "in-sync");
+  }
+
+  async #newestCount(): Promise<number> {
+    const volumes = await eventually(() => this.#volumes(), settleWithinMs, "the cluster lists the disks");
+    const files = volumes
+      .filter(({ state }) => !["deleting", "empty"].includes(state))
+      .map(({ node }) => join(node.dataDir, "vms", this.#uuid, "disk.raw"));
+    return Math.max(0, ...files.filter((file) => existsSync(file)).map((file) => countsOn(readFileSync(file)).rounds));
+  }
+
+  /** Gives the commands that a text quotes, as far as the table has them. */
+  async #follow(text: string): Promise<void> {
+    const [, listed = ""] = /there are copies on .*?(n\d)/.exec(text) ?? [];
+    for (const [, quoted = ""] of text.replace("--from WORKER", `--from ${listed}`).matchAll(/`blixard ([^`]+)`/g)) {
+      const line = quoted.replace(/ --wait| --assert ".*"/g, "");
+      if (rowOf(line) !== undefined && (await this.#give(line))?.status === 0) await pass(5_000);
+    }
+  }
+
+  /** Returns null if nobody can give the command. */
+  async #give(line: string, asked?: TestNode): Promise<Outcome | null> {
+    const aim = asked ?? this.#cluster.nodes.find(({ name }) => line.split(" ").includes(name));
+    const through = asked ?? this.#living.find((node) => node !== aim)!;
+    // Operators assert only what is true.
+    if (this.#absent.has(through) || (line.includes("--dead") && aim?.isUp === true)) return null;
+    const completed = line
+      .replace("--dead", "--dead --assert off --yes")
+      .replace(/^cluster replace \S+/, "$& --with n4")
+      .replace("worker register", "worker register --node");
+    const words = [...completed.split(" "), "--timeout", "20s"];
+    const outcome = await through.cli(words);
+    const counts = (this.#commands[findCommand(words).id ?? ""] ??= { done: 0, given: 0 });
+    counts.given += 1;
+    counts.done += Number(outcome.status === 0);
+    this.#options.log(
+      `${through.name}$ blixard ${completed}  [${outcome.status}] ${outcome.stderr.replace(/\s+/g, " ")}`,
+    );
+    const problem = commandProblem(words, outcome, false);
+    if (problem !== null) this.#report(`${completed} ${problem}\n${outcome.stderr}`);
+    if (![0, 5].includes(outcome.status)) return outcome;
+    this.#purposes.add(rowOf(line)?.purpose);
+    if (aim !== undefined && /^cluster (remove|leave|replace)/.test(line)) this.#absent.add(aim);
+    return outcome;
+  }
+
+  async #verify(): Promise<void> {
+    for (const node of this.#cluster.live) if (this.#absent.has(node)) await node.kill9();
+    await Promise.all(this.#cluster.live.map((node) => node.stop()));
+    const traces = this.#cluster.nodes.map((node) => node.traces);
+    const { stdout } = succeeded(await localOutcome(["verify", "--jobs", "1", "--allow-torn", ...traces]));
+    this.#traces = stdout.split("\n")[0] ?? "";
+  }
+
+  #report(problem: string): void {
+    this.#problems.push(`${titleOf(this.#cell)}: ${problem}`);
+    this.#options.log(`PROBLEM: ${problem}`);
+  }
+}
+
+const rowOf = (line: string): Row | undefined => rows[line.replace(/\bn\d\b/, "NODE")];
