@@ -37,11 +37,17 @@ export function isAnswerSince({ matchIndex, heardMs, delayMs }: Contact, sinceMs
   return matchIndex > 0 && heardMs > sinceMs + delayMs + jitterMs;
 }
 
-/** On the leader. */
+/**
+ * On the leader. A member has also answered if it has acknowledged a round of heartbeats that began after this call, so
+ * a consistent read gets the answers without waiting for the next heartbeat.
+ */
 export function answersSince(state: RaftState, sinceMs: number): HasAnswered {
+  const { currentTerm, round } = state;
   return (id) => {
     const progress = state.progress.get(id);
-    return id === state.self || (progress !== undefined && isAnswerSince(progress, sinceMs));
+    if (progress === undefined) return id === state.self;
+    const isInLaterRound = state.currentTerm === currentTerm && progress.round > round && progress.matchIndex > 0;
+    return isInLaterRound || isAnswerSince(progress, sinceMs);
   };
 }
 

@@ -1,19 +1,22 @@
 /** On the leader of any group: holds a membership change back until its guard agrees (`raft/change-guard.ts`). */
 
 import { responseReserveMs } from "../base/time-limits.ts";
-import { answersSince, type SilentVoters, silentVoters } from "../raft/change-guard.ts";
+import { answersSince, type HasAnswered, type SilentVoters, silentVoters } from "../raft/change-guard.ts";
 import { isJoint } from "../raft/configuration.ts";
 import type { ConfigurationChange, Refusal } from "../raft/event.ts";
 import { lagOf } from "../raft/learner-turns.ts";
 import { nextConfiguration } from "../raft/next-configuration.ts";
 import { configurationInForce, type RaftState } from "../raft/state.ts";
+import type { Attempts } from "./attempts.ts";
 import type { Clock, Pending } from "./ports.ts";
 import { type Task, wait } from "./task.ts";
 
-const checkEveryMs = 5;
+const firstPauseMs = 1;
+const longestPauseMs = 20;
 
 export interface GuardedGroup {
   readonly raft: RaftState;
+  readonly attempts: Pick<Attempts, "read">;
   /** The clock of the group's loop. */
   readonly clock: Clock;
   /** Waits at most this long. */
@@ -25,25 +28,27 @@ export interface GuardedGroup {
  * before the timeout, so that the caller learns that nothing has changed.
  */
 export function* awaitAnswers(
-  { raft, clock, pause }: GuardedGroup,
+  { raft, attempts, clock, pause }: GuardedGroup,
   change: ConfigurationChange,
   timeoutMs: number,
 ): Task<Refusal | null> {
-  const sinceMs = clock();
-  const deadlineMs = sinceMs + timeoutMs - responseReserveMs(timeoutMs);
-  for (;;) {
-    const silent = obstacleOf(raft, change, sinceMs);
+  const deadlineMs = clock() + timeoutMs - responseReserveMs(timeoutMs);
+  const hasAnswered = answersSince(raft, clock());
+  // The read begins a round of heartbeats. Writers of keys may be waiting for the members of a new shard.
+  if (obstacleOf(raft, change, hasAnswered) !== null) attempts.read(timeoutMs, () => {});
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs + 1, longestPauseMs)) {
+    const silent = obstacleOf(raft, change, hasAnswered);
     if (silent === null) return null;
     if (clock() >= deadlineMs)
       return { code: "WRONG_STATE", message: `${silent.problem}. ${silent.advice}`, leader: raft.self };
-    yield* wait(pause(checkEveryMs));
+    yield* wait(pause(pauseMs));
   }
 }
 
 /** A change that the core refuses does not wait. */
-function obstacleOf(raft: RaftState, change: ConfigurationChange, sinceMs: number): SilentVoters | null {
+function obstacleOf(raft: RaftState, change: ConfigurationChange, hasAnswered: HasAnswered): SilentVoters | null {
   const { configuration } = configurationInForce(raft);
   if (raft.role !== "Leader" || isJoint(configuration)) return null;
   const next = nextConfiguration(configuration, change, (id) => lagOf(raft, id), raft.options.maxPromoteLag);
-  return "code" in next ? null : silentVoters(configuration, next, answersSince(raft, sinceMs));
+  return "code" in next ? null : silentVoters(configuration, next, hasAnswered);
 }

@@ -221,7 +221,8 @@ export class Requests {
 
   *#changeHere(change: ConfigurationChange, timeoutMs: number): Task<Attempt> {
     const deadline = this.clock() + timeoutMs;
-    const group = { raft: this.#replica.raft, clock: this.clock, pause: (ms: number) => this.nextChange(ms) };
+    const pause = (ms: number): Promise<void> => this.nextChange(ms);
+    const group = { raft: this.#replica.raft, attempts: this.#attempts, clock: this.clock, pause };
     const refusal = (yield* awaitAnswers(group, change, timeoutMs)) ?? this.#parts.levelRaise().refusalOfChange;
     if (refusal !== null) return { kind: "refused", refusal };
     return yield* wait(new Promise<Attempt>((done) => this.#attempts.change(change, deadline - this.clock(), done)));

@@ -54,7 +54,7 @@ export class ShardPlanning {
       if (reply.ok) this.#log.info("shards planned", about);
       else {
         const pauseMs = this.#refusals.begin(JSON.stringify(command), this.#meta.clock());
-        this.#log.debug("shards not planned yet", { ...about, error: reply.message, pauseMs });
+        this.#log.debug("shards not planned yet", { ...about, refusal: reply.message, pauseMs });
       }
     } catch (error) {
       this.#log.debug("shards not planned yet", { ...about, error: String(error) });

@@ -89,7 +89,8 @@ export class SimulatedGroup implements Group, GroupRequests {
   }
 
   *#change(change: ConfigurationChange): Task<void> {
-    const group = { raft: this.replica.raft, clock: this.clock, pause: (ms: number) => this.nextChange(ms) };
+    const pause = (ms: number): Pending<void> => this.nextChange(ms);
+    const group = { raft: this.replica.raft, attempts: this.attempts, clock: this.clock, pause };
     if ((yield* awaitAnswers(group, change, attemptMs)) !== null) throw noAnswer;
     yield* this.#attempt("changed", (attempts, done) => attempts.change(change, attemptMs, done));
     this.#node.world.stats.configurationChanges += 1;
