@@ -135,11 +135,15 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     pace: 0.2,
   },
   "the begin of a batch is taken for its reply": {
-    seed: 4,
+    seed: 2,
     file: "machine/apply.ts",
     right: "mayHaveBegun ? undefined : ",
     wrong: "",
     caughtBy: ["AppliedOnce"],
+    // It shows only in repeated requests, and each client repeats one every few seconds.
+    clients: 150,
+    thinkMs: 600,
+    seconds: 5,
   },
   "a shard without keys gets the sessions of meta": {
     file: "machine/shard-rows.ts",
