@@ -3,7 +3,7 @@
  * a getter, which makes simulations and checks a third slower. Node.js loads the built modules itself.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { Plugin } from "vitest/config";
 
@@ -12,17 +12,17 @@ const root = dirname(import.meta.dirname);
 /** Matches the paths of the built modules. */
 export const builtModule = new RegExp(`^${join(root, "dist").replace(/\W/g, "\\$&")}/`);
 
-/** Vitest can replace only modules that it has loaded itself. */
-const replacesModules = (path: string): boolean => /\bvi\.(?:doMock|mock)\(/.test(readFileSync(path, "utf8"));
-
-/** The project must build before its tests. */
+/**
+ * The project must build before its tests. Only relative imports get built modules. Vitest can replace no such module,
+ * so a test that needs this imports the source by its absolute path.
+ */
 export const builtModules: Plugin = {
   name: "built-modules",
   enforce: "pre",
   resolveId(name, importer) {
     if (importer?.startsWith(join(root, "test")) !== true || !name.startsWith(".")) return null;
     const path = relative(join(root, "src"), resolve(dirname(importer), name));
-    if (path.startsWith("..") || replacesModules(importer)) return null;
+    if (path.startsWith("..")) return null;
     // The build has the modules of the web page only as a bundle.
     const built = join(root, "dist", path.replace(/\.ts$/, ".js"));
     return existsSync(built) ? built : null;

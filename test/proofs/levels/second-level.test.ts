@@ -4,6 +4,7 @@
  * the log.
  */
 
+import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
 import { eventWordings } from "../../../src/machine/texts/event-wording.ts";
 import { placementWordings } from "../../../src/machine/texts/placement-wording.ts";
@@ -24,7 +25,8 @@ import {
   type SecondLevelLog,
 } from "../../upgrade/second-level.ts";
 
-const folder = "../../../src/machine";
+/** An absolute path gives the sources, whose modules can be replaced. */
+const folder = fileURLToPath(new URL("../../../src/machine", import.meta.url));
 
 const logs = firstLogs();
 
