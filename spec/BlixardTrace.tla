@@ -452,7 +452,7 @@ WithoutGaps(told, skipped, isVm) ==
         CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
-                        "roomChanges", "diskChanges", "quotaChanges", "copies"} ->
+                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced"} ->
                  [k \in 1..Len(told[field]) |-> WithoutGaps(told[field][k], skipped, field \in {"vms", "vmChanges"})]
           [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince"}
              \/ field = "move" /\ ~isVm
