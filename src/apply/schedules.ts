@@ -122,7 +122,7 @@ function chosenKey(item: WantedItem, view: ScheduleView | undefined): BackupKey 
     if (view?.encrypt === true) return undefined;
     throw missingSecret(item, keySecret);
   }
-  const key = BackupKey.ofFile(secret.content, secret.reference);
+  const key = BackupKey.ofFile(secret.content, secret.reference).matching(view?.keyId);
   if (view?.encrypt !== true || view.keyId === key.id) return key;
   const why = `it is encrypted with the key ${view.keyId}, but ${secret.reference} has the key ${key.id}`;
   throw refusal(item, "CONFLICT", why, `The key cannot change. ${other}`);

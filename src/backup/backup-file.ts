@@ -4,15 +4,16 @@
  */
 
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { BackupHead, BackupRow } from "../node/services/backup-head.ts";
 import type { BackupChunk } from "../transport/messages.generated.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
 import type { BackupKey } from "../system/backup-key.ts";
+import { fileTooLarge, readBoundedFile, smallFileMib } from "../system/bounded-file.ts";
 import { keyFileNote } from "./archive-view.ts";
 import { refuseEncrypted, withKey } from "./encrypted-store.ts";
-import { directoryStore, type Draft, type FileStore } from "./file-store.ts";
+import { directoryStore, type Draft, type FileStore, firstLine } from "./file-store.ts";
 
 interface Row {
   readonly table: string;
@@ -99,9 +100,7 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
       next: "Nothing was changed. Use another backup.",
     });
   };
-  // A path of a user may be a pipe, which has no size.
-  const file = await store?.open(path);
-  const data = await (file?.read(0, file.bytes).finally(() => file.close()) ?? readFile(path));
+  const data = await readWhole(path, store, damaged);
   refuseEncrypted(path, parsed(data.toString("utf8", 0, data.indexOf(10))));
   const body = data.subarray(0, data.lastIndexOf(10, data.length - 2) + 1);
   const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
@@ -123,6 +122,28 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
   const lacking = shards.findIndex((some) => !some.some(({ table }) => table === "share"));
   if (lacking !== -1) throw damaged(`it lacks the rows of shard-${lacking + 1}`);
   return { head, rows, shards };
+}
+
+/** A buffer of Node.js 20 holds less than 4 GiB. */
+const backupLimitMib = 4_095;
+const pipeLimitMib = 2_048;
+
+/** A large file is read only if it begins like the backup of a cluster. It may be a disk, or the backup of a VM. */
+async function readWhole(path: string, store: FileStore | undefined, damaged: (what: string) => Error) {
+  // A path of a user may be a pipe, which has no size.
+  if (store === undefined && !(await stat(path)).isFile()) return readBoundedFile(path, pipeLimitMib);
+  const file = await (store ?? directoryStore()).open(path);
+  try {
+    if (file.bytes > smallFileMib * 2 ** 20) {
+      const head = parsed((await firstLine(file)).toString()) as { readonly blixard?: unknown } | undefined;
+      refuseEncrypted(path, head);
+      if (head?.blixard !== "backup") throw damaged("it is not the backup of a cluster");
+    }
+    if (file.bytes > backupLimitMib * 2 ** 20) throw fileTooLarge(path, backupLimitMib);
+    return store === undefined ? readBoundedFile(path, backupLimitMib) : await file.read(0, file.bytes);
+  } finally {
+    await file.close();
+  }
 }
 
 /** All lines together may be longer than a string can be. */

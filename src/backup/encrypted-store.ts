@@ -51,7 +51,7 @@ export function encryptedStore(inner: FileStore, encryption: Encryption): FileSt
       }
     },
     async create(path, replace, mostBytes = 0, about = {}) {
-      const key = await encryption.key();
+      const key = (await encryption.key()).forWriting();
       const name = basename(path);
       const label: EncryptedLabel = {
         ...{ blixard: "encrypted", format: 1, keyId: key.id, salt: randomBytes(32).toString("hex"), ...about },
@@ -104,7 +104,7 @@ async function openEncrypted(file: StoredFile, path: string, encryption: Encrypt
     });
   }
   if (label.format !== 1) throw damaged(path, "its label was changed, or has a format of a later version");
-  const key = await encryption.key();
+  const key = (await encryption.key()).matching(label.keyId);
   const cipher = new FileCipher(key, label.salt);
   const contentBytes = cipher.openEnd(end);
   const start = line.length + tagBytes;

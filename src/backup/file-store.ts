@@ -90,7 +90,12 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
       const file = await NewFile.create(path, replace);
       // The errors of an open file do not name it.
       const named = (error: NodeJS.ErrnoException): never => {
-        if (!isFull(error)) throw error;
+        // Not DISK_FULL, for which a schedule would prune its older backups.
+        if (error.code === "EFBIG")
+          throw new UserError("FAILED", `${path} is larger than its file system, or a limit of this user, allows`, {
+            next: "FAT32 ends at 4 GiB. Write to another file system, such as ext4 or exFAT, or raise `ulimit -f`.",
+          });
+        if (!isFull(error)) throw Object.assign(error, { path });
         throw new UserError("DISK_FULL", `there is no room for ${path}`, {
           next: "Make room there, or write elsewhere.",
         });

@@ -7,14 +7,21 @@
 
 import { hkdfSync, randomBytes } from "node:crypto";
 import { UserError } from "../base/errors.ts";
+import { encodingOf } from "./text-file.ts";
 
 const keyBytes = 32;
 const prefix = "blixard-key-";
+
+const hasPrefix = (text: string): boolean => text.replace(/\s/g, "").toLowerCase().includes(prefix);
 
 export class BackupKey {
   /** Names the key in files and messages. It says nothing about the key. */
   readonly id: string;
   readonly #secret: Buffer;
+  /** Earlier releases took a file in UTF-16 for random bytes, and encrypted backups with this key. */
+  #former: BackupKey | undefined;
+  /** Set for such a key if its file has a mistyped recovery key. It only opens those backups. */
+  #unfit: UserError | undefined;
 
   private constructor(secret: Buffer) {
     this.#secret = secret;
@@ -36,16 +43,42 @@ export class BackupKey {
     });
   }
 
-  /** The file has a recovery key and nothing else, or any random bytes. */
+  /** The file has a recovery key and nothing else, in UTF-8 or UTF-16, or any random bytes. */
   static ofFile(content: Buffer, path: string): BackupKey {
-    const text = content.toString();
-    if (text.replace(/\s/g, "").toLowerCase().includes(prefix))
-      return BackupKey.parse(text, `the recovery key in ${path}`);
+    const source = `the recovery key in ${path}`;
+    if (hasPrefix(content.toString())) return BackupKey.parse(content.toString(), source);
     if (content.length < keyBytes)
       throw new UserError("INVALID_ARGUMENT", `the key file ${path} has fewer than ${keyBytes} bytes`, {
         next: "Give a file with a recovery key, or make a new key with `head -c 32 /dev/urandom > NEW-FILE`.",
       });
-    return new BackupKey(Buffer.from(hkdfSync("sha256", content, "", "blixard backup key file", keyBytes)));
+    const ofBytes = new BackupKey(Buffer.from(hkdfSync("sha256", content, "", "blixard backup key file", keyBytes)));
+    // This also finds UTF-32, which is then refused.
+    if (!hasPrefix(content.toString().replaceAll("\0", ""))) return ofBytes;
+    try {
+      const key = BackupKey.parse(new TextDecoder(encodingOf(content)).decode(content), source);
+      key.#former = ofBytes;
+      return key;
+    } catch (error) {
+      ofBytes.#unfit = error as UserError;
+      return ofBytes;
+    }
+  }
+
+  /** Whether earlier releases read its file differently, so that `matching` needs the id of the key in use. */
+  get isAmbiguous(): boolean {
+    return this.#former !== undefined || this.#unfit !== undefined;
+  }
+
+  /** Returns the key for what was encrypted with the key `id`: this one, unless its file was read differently then. */
+  matching(id: unknown): BackupKey {
+    if (this.#former !== undefined && this.#former.id === id) return this.#former;
+    if (this.#unfit !== undefined && this.id !== id) throw this.#unfit;
+    return this;
+  }
+
+  /** Returns the key for a new backup or schedule. */
+  forWriting(): BackupKey {
+    return this.matching(undefined);
   }
 
   get recoveryKey(): string {

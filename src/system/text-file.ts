@@ -1,20 +1,22 @@
 /** Reads text files as users save them: UTF-8 or UTF-16, with or without a byte-order mark, with any line endings. */
 
 import { isUtf8 } from "node:buffer";
-import { readFileSync } from "node:fs";
 import { UserError } from "../base/errors.ts";
+import { readBoundedFile } from "./bounded-file.ts";
 
 /**
  * Returns the text of a file that a user wrote. Throws `UserError INVALID_ARGUMENT`, which names the first line that is
  * not valid text.
  */
-export function readTextFileSync(path: string): string {
-  try {
-    return decodeText(readFileSync(path), path);
-  } catch (error) {
-    // Node.js names no path if it is a directory.
-    throw (error as NodeJS.ErrnoException).code === "EISDIR" ? Object.assign(error as Error, { path }) : error;
-  }
+export function readTextFileSync(path: string, limitMib?: number): string {
+  const text = decodeText(readBoundedFile(path, limitMib), path);
+  const zero = text.indexOf("\0");
+  if (zero < 0) return text;
+  // After a power failure, some file systems have zeros in place of the last writes.
+  const line = text.slice(0, zero).split("\n").length;
+  throw new UserError("INVALID_ARGUMENT", `${path} is damaged, or is no text: line ${line} contains zero bytes`, {
+    next: "Check that it is the right file, and that it was saved or copied completely.",
+  });
 }
 
 /**
@@ -38,7 +40,7 @@ export function decodeText(bytes: Buffer, name: string): string {
  * Detects the encoding by the byte-order mark. Without one, a zero byte in the first two bytes means UTF-16 that begins
  * with an ASCII character.
  */
-function encodingOf(bytes: Buffer): "utf-8" | "utf-16le" | "utf-16be" {
+export function encodingOf(bytes: Buffer): "utf-8" | "utf-16le" | "utf-16be" {
   const [first = 1, second = 1] = bytes;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";

@@ -87,7 +87,8 @@ function metaDataIn(file: string, text: string): string {
   try {
     found = parse(text);
   } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error;
+    // The library refuses unknown aliases, and too many of them, with a ReferenceError.
+    if (!(error instanceof YAMLParseError || error instanceof ReferenceError)) throw error;
     throw new UserError("INVALID_ARGUMENT", `${file} is not valid YAML: ${error.message.split("\n")[0]}`);
   }
   if (typeof found === "object" && found !== null && !Array.isArray(found)) return JSON.stringify(found);

@@ -1,6 +1,6 @@
 /** Formats errors of commands (what, where, why, what next, code), and maps them to exit statuses (row O3). */
 
-import { type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
+import { type ErrorCode, type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
 import { printable } from "../terminal/printable.ts";
 import { adviceFor } from "./advice.ts";
 import { mayNameNodes, type NodeNames, withNodeNames } from "./node-names.ts";
@@ -107,6 +107,20 @@ const systemReasons: Readonly<Record<string, string>> = {
   EEXIST: "it exists already",
   EROFS: "the file system is read-only",
   ENAMETOOLONG: "the name is too long",
+  ELOOP: "its symbolic links form a loop",
+  ENXIO: "it is a socket, or a device that is not there",
+};
+
+/** Errors of an open file, for which Node.js names no path. */
+const storageReasons: Readonly<Record<string, readonly [ErrorCode, reason: string, next: string]>> = {
+  EFBIG: [
+    "FAILED",
+    "the file is larger than its file system, or a limit of this user, allows",
+    "FAT32 ends at 4 GiB. Write to another file system, such as ext4 or exFAT, or raise `ulimit -f`.",
+  ],
+  EDQUOT: ["DISK_FULL", "the disk quota is exceeded", "Raise the quota, or write elsewhere."],
+  EIO: ["DISK_FAILED", "the storage reports an I/O error", "Check the disk or the share, and the kernel log."],
+  ESTALE: ["DISK_FAILED", "the share has lost the file", "Mount the share again."],
 };
 
 /** Translates a system error about a file that the user named. */
@@ -114,6 +128,9 @@ export function systemErrorOf(thrown: unknown): UserError | null {
   if (!(thrown instanceof Error)) return null;
   const { code, path, syscall } = thrown as NodeJS.ErrnoException;
   if (code === "ENOSPC") return new UserError("DISK_FULL", `the disk is full${path === undefined ? "" : `: ${path}`}`);
+  const [storageCode, problem, next] = (syscall !== undefined && storageReasons[code ?? ""]) || [];
+  if (storageCode !== undefined && next !== undefined)
+    return new UserError(storageCode, `cannot ${syscall} ${path ?? "a file"}: ${problem}`, { next });
   // Node.js names no path if a directory is read.
   if (code === "EISDIR" && path === undefined)
     return new UserError("FAILED", "a directory was given in place of a file", { next: "Name a file." });

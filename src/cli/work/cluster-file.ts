@@ -58,7 +58,8 @@ export async function readClusterFile(
   const next = "Nothing was changed. Correct the file, then try again.";
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
   const items: WantedItem[] = [];
-  const entries = file.entries(file.read(), "the file");
+  // As in Compose files, such sections only hold values for aliases.
+  const entries = file.entries(file.read(), "the file").filter(([section]) => !section.startsWith("x-"));
   if (entries.length === 0)
     throw new UserError("INVALID_ARGUMENT", `${path} is empty: it has neither vms nor another section`, {
       next: "Nothing was changed. `blixard export --all` shows the form of the file.",

@@ -11,6 +11,7 @@ import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { homeDirectory } from "../../system/user-account.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 import { nearest } from "../terminal/nearest.ts";
+import { expandAliases } from "./yaml-aliases.ts";
 
 type Flags = Interfaces.FlagInput;
 
@@ -52,7 +53,8 @@ export class SettingsFile {
     const text = readTextFileSync(this.#path);
     const document = parseDocument(text, { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false });
     const [error] = document.errors;
-    if (error === undefined) return document.contents;
+    if (error === undefined)
+      return expandAliases(document.contents, (node, message, next) => this.wrong(this.lineOf(node), message, next));
     const { line, col } = this.#lines.linePos(error.pos[0]);
     const hasTab = text.split("\n")[line - 1]?.slice(0, col).includes("\t") === true;
     const message = (error.message.split(";")[0] ?? "").replace(/\.$/, "");

@@ -3,6 +3,8 @@ import { scheduled } from "../../backup/schedule-view.ts";
 import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../cli/flags/schedule-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { BackupKey } from "../../system/backup-key.ts";
 
 export default class BackupSchedule extends DaemonCommand {
   static override summary = "Schedule daily backups.";
@@ -19,12 +21,19 @@ export default class BackupSchedule extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupSchedule);
     const { name } = args;
-    const wanted = scheduleRequestOf(flags);
     const daemon = this.daemon(flags);
+    const wanted = scheduleRequestOf({ ...flags, "key-file": await keyFor(daemon, name, flags["key-file"]) });
     await requireScheduleLevel(daemon, wanted.schedule);
     const answer = await daemon.write((asked, request, options) =>
       asked.cluster.setSchedule({ request, name, ...wanted }, options),
     );
     await this.print(flags, scheduled(name, answer, wanted.recoveryKey !== ""));
   }
+}
+
+/** An earlier release may have made another key of the same file for this schedule. */
+async function keyFor(daemon: DaemonSession, name: string, key: BackupKey | undefined): Promise<BackupKey | undefined> {
+  if (key?.isAmbiguous !== true) return key;
+  const { schedules } = await daemon.read((asked, options) => asked.cluster.listBackups({}, options));
+  return key.matching(schedules.find((one) => one.name === name)?.keyId);
 }

@@ -1,4 +1,3 @@
-import { readFile } from "node:fs/promises";
 import { Flags } from "@oclif/core";
 import { UserError, exitStatus } from "../../base/errors.ts";
 import { durationFlag } from "../../cli/flags/arguments.ts";
@@ -6,6 +5,7 @@ import { parseWholeNumber } from "../../cli/flags/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { webAnswer } from "../../cli/views/web-view.ts";
 import { changeWeb } from "../../cli/work/web-change.ts";
+import { readTextFileSync } from "../../system/text-file.ts";
 import type { SetWebRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 
@@ -116,15 +116,21 @@ async function providerOf(flags: Given): Promise<NonNullable<Init<SetWebRequest>
     const [, group = text, role = ""] = /^(.*)=([^=]*)$/s.exec(text) ?? [];
     return { group, role };
   });
-  const clientSecret = file === undefined ? "" : await secretIn(file);
+  const clientSecret = file === undefined ? "" : secretIn(file);
   return { issuer, clientId, clientSecret, groupsClaim: flags["oidc-groups-claim"] ?? "", roles };
 }
 
-async function secretIn(file: string): Promise<string> {
-  const refuse = (reason: string): never => {
-    throw new UserError("INVALID_ARGUMENT", `${file} has no client secret: ${reason}`, {
+function secretIn(file: string): string {
+  const refusal = (reason: string): UserError =>
+    new UserError("INVALID_ARGUMENT", `${file} has no client secret: ${reason}`, {
       next: "Write the secret that the provider shows into this file.",
     });
-  };
-  return (await readFile(file, "utf8").catch((error: Error) => refuse(error.message))).trim() || refuse("it is empty");
+  let secret: string;
+  try {
+    secret = readTextFileSync(file).trim();
+  } catch (error) {
+    throw error instanceof UserError ? error : refusal((error as Error).message);
+  }
+  if (secret === "") throw refusal("it is empty");
+  return secret;
 }

@@ -1,8 +1,7 @@
 /** Reads a file with a history of operations on objects. */
 
-import { readFileSync } from "node:fs";
 import { TraceFault } from "../../trace/fault.ts";
-import { decodeText } from "../../system/text-file.ts";
+import { readTextFileSync } from "../../system/text-file.ts";
 import { type ClientEvent, type ClientRecord, type Unnumbered, readRecords } from "./client-events.ts";
 import { type Data, SyntaxFault, dataText, isList } from "./data.ts";
 import { type ModelName, modelFor, modelNames, modelOf, type ObjectModel } from "./object-models.ts";
@@ -20,10 +19,13 @@ export interface ModelChoice {
   readonly initial?: Data;
 }
 
+/** V8 has no longer strings. */
+const historyLimitMib = 500;
+
 /** Throws `TraceFault`, which names the line, if the file is not a history of this model. */
 export function readObjectHistory(path: string, choice: ModelChoice = {}): ObjectHistory {
   try {
-    return objectHistory(decodeText(readFileSync(path), path), choice);
+    return objectHistory(readTextFileSync(path, historyLimitMib), choice);
   } catch (error) {
     if (error instanceof SyntaxFault) throw new TraceFault("TRACE_INVALID", path, error.line, error.message);
     if (error instanceof EmptyHistory) throw new TraceFault("TRACE_EMPTY", path, 0, error.message);

@@ -82,3 +82,29 @@ describe("a mistake is refused with its line", () => {
     expect((error as { place: { next: string } }).place.next).toContain(next);
   });
 });
+
+describe("aliases", () => {
+  test("stand for values, lists and settings, and own settings have precedence over merged ones", async () => {
+    const items = await read(`x-small: &small {memory: &size 64, cpus: 2, label: &labels [app=shop]}
+vms:
+  a: *small
+  b: {<<: *small, cpus: 3}
+  c: {memory: *size, label: *labels}
+`);
+    const shop = { memory: 64, label: ["app=shop"] };
+    expect(items.map(({ flags }) => flags)).toMatchObject([2, 3, 1].map((cpus) => ({ ...shop, cpus })));
+  });
+
+  test.each([
+    ["vms:\n  a:\n    memory: *m\n", /line 3: the alias \*m has no complete anchor/],
+    ["vms: &all\n  a: *all\n", /line 2: the alias \*all has no complete anchor/],
+    ["x-m: &m 64\nvms:\n  a: {<<: *m}\n", /line 3: << must have settings/],
+  ])("are refused with their line: %j", async (text, message) => {
+    await expect(read(text)).rejects.toThrow(message);
+  });
+
+  test("are refused if they stand for billions of values", async () => {
+    const levels = Array.from({ length: 12 }, (_, at) => `x-${at + 1}: &a${at + 1} [${`*a${at}, `.repeat(9)}]\n`);
+    await expect(read(`x-0: &a0 lol\n${levels.join("")}`)).rejects.toThrow("stand for more than 1000000 values");
+  });
+});

@@ -1,0 +1,37 @@
+/** Reads a whole file that a user has named. It may be a disk image by mistake, a pipe, or a device without an end. */
+
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { UserError } from "../base/errors.ts";
+
+const mebibyte = 1024 * 1024;
+/** For settings, keys, lists of checksums and other files that people write. */
+export const smallFileMib = 16;
+
+/** Throws `INVALID_ARGUMENT` for a file with more than `limitMib`. A regular file is refused before it is read. */
+export function readBoundedFile(path: string, limitMib = smallFileMib): Buffer {
+  const descriptor = openSync(path, "r");
+  try {
+    const { size } = fstatSync(descriptor);
+    if (size > limitMib * mebibyte) throw fileTooLarge(path, limitMib);
+    const parts: Buffer[] = [];
+    for (let total = 0; total <= limitMib * mebibyte;) {
+      const part = Buffer.allocUnsafe(Math.min(Math.max(size - total, 64 * 1024), 1024 * mebibyte));
+      const length = readSync(descriptor, part);
+      if (length === 0) return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
+      parts.push(part.subarray(0, length));
+      total += length;
+    }
+    throw fileTooLarge(path, limitMib);
+  } catch (error) {
+    // Errors of an open file do not name it.
+    throw error instanceof UserError ? error : Object.assign(error as Error, { path });
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+export function fileTooLarge(path: string, limitMib: number): UserError {
+  return new UserError("INVALID_ARGUMENT", `${path} has more than ${limitMib} MiB, the limit for such a file`, {
+    next: "Check that it is the right file, and not a disk image or an archive.",
+  });
+}
