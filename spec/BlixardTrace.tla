@@ -208,7 +208,7 @@ StateAsTold(i, e) ==
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "FreeVm", "EndSurvivor",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
-DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "DeleteDisk"}
+DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
 
 (* ShardsTrace judges the first line of each.  Here they must be about an  *)
 (* entry that the node is applying, and agree with those of other members. *)
@@ -319,6 +319,7 @@ DiskAction(i, e) ==
          [] e.event = "SyncCopy"    -> SyncCopy(i, e.uuid, e.to, e.since)
          [] e.event = "OpenDisk"    -> OpenDisk(i, e.uuid, LinkedIn(e))
          [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
+         [] e.event = "ReplaceDisk" -> ReplaceDisk(i, e.uuid, e.since)
          [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
 
 -----------------------------------------------------------------------------

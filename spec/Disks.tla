@@ -160,6 +160,13 @@ Exclude(s) ==
         /\ s.node = s.before.home
         /\ OnlyCopies(s, Others(s.before, {c.node}) \cup {Copy(c.node, IF c.state = "empty" THEN "empty" ELSE "behind", s.index)})
 
+(* The home is about to replace the disk, as a rollback does.  No move has *)
+(* begun, and no copy stays in sync: either would bring the former content *)
+(* back.  Without a second copy, the record stays as it is.                *)
+Replace(s) ==
+    /\ s.node = s.before.home /\ s.before.state = "made" /\ s.before.target = ""
+    /\ IF SecondOf(s.before) = {} THEN s.after = s.before ELSE Exclude(s)
+
 Found(s) == CopyAt(s.before, s.node).state = "none" /\ OnlyCopies(s, CopiesOf(s.before) \cup {Copy(s.node, "only", s.index)})
 
 (* An older copy may be deleted, unless it may be the last one.            *)
@@ -175,13 +182,14 @@ Discard(s) ==
                              \cup (IF s.op = "vm-reassign" THEN {Copy(s.before.home, "forgotten", s.index)} ELSE {})
 
 IsDiskChange(s) ==
-    /\ IsDisk(s.before) /\ IsDisk(s.after) /\ s.before # s.after
+    /\ IsDisk(s.before) /\ IsDisk(s.after) /\ (s.before # s.after \/ s.op = "volume-replace")
     /\ CASE s.op = "volume-made"    -> Made(s)
          [] s.op = "volume-copied"  -> Arrive(s)
          [] s.op = "volume-give-up" -> GiveUp(s)
          [] s.op = "volume-place"   -> s.node = s.before.home /\ SameHome(s) /\ SameMove(s) /\ Place(s)
          [] s.op = "volume-in-sync" -> Include(s)
          [] s.op = "volume-exclude" -> Exclude(s)
+         [] s.op = "volume-replace" -> Replace(s)
          [] s.op = "volume-found"   -> Found(s)
          [] s.op = "volume-forget"  -> ForgetCopy(s)
          [] s.op = "volume-dropped" -> CopyAt(s.before, s.node).state = "forgotten" /\ OnlyCopies(s, Others(s.before, {s.node}))
@@ -206,7 +214,7 @@ NoFillOfNewer(s) ==
           ELSE x.index = s.index \/ (HasAllData(s.after, x.node) /\ x.index = SyncedAt(s.before, x.node))
 
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
-              "volume-found", "volume-forget", "volume-dropped", "volume-add"}
+              "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace"}
 
 (* Lines do not list the commands about disks alone.                       *)
 FitsEntry(s, entry) ==
@@ -366,6 +374,25 @@ UnlinkCopy(i, uuid) ==
 (* A guest is about to write the disk at i.                                *)
 OpenDisk(i, uuid, since) ==
     /\ Knows(i, uuid) => View(i, uuid).home = i /\ View(i, uuid).state # "absent" /\ MayWrite(i, uuid, since)
+    /\ UNCHANGED fileVars
+
+(* Worker i has applied entry `since`, which lets it replace the disk.     *)
+HasReplaceEntry(i, uuid, since) ==
+    /\ since <= applied[i]
+    /\ since > diskSpan.from =>
+          Has(disks, uuid) /\ \E n \in 1..Len(disks[uuid].changes) :
+              LET s == disks[uuid].changes[n] IN s.index = since /\ s.op = "volume-replace" /\ s.node = i
+
+(* The disk at i gets other content.  As for a guest that writes alone, no *)
+(* other file may count as complete.  So the VM cannot go on with the      *)
+(* former content, and MCDisks covers this step by a start and an end.     *)
+NoLostReplacement(i, uuid) ==
+    /\ Knows(i, uuid) => View(i, uuid).home = i /\ View(i, uuid).state = "made" /\ MayWriteAlone(i, uuid)
+    /\ IsOnlyPlace(i, uuid) /\ ~HasGuest(i, uuid)
+
+ReplaceDisk(i, uuid, since) ==
+    /\ HasReplaceEntry(i, uuid, since)
+    /\ NoLostReplacement(i, uuid)
     /\ UNCHANGED fileVars
 
 (* A forgotten copy may have become the target of a move since.            *)

@@ -24,7 +24,7 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
 /** Every folder may use `base`, `system`, and the files of the model that describe a VM. */
-const vmDescription = ["guest-identity", "nic", "pc-settings", "vm-settings", "volume-layout"].map(
+const vmDescription = ["guest-identity", "nic", "pc-settings", "snapshot-layout", "vm-settings", "volume-layout"].map(
   (name) => `machine/model/${name}.ts`,
 );
 

@@ -78,6 +78,12 @@ const rules: Readonly<Record<SettingName, Rule | typeof shared>> = {
   ...{ failover: shared, "boot-deadline": shared, "start-within": shared, project: shared, priority: shared },
   ...{ preempt: shared, "ssh-key": shared, "password-file": shared },
   ...{ firmware: shared, tpm: shared, "disk-bus": shared, "nic-model": shared, hyperv: shared, clock: shared },
+  protect: {
+    part: ({ protect }) => (protect === true ? "the protection from deletion" : ""),
+    without: (spec) => patched(spec, { protect: null }),
+    verdict: ({ isClone }) => (isClone ? "drop" : "keep"),
+    reason: "a clone is another machine; `vm set --protect` protects it",
+  },
   cdrom: {
     part: ({ cdrom }) => (cdrom === undefined ? "" : `the CD ${cdrom}`),
     without: (spec) => patched(spec, { cdrom: null }),

@@ -19,6 +19,8 @@ export interface CloneOptions {
   readonly name: string;
   /** The worker whose copy of the disk to use; empty: use the disk itself. */
   readonly from: string;
+  /** The snapshot to use instead of the disk. */
+  readonly snapshot?: string;
   readonly node: string;
   readonly publish: boolean | undefined;
   readonly runsUserData: boolean;
@@ -31,8 +33,14 @@ export interface Clone extends CopiedVm {
 }
 
 export async function cloneVm(daemon: DaemonSession, options: CloneOptions, progress = new Progress()): Promise<Clone> {
-  const { vm, name, from, node, publish, runsUserData, start } = options;
-  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk({ name: vm, node: from }, options))) {
+  const { vm, name, from, snapshot = "", node, publish, runsUserData, start } = options;
+  const source = { name: vm, node: from, snapshot };
+  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
+    // An older daemon ignores the field, and holds the present disk.
+    if (snapshot !== "" && held.snapshot === "")
+      throw new UserError("NOT_IMPLEMENTED", "a daemon is too old to clone a snapshot", {
+        next: "Upgrade this daemon, and that of the worker with the snapshot.",
+      });
     const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
     const original = { ...others, ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }), name } as VmSpec;
     const { spec, leftOut } = await copyOf(original, {

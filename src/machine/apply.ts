@@ -37,6 +37,8 @@ import { decideAddresses } from "./decisions/vm-addresses.ts";
 import { decideVm } from "./decisions/vm-decision.ts";
 import { withVolume } from "./decisions/volume-laws.ts";
 import { withCopyOrder } from "./decisions/copy-order.ts";
+import { decideDamage } from "./decisions/damage.ts";
+import type { DamageCommand } from "./model/damage-record.ts";
 import { decideVolume } from "./decisions/volume.ts";
 import { decideTrace } from "./decisions/trace.ts";
 import { decideAcknowledge, decideViolation } from "./decisions/violation.ts";
@@ -336,11 +338,15 @@ type OtherCommand =
   | ViolationCommand
   | UserCommand
   | VolumeCommand
+  | DamageCommand
   | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "worker-leave" }>
   | Extract<Command, { kind: "lease-off" | "survivor-report" }>;
 
 function decideOther(state: MachineState, command: OtherCommand, moment: Moment): Decision {
   switch (command.kind) {
+    case "volume-damage":
+    case "volume-acknowledge":
+      return decideDamage(state, command, moment);
     case "lease-off":
       return decideOff(state, command);
     case "survivor-report":

@@ -56,6 +56,7 @@ import {
   specShape,
 } from "./decisions/vm-spec.ts";
 import { backupShapes } from "./model/schedule-record.ts";
+import { damageShapes } from "./model/damage-record.ts";
 import { notifyShapes } from "./model/incident-record.ts";
 import { projectShapes } from "./model/project-record.ts";
 import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
@@ -274,6 +275,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-place", shape({ ...ownerFields, since: isCount(0) })],
   ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) })],
   ["volume-exclude", shape({ ...ownerFields, reason: isMessage })],
+  ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
+  ...damageShapes,
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["check-set", shape({ kind: isKind, isOn: isBoolean })],

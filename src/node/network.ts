@@ -220,6 +220,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,
     copyKeeper: executor.copyKeeper,
+    salvage: (vm) => executor.salvage(vm),
     builtIn: builtInOf(config),
     vmHere,
     askOwner: async ({ owner, uuid }, mostMs) =>

@@ -20,6 +20,7 @@ import type { Question } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
 import { groupName } from "../machine/model/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
+import type { ScrubProgress } from "../vm/scrub-progress.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** Data about a VM that only its worker has. */
@@ -44,6 +45,8 @@ export interface VmHere {
   readonly isolated?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
   readonly guest?: GuestMachine;
+  /** Absent if the VM has no second copy. */
+  readonly scrub?: ScrubProgress;
 }
 
 export interface PeerParts {
@@ -157,6 +160,8 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-place",
   "volume-in-sync",
   "volume-exclude",
+  "volume-replace",
+  "volume-damage",
   "image-hold",
   "return-give-up",
   "worker-shutdown",

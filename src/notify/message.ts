@@ -33,6 +33,11 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
     (it) => `VM ${it} no longer lacks its second copy`,
     "volume list",
   ],
+  "disk-damaged": [
+    (it) => `a disk of VM ${it} is damaged`,
+    (it) => `the damage of the disk of VM ${it} is acknowledged`,
+    "cluster health",
+  ],
   "backup-failed": [
     (it) => `the backup of ${it} has failed`,
     (it) => `the backup of ${it} no longer fails`,

@@ -6,7 +6,7 @@ type Flags = Command.Class["flags"];
 
 /** The groups of the flags for the settings of a VM, in the order of the help. */
 export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
-  BASIC: ["image", "os", "eject", "cpus", "memory", "start", "wait", "description", "project", "unset"],
+  BASIC: ["image", "os", "eject", "cpus", "memory", "start", "wait", "description", "project", "protect", "unset"],
   DISK: ["disk", "volume", "replicas", "disk-bus", "cdrom"],
   NETWORK: ["network", "publish", "offline", "nic-model"],
   "CLOUD-INIT": ["ssh-key", "password-file", "hostname", "user-data", "meta-data", "network-config"],

@@ -149,6 +149,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "vm:top": () => import("../commands/vm/top.ts"),
   "vm:vnc": () => import("../commands/vm/vnc.ts"),
   "vm:wait": () => import("../commands/vm/wait.ts"),
+  "volume:acknowledge": () => import("../commands/volume/acknowledge.ts"),
   "volume:attach": () => import("../commands/volume/attach.ts"),
   "volume:create": () => import("../commands/volume/create.ts"),
   "volume:delete": () => import("../commands/volume/delete.ts"),

@@ -39,6 +39,8 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
   /** The home is about to create the disk; the target of a move has all of it. */
   (
     | { readonly event: "MakeDisk" | "ReceiveDisk"; readonly since: number }
+    /** The home is about to give the disk other content, as entry `since` allows. From level 7 on. */
+    | { readonly event: "ReplaceDisk"; readonly since: number }
     /** The second copy on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
     | { readonly event: "SyncCopy"; readonly to: string; readonly since: number }
     /** The worker is about to let a guest use the disk; with `linkedSince`, only together with that copy in sync. */

@@ -6585,6 +6585,7 @@ export interface ClusterStatusResponse {
   readonly tree: TreeSize | null;
   readonly sharding: Sharding | null;
   readonly missingCopies: MissingCopies | null;
+  readonly damagedDisks: DamagedDisks | null;
   readonly failingTargets: readonly NotifyTargetView[];
 }
 
@@ -6602,6 +6603,7 @@ export function writeClusterStatusResponse(writer: Writer, message: Init<Cluster
   if (message.tree !== undefined && message.tree !== null) writer.nested(82, writeTreeSize, message.tree);
   if (message.sharding !== undefined && message.sharding !== null) writer.nested(90, writeSharding, message.sharding);
   if (message.missingCopies !== undefined && message.missingCopies !== null) writer.nested(162, writeMissingCopies, message.missingCopies);
+  if (message.damagedDisks !== undefined && message.damagedDisks !== null) writer.nested(170, writeDamagedDisks, message.damagedDisks);
   for (const item of message.failingTargets ?? []) writer.nested(202, writeNotifyTargetView, item);
 }
 
@@ -6619,6 +6621,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
   let tree: TreeSize | null = null;
   let sharding: Sharding | null = null;
   let missingCopies: MissingCopies | null = null;
+  let damagedDisks: DamagedDisks | null = null;
   let failingTargets: NotifyTargetView[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
@@ -6662,6 +6665,9 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
       case 162:
         missingCopies = reader.nested(readMissingCopies);
         break;
+      case 170:
+        damagedDisks = reader.nested(readDamagedDisks);
+        break;
       case 202:
         (failingTargets ??= []).push(reader.nested(readNotifyTargetView));
         break;
@@ -6670,7 +6676,7 @@ export function readClusterStatusResponse(reader: Reader, end: number): ClusterS
     }
   }
   reader.ended(end);
-  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, acknowledgements: acknowledgements ?? none, tree, sharding, missingCopies, failingTargets: failingTargets ?? none };
+  return { freshness, clusterId, group, epoch, level, checkpoints: checkpoints ?? none, wantedVoters, votersHeld, checkOn, acknowledgements: acknowledgements ?? none, tree, sharding, missingCopies, damagedDisks, failingTargets: failingTargets ?? none };
 }
 
 export interface SetNotifyTargetRequest {
@@ -6995,6 +7001,114 @@ export function readIncidentView(reader: Reader, end: number): IncidentView {
   }
   reader.ended(end);
   return { id, kind, subject, text, time };
+}
+
+export interface DamagedDisks {
+  readonly count: number;
+  readonly first: readonly DiskDamage[];
+}
+
+export function writeDamagedDisks(writer: Writer, message: Init<DamagedDisks>): void {
+  if (message.count) writer.uint(8, message.count);
+  for (const item of message.first ?? []) writer.nested(18, writeDiskDamage, item);
+}
+
+export function readDamagedDisks(reader: Reader, end: number): DamagedDisks {
+  let count: number = 0;
+  let first: DiskDamage[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        count = reader.uint();
+        break;
+      case 18:
+        (first ??= []).push(reader.nested(readDiskDamage));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { count, first: first ?? none };
+}
+
+export interface DiskDamage {
+  readonly vm: string;
+  readonly worker: string;
+  readonly kind: string;
+  readonly detail: string;
+  readonly timeMs: number;
+}
+
+export function writeDiskDamage(writer: Writer, message: Init<DiskDamage>): void {
+  if (message.vm) writer.string(10, message.vm);
+  if (message.worker) writer.string(18, message.worker);
+  if (message.kind) writer.string(26, message.kind);
+  if (message.detail) writer.string(34, message.detail);
+  if (message.timeMs) writer.uint(40, message.timeMs);
+}
+
+export function readDiskDamage(reader: Reader, end: number): DiskDamage {
+  let vm: string = "";
+  let worker: string = "";
+  let kind: string = "";
+  let detail: string = "";
+  let timeMs: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        vm = reader.string("vm");
+        break;
+      case 18:
+        worker = reader.string("worker");
+        break;
+      case 26:
+        kind = reader.string("kind");
+        break;
+      case 34:
+        detail = reader.string("detail");
+        break;
+      case 40:
+        timeMs = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { vm, worker, kind, detail, timeMs };
+}
+
+export interface DamageAcknowledged {
+  readonly index: number;
+  readonly damages: readonly DiskDamage[];
+}
+
+export function writeDamageAcknowledged(writer: Writer, message: Init<DamageAcknowledged>): void {
+  if (message.index) writer.uint(8, message.index);
+  for (const item of message.damages ?? []) writer.nested(18, writeDiskDamage, item);
+}
+
+export function readDamageAcknowledged(reader: Reader, end: number): DamageAcknowledged {
+  let index: number = 0;
+  let damages: DiskDamage[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        index = reader.uint();
+        break;
+      case 18:
+        (damages ??= []).push(reader.nested(readDiskDamage));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { index, damages: damages ?? none };
 }
 
 export interface MissingCopies {
@@ -8754,6 +8868,7 @@ export interface VmCreateRequest {
   readonly disks: readonly NewDisk[];
   readonly folders: readonly SharedFolder[];
   readonly devices: readonly string[];
+  readonly protect: boolean;
   readonly cpu: string;
   readonly description: string;
   readonly failover: string;
@@ -8800,6 +8915,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   for (const item of message.disks ?? []) writer.nested(402, writeNewDisk, item);
   for (const item of message.folders ?? []) writer.nested(410, writeSharedFolder, item);
   for (const item of message.devices ?? []) writer.string(418, item);
+  if (message.protect) writer.bool(696, message.protect);
   if (message.cpu) writer.string(426, message.cpu);
   if (message.description) writer.string(434, message.description);
   if (message.failover) writer.string(442, message.failover);
@@ -8846,6 +8962,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let disks: NewDisk[] | undefined;
   let folders: SharedFolder[] | undefined;
   let devices: string[] | undefined;
+  let protect: boolean = false;
   let cpu: string = "";
   let description: string = "";
   let failover: string = "";
@@ -8950,6 +9067,9 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 418:
         (devices ??= []).push(reader.string("devices"));
         break;
+      case 696:
+        protect = reader.bool();
+        break;
       case 426:
         cpu = reader.string("cpu");
         break;
@@ -8997,7 +9117,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, protect, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock };
 }
 
 export interface SharedFolder {
@@ -10482,6 +10602,8 @@ export interface LinkCopyResponse {
   readonly key: Buffer;
   readonly base: string;
   readonly hashes: Buffer;
+  readonly bytes: number;
+  readonly snapshot: string;
 }
 
 export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResponse>): void {
@@ -10490,6 +10612,8 @@ export function writeLinkCopyResponse(writer: Writer, message: Init<LinkCopyResp
   if (message.key !== undefined && message.key.length > 0) writer.bytes(26, message.key);
   if (message.base) writer.string(34, message.base);
   if (message.hashes !== undefined && message.hashes.length > 0) writer.bytes(42, message.hashes);
+  if (message.bytes) writer.uint(48, message.bytes);
+  if (message.snapshot) writer.string(58, message.snapshot);
 }
 
 export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyResponse {
@@ -10498,6 +10622,8 @@ export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyRespo
   let key: Buffer = noBytes;
   let base: string = "";
   let hashes: Buffer = noBytes;
+  let bytes: number = 0;
+  let snapshot: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10516,12 +10642,18 @@ export function readLinkCopyResponse(reader: Reader, end: number): LinkCopyRespo
       case 42:
         hashes = reader.bytes();
         break;
+      case 48:
+        bytes = reader.uint();
+        break;
+      case 58:
+        snapshot = reader.string("snapshot");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { link, port, key, base, hashes };
+  return { link, port, key, base, hashes, bytes, snapshot };
 }
 
 export interface SnapshotListRequest {
@@ -10639,6 +10771,9 @@ export interface SnapshotView {
   readonly usedBytes: number;
   readonly nodeId: string;
   readonly nodeName: string;
+  readonly description: string;
+  readonly deletedDisks: readonly string[];
+  readonly newerDisks: readonly string[];
 }
 
 export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): void {
@@ -10648,6 +10783,9 @@ export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): 
   if (message.usedBytes) writer.uint(32, message.usedBytes);
   if (message.nodeId) writer.string(42, message.nodeId);
   if (message.nodeName) writer.string(50, message.nodeName);
+  if (message.description) writer.string(58, message.description);
+  for (const item of message.deletedDisks ?? []) writer.string(66, item);
+  for (const item of message.newerDisks ?? []) writer.string(74, item);
 }
 
 export function readSnapshotView(reader: Reader, end: number): SnapshotView {
@@ -10657,6 +10795,9 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
   let usedBytes: number = 0;
   let nodeId: string = "";
   let nodeName: string = "";
+  let description: string = "";
+  let deletedDisks: string[] | undefined;
+  let newerDisks: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10678,12 +10819,21 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
       case 50:
         nodeName = reader.string("node_name");
         break;
+      case 58:
+        description = reader.string("description");
+        break;
+      case 66:
+        (deletedDisks ??= []).push(reader.string("deleted_disks"));
+        break;
+      case 74:
+        (newerDisks ??= []).push(reader.string("newer_disks"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName };
+  return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, description, deletedDisks: deletedDisks ?? none, newerDisks: newerDisks ?? none };
 }
 
 export interface LocalSnapshotRequest {
@@ -10842,6 +10992,7 @@ export interface HoldDiskRequest {
   readonly node: string;
   readonly series: string;
   readonly since: string;
+  readonly snapshot: string;
 }
 
 export function writeHoldDiskRequest(writer: Writer, message: Init<HoldDiskRequest>): void {
@@ -10849,6 +11000,7 @@ export function writeHoldDiskRequest(writer: Writer, message: Init<HoldDiskReque
   if (message.node) writer.string(18, message.node);
   if (message.series) writer.string(26, message.series);
   if (message.since) writer.string(34, message.since);
+  if (message.snapshot) writer.string(42, message.snapshot);
 }
 
 export function readHoldDiskRequest(reader: Reader, end: number): HoldDiskRequest {
@@ -10856,6 +11008,7 @@ export function readHoldDiskRequest(reader: Reader, end: number): HoldDiskReques
   let node: string = "";
   let series: string = "";
   let since: string = "";
+  let snapshot: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10871,12 +11024,15 @@ export function readHoldDiskRequest(reader: Reader, end: number): HoldDiskReques
       case 34:
         since = reader.string("since");
         break;
+      case 42:
+        snapshot = reader.string("snapshot");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { name, node, series, since };
+  return { name, node, series, since, snapshot };
 }
 
 export interface HeldDisk {
@@ -10890,6 +11046,7 @@ export interface HeldDisk {
   readonly shares: boolean;
   readonly since: string;
   readonly changed: Buffer;
+  readonly snapshot: string;
 }
 
 export function writeHeldDisk(writer: Writer, message: Init<HeldDisk>): void {
@@ -10903,6 +11060,7 @@ export function writeHeldDisk(writer: Writer, message: Init<HeldDisk>): void {
   if (message.shares) writer.bool(64, message.shares);
   if (message.since) writer.string(74, message.since);
   if (message.changed !== undefined && message.changed.length > 0) writer.bytes(82, message.changed);
+  if (message.snapshot) writer.string(90, message.snapshot);
 }
 
 export function readHeldDisk(reader: Reader, end: number): HeldDisk {
@@ -10916,6 +11074,7 @@ export function readHeldDisk(reader: Reader, end: number): HeldDisk {
   let shares: boolean = false;
   let since: string = "";
   let changed: Buffer = noBytes;
+  let snapshot: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10949,12 +11108,15 @@ export function readHeldDisk(reader: Reader, end: number): HeldDisk {
       case 82:
         changed = reader.bytes();
         break;
+      case 90:
+        snapshot = reader.string("snapshot");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { id, nodeId, bytes, uuid, spec, frozen, warning, shares, since, changed };
+  return { id, nodeId, bytes, uuid, spec, frozen, warning, shares, since, changed, snapshot };
 }
 
 export interface HeldDiskRequest {
@@ -12344,6 +12506,8 @@ export interface VmStatus {
   readonly move: VmMove | null;
   readonly guest: VmGuestMachine | null;
   readonly boot: VmDiskBoot | null;
+  readonly damages: readonly DiskDamage[];
+  readonly scrub: VmScrub | null;
 }
 
 export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
@@ -12363,6 +12527,8 @@ export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
   if (message.move !== undefined && message.move !== null) writer.nested(114, writeVmMove, message.move);
   if (message.guest !== undefined && message.guest !== null) writer.nested(122, writeVmGuestMachine, message.guest);
   if (message.boot !== undefined && message.boot !== null) writer.nested(130, writeVmDiskBoot, message.boot);
+  for (const item of message.damages ?? []) writer.nested(138, writeDiskDamage, item);
+  if (message.scrub !== undefined && message.scrub !== null) writer.nested(146, writeVmScrub, message.scrub);
 }
 
 export function readVmStatus(reader: Reader, end: number): VmStatus {
@@ -12382,6 +12548,8 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
   let move: VmMove | null = null;
   let guest: VmGuestMachine | null = null;
   let boot: VmDiskBoot | null = null;
+  let damages: DiskDamage[] | undefined;
+  let scrub: VmScrub | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -12433,12 +12601,48 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
       case 130:
         boot = reader.nested(readVmDiskBoot);
         break;
+      case 138:
+        (damages ??= []).push(reader.nested(readDiskDamage));
+        break;
+      case 146:
+        scrub = reader.nested(readVmScrub);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot };
+  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot, damages: damages ?? none, scrub };
+}
+
+export interface VmScrub {
+  readonly completedMs: number;
+  readonly nextMib: number;
+}
+
+export function writeVmScrub(writer: Writer, message: Init<VmScrub>): void {
+  if (message.completedMs) writer.uint(8, message.completedMs);
+  if (message.nextMib) writer.uint(16, message.nextMib);
+}
+
+export function readVmScrub(reader: Reader, end: number): VmScrub {
+  let completedMs: number = 0;
+  let nextMib: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        completedMs = reader.uint();
+        break;
+      case 16:
+        nextMib = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { completedMs, nextMib };
 }
 
 export interface VmSecondCopy {
@@ -15204,6 +15408,20 @@ export const vmMethods = {
     [false, false] as const,
     [writeVolumeForgetRequest, readVolumeForgetRequest],
     [writeVolumeForgetResponse, readVolumeForgetResponse],
+  ),
+  acknowledgeDamage: method(
+    "/blixard.v1.Vm/AcknowledgeDamage",
+    ["operator"],
+    [false, false] as const,
+    [writeVmNameRequest, readVmNameRequest],
+    [writeDamageAcknowledged, readDamageAcknowledged],
+  ),
+  salvageDisk: method(
+    "/blixard.v1.Vm/SalvageDisk",
+    ["node"],
+    [false, false] as const,
+    [writeVmNameRequest, readVmNameRequest],
+    [writeVmResponse, readVmResponse],
   ),
   growDisk: method(
     "/blixard.v1.Vm/GrowDisk",

@@ -15,6 +15,11 @@ export function brokenGuard(line: TraceLine, facts: Facts, conjunct: string): Br
     return law("MembersAgree", `${line.node} and another member of ${line.group} differ in what ${entries} does`);
   }
   if (line.event === "Apply") return ofQuotas(line, conjunct) ?? ofDiskChanges(line, conjunct);
+  if (line.event === "ReplaceDisk")
+    return law(
+      "NoLostReplacement",
+      `${line.node} replaces the disk of \`${line.vm}\` without an entry, or while a move, a copy or a guest has its former content`,
+    );
   return "uuid" in line && facts.at("disks", line.uuid) !== undefined ? ofFiles(line, conjunct) : undefined;
 }
 
@@ -37,6 +42,7 @@ const lawOfCommand: Readonly<Record<string, string>> = {
   "volume-copied": "InSyncMeansAll",
   "volume-in-sync": "InSyncHasFlushed",
   "volume-exclude": "InSyncHasFlushed",
+  "volume-replace": "NoLostReplacement",
   "volume-place": "InSyncHasFlushed",
   "volume-forget": "NeverDeleteLast",
   "volume-dropped": "NeverDeleteLast",

@@ -3,13 +3,13 @@
  * the row of the copy (`since`), and is void when the file has changed. A mark that is lost costs only the comparison.
  */
 
-import { open, rm } from "node:fs/promises";
+import type { BigIntStats } from "node:fs";
+import { open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
-import { readJson, writeJson } from "./run-directory.ts";
-import { volumePath } from "./volume-file.ts";
+import { readJson, writeJson, volumePath } from "./run-directory.ts";
 
 const file = "equal.json";
 
@@ -33,13 +33,35 @@ export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean
   }
 }
 
+/** Marks only that no guest writes the volume any more. The copy of the row `since` has all that it has flushed. */
+export async function markResting(dir: RunDir, since: number): Promise<void> {
+  const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, () => null);
+  if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(() => undefined); // a full disk
+}
+
+/** Returns whether the very file that was marked for this row has been written since. */
+export async function isWrittenSinceMark(dir: RunDir, since: number): Promise<boolean> {
+  const mark = await readJson(dir, file);
+  if (mark === null || (mark["since"] ?? mark["restingSince"]) !== since) return false;
+  const [markedIno, markedSize, markedMtime] = String(mark["stamp"]).split(" ");
+  const { ino, size, mtimeNs } = await stat(volumePath(dir), { bigint: true });
+  return markedIno === String(ino) && markedSize === String(size) && markedMtime !== String(mtimeNs);
+}
+
+export async function removeEqualMark(dir: RunDir): Promise<void> {
+  await rm(join(dir.path, file), { force: true });
+}
+
 async function stampOf(dir: RunDir): Promise<string> {
   const volume = await open(volumePath(dir), "r");
   try {
     await volume.sync();
-    const { ino, size, mtimeNs, ctimeNs } = await volume.stat({ bigint: true });
-    return `${ino} ${size} ${mtimeNs} ${ctimeNs}`;
+    return stampText(await volume.stat({ bigint: true }));
   } finally {
     await volume.close();
   }
+}
+
+function stampText({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {
+  return `${ino} ${size} ${mtimeNs} ${ctimeNs}`;
 }

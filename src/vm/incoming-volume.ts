@@ -28,6 +28,7 @@ import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions } from "./held-copy.ts";
 import type { HeldVolume } from "./held-volume.ts";
 import { deleteRunDirectory } from "./run-directory.ts";
+import { noteSize } from "./volume-integrity.ts";
 
 const ending = ".incoming";
 const otherWorker = "name another worker with --node";
@@ -140,6 +141,7 @@ export class IncomingVolume {
 
   async #complete(chunks: number): Promise<void> {
     await this.#syncAll(chunks);
+    await noteSize({ path: this.#dir.path + ending });
     await syncDirectory(this.#dir.path + ending);
     // Fails if the directory exists and is not empty, so it never replaces the volume of another VM.
     await rename(this.#dir.path + ending, this.#dir.path);

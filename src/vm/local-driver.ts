@@ -94,7 +94,7 @@ class LocalDriver implements VmDriver {
     const running = await this.#running(dir);
     if (running !== null) return running;
 
-    if (waits === false) await requireVolume(dir, spec, false);
+    if (waits === false) await requireVolume(dir, spec);
     if (waits === "in-place") await requireWholeCopy(dir, spec);
     await clearRunDirectory(dir);
     const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);

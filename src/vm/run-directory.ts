@@ -15,6 +15,7 @@
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse
+ *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
  *     link/                 key and name of the link to the second copy, on the owner
  *     tpm/                  socket and present state of the TPM
  *     equal.json            the volume is equal to its second copy, while the VM is stopped
@@ -87,12 +88,18 @@ const staleFiles = [
   "equal.json",
 ] as const;
 
-const lastingFiles = ["console.log", "console.previous.log", "tap.json"] as const;
+const lastingFiles = ["console.log", "console.previous.log", "tap.json", "disk.json", "scrub.json"] as const;
 const runFiles: ReadonlySet<string> = new Set([...staleFiles, ...lastingFiles]);
 
 /** True for a file that describes a run and contains no data of the VM. Includes drafts. */
 export function isRunFile(name: string): boolean {
   return runFiles.has(name) || name.endsWith(".new");
+}
+
+export const volumeFile = "disk.raw";
+
+export function volumePath(dir: RunDir): string {
+  return join(dir.path, volumeFile);
 }
 
 /** Returns the run directory of the VM `uuid` under `parent`. Creates nothing. */
@@ -177,12 +184,13 @@ export async function runDirectoryExists(dir: RunDir): Promise<boolean> {
 
 /**
  * Writes `value` atomically: readers, including a daemon that starts after a kill -9, see either the old or the new
- * content. It needs no fsync, because a power failure ends the VM as well, and then a missing file says so.
+ * content. Most files need not be durable, because a power failure ends the VM as well, and a missing file says so.
  */
-export async function writeJson(dir: RunDir, file: string, value: unknown): Promise<void> {
+export async function writeJson(dir: RunDir, file: string, value: unknown, how?: "durable"): Promise<void> {
   const draft = join(dir.path, `${file}.${++drafts}.new`);
-  await writeFile(draft, `${JSON.stringify(value)}\n`, { mode: 0o600 });
+  await writeFile(draft, `${JSON.stringify(value)}\n`, { mode: 0o600, flush: how === "durable" });
   await rename(draft, join(dir.path, file));
+  if (how === "durable") await syncDirectory(dir.path);
 }
 
 /**

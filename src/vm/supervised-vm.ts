@@ -11,7 +11,6 @@ import { UserError } from "../base/errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { ConsoleInput } from "./console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
-import { volumePath } from "./volume-file.ts";
 import type {
   GuestInput,
   GuestOutput,
@@ -31,8 +30,9 @@ import { guestAddresses } from "./guest-addresses.ts";
 import { whileFrozen } from "./guest-freeze.ts";
 import { holdSharedVolume } from "./held-volume.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
-import { writeJson } from "./run-directory.ts";
+import { writeJson, volumePath } from "./run-directory.ts";
 import { VmCounters } from "./vm-counters.ts";
+import { hasSizeRecord, noteSize, requireIntactVolume } from "./volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { isRunning, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
@@ -223,7 +223,13 @@ export class SupervisedVm implements VmHandle {
   }
 
   get fitDisks(): VmHandle["fitDisks"] {
-    return this.#control.fitDisks?.bind(this.#control);
+    const fit = this.#control.fitDisks?.bind(this.#control);
+    if (fit === undefined) return undefined;
+    return async (volume) => {
+      // A truncated file would be taken for one that waits for growth.
+      if (await hasSizeRecord(this.#dir)) await requireIntactVolume(this.#dir, true);
+      return fit(volume).finally(() => noteSize(this.#dir));
+    };
   }
 
   get openScreen(): VmHandle["openScreen"] {

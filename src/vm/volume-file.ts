@@ -4,7 +4,7 @@
  */
 
 import { constants, existsSync, readdirSync } from "node:fs";
-import { open, rename, rm, stat, statfs } from "node:fs/promises";
+import { open, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
@@ -14,10 +14,10 @@ import type { VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import type { RunDir } from "./driver.ts";
 import { prepareVariables } from "./uefi-variables.ts";
-import { isRunFile, readIdentity } from "./run-directory.ts";
+import { isRunFile, readIdentity, volumeFile, volumePath } from "./run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";
+import { noteSize, placeVolume, requireIntactVolume } from "./volume-integrity.ts";
 
-export const volumeFile = "disk.raw";
 /** A copy that is not complete. No VM starts from it. */
 export const arrivingVolume = `${volumeFile}.part`;
 
@@ -31,34 +31,25 @@ export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): bool
   }
 }
 
-export function volumePath(dir: RunDir): string {
-  return join(dir.path, volumeFile);
-}
-
 /** True if the VM has a volume here, or ran here and therefore had one. */
 export async function hadVolume(dir: RunDir): Promise<boolean> {
   return existsSync(volumePath(dir)) || (await readIdentity(dir)) !== null;
 }
 
 /**
- * Throws if the VM ran here before and its volume is missing. `hasRun` is true if the cluster knows that it ran. A disk
- * that became larger gets its place in the volume, which can take long.
+ * Throws if the volume is damaged, or missing although the VM ran here. A disk that became larger gets its place in the
+ * volume, which can take long.
  */
-export async function requireVolume(dir: RunDir, volume: Volume & PcSettings, hasRun: boolean): Promise<void> {
-  if (volume.diskMib === 0) return;
-  if (existsSync(volumePath(dir))) return volume.disks === undefined ? undefined : ensureVolume(dir, volume);
-  if (!hasRun && (await readIdentity(dir)) === null) return;
-  throw new UserError(
-    "DRIVER_FAILED",
-    `its disk ${join(dir.path, volumeFile)} is missing. Put the file back, or delete the VM`,
-  );
+export async function requireVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
+  if (volume.diskMib === 0 || !(await hadVolume(dir))) return;
+  await requireIntactVolume(dir);
+  if (volume.disks !== undefined) await ensureVolume(dir, volume);
 }
 
 /** Throws unless the second copy here has the size of the volume. Another worker writes it, so it is not changed. */
 export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promise<void> {
-  const found = await stat(volumePath(dir)).catch(() => undefined);
-  if (found === undefined) throw new UserError("DRIVER_FAILED", `its second copy ${volumePath(dir)} is missing`);
-  if (found.size < diskMib * 1024 * 1024)
+  await requireIntactVolume(dir);
+  if ((await stat(volumePath(dir))).size < diskMib * 1024 * 1024)
     throw new UserError("DRIVER_FAILED", "the VM does not have its present disks yet; `vm status` says why");
 }
 
@@ -87,8 +78,7 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
 
 /** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
 export async function placeArrivedVolume(dir: RunDir): Promise<void> {
-  await rename(join(dir.path, arrivingVolume), volumePath(dir));
-  await syncDirectory(dir.path);
+  await placeVolume(dir, join(dir.path, arrivingVolume));
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {
@@ -110,5 +100,6 @@ export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Pr
     await file.close();
   }
   for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
+  await noteSize(dir);
   await freeGaps(volumePath(dir), volume);
 }

@@ -19,7 +19,7 @@ const syncEveryBytes = 64 * mebibyte;
  */
 export async function fitVolume(file: FileHandle, volume: Volume): Promise<void> {
   for (const relocation of relocationsOf(volume, (await file.stat()).size / mebibyte)) {
-    await relocate(file, relocation);
+    await copyRange(file, file, relocation, (await file.stat()).size);
     await file.sync();
     await file.truncate(relocation.untilMib * mebibyte);
     await file.sync();
@@ -28,8 +28,13 @@ export async function fitVolume(file: FileHandle, volume: Volume): Promise<void>
   if ((await file.stat()).size < volume.diskMib * mebibyte) await file.truncate(volume.diskMib * mebibyte);
 }
 
-async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocation): Promise<void> {
-  const { size } = await file.stat();
+/** Copies the content of a disk. From the offset `size` on, `target` is known to have only zeros. */
+export async function copyRange(
+  file: FileHandle,
+  target: FileHandle,
+  { fromMib, toMib, diskMib }: Omit<Relocation, "untilMib">,
+  size: number,
+): Promise<void> {
   const buffer = Buffer.alloc(mebibyte);
   const holes = holesOfFile(() => file);
   let unsyncedBytes = 0;
@@ -39,10 +44,10 @@ async function relocate(file: FileHandle, { fromMib, toMib, diskMib }: Relocatio
     if (at >= size && (await holes.cover(from, mebibyte))) continue;
     const { bytesRead } = await file.read(buffer, 0, mebibyte, from);
     if (bytesRead === 0 || (at >= size && isZero(buffer.subarray(0, bytesRead)))) continue;
-    await writeAll(file, buffer.subarray(0, bytesRead), at);
+    await writeAll(target, buffer.subarray(0, bytesRead), at);
     unsyncedBytes += bytesRead;
     if (unsyncedBytes < syncEveryBytes) continue;
-    await file.datasync();
+    await target.datasync();
     unsyncedBytes = 0;
   }
 }

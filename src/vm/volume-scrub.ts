@@ -6,6 +6,7 @@
 import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { UserError } from "../base/errors.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import type { VmLink } from "./driver.ts";
 import { hashesAt, isEqual, slotOf } from "./volume-transfer.ts";
@@ -22,16 +23,30 @@ export interface Scrub {
   /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
   readonly hashesOfCopy: (places: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
   readonly signal: AbortSignal;
+  /** The chunk at which an earlier scrub has stopped. */
+  readonly first: number;
+  /** Called when all chunks before `next` are compared. */
+  readonly onProgress: (next: number) => Promise<void>;
+  /** Called if a part of the own file cannot be read. The scrub continues behind it. */
+  readonly onUnreadable: (error: Error) => Promise<void>;
 }
+
+class OwnFileError extends Error {}
 
 /** Returns the number of the first chunk that is damaged in one of the files, or null. Reads half of the time. */
 export async function findDamage(scrub: Scrub): Promise<number | null> {
   const chunks = Math.ceil((await stat(scrub.path)).size / chunkBytes);
-  for (let first = 0; first < chunks; first += scrubChunks.running) {
+  for (let first = scrub.first; first < chunks; first += scrubChunks.running) {
     const beganMs = performance.now();
     const places = Array.from({ length: Math.min(scrubChunks.running, chunks - first) }, (_, slot) => first + slot);
-    const damaged = await damageAmong(scrub, await differing(scrub, places, false));
-    if (damaged !== null) return damaged;
+    try {
+      const damaged = await damageAmong(scrub, await differing(scrub, places, false));
+      if (damaged !== null) return damaged;
+    } catch (error) {
+      if (!(error instanceof OwnFileError)) throw error;
+      await scrub.onUnreadable(error);
+    }
+    await scrub.onProgress(first + places.length);
     await delay(performance.now() - beganMs, undefined, { signal: scrub.signal });
   }
   return null;
@@ -55,6 +70,9 @@ async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<n
 }
 
 async function differing({ path, hashesOfCopy }: Scrub, places: readonly number[], isUrgent: boolean) {
-  const [own, other] = await Promise.all([hashesAt(path, places), hashesOfCopy(places, isUrgent)]);
+  const ownHashes = hashesAt(path, places).catch((error: unknown) => {
+    throw error instanceof UserError && error.code === "DISK_FAILED" ? new OwnFileError(error.message) : error;
+  });
+  const [own, other] = await Promise.all([ownHashes, hashesOfCopy(places, isUrgent)]);
   return places.filter((_, slot) => !isEqual(slotOf(own, slot), slotOf(other, slot)));
 }

@@ -3,14 +3,17 @@
  * volume. They share blocks if the file system can do this; otherwise they contain all data, but no holes.
  *
  *     snapshots/NAME.raw          complete: synced, then renamed
- *     snapshots/NAME.raw.part     incomplete; so is NAME.copy, which becomes the volume or a snapshot
+ *     snapshots/NAME.json         its disks and its size (`snapshot-description.ts`)
+ *     snapshots/*.copy            incomplete; it becomes the volume or a snapshot
  */
 
-import { existsSync } from "node:fs";
-import { link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { link, lstat, mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
+import type { Volume } from "../machine/model/volume-layout.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import {
   freeAt,
@@ -24,14 +27,16 @@ import {
   unwritable,
   type VolumePiece,
 } from "./volume-transfer.ts";
-import { volumePath } from "./volume-file.ts";
-import { makeRunDirectory, readJson, writeJson } from "./run-directory.ts";
+import { volumePath } from "./run-directory.ts";
+import { parseDescription, type SnapshotDescription } from "./snapshot-description.ts";
+import { placeVolume } from "./volume-integrity.ts";
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
 
 const ending = ".raw";
-const asideFile = "set-aside.json";
+/** Begins the names of the snapshots that have the content from before a replacement. */
+const formerPrefix = "before-";
 /** Leaves room for a number in a name of 63 characters. */
 const numberedNameLength = 56;
 
@@ -41,7 +46,10 @@ export interface VolumeSnapshot {
   readonly bytes: number;
   /** Size on the disk of the worker. */
   readonly usedBytes: number;
+  readonly description?: SnapshotDescription | undefined;
 }
+
+type CopyOptions = Omit<HeldCopyOptions, "requireRoom">;
 
 /** A snapshot that another worker sends. */
 export interface SnapshotSource extends Omit<VolumeSnapshot, "name">, Pick<ReceiveOptions, "ask"> {}
@@ -51,72 +59,65 @@ export function isSameSnapshot(one: Omit<VolumeSnapshot, "name">, other: Omit<Vo
   return one.createdMs === other.createdMs && one.bytes === other.bytes;
 }
 
-const folderOf = (dir: RunDir): string => join(dir.path, "snapshots");
-const pathOf = (dir: RunDir, name: string): string => join(folderOf(dir), name + ending);
+export const snapshotFolder = (dir: RunDir): string => join(dir.path, "snapshots");
+export const snapshotPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), name + ending);
+const descriptionPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), `${name}.json`);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
-  const names = await readdir(folderOf(dir)).catch(() => []);
+  const names = await readdir(snapshotFolder(dir)).catch(() => []);
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
   const snapshots = await Promise.all(
     found.sort().map(async (name) => {
-      const file = await stat(pathOf(dir, name)).catch((error: NodeJS.ErrnoException) => {
+      const file = await stat(snapshotPath(dir, name)).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== "ENOENT") throw error; // it was deleted meanwhile
       });
       if (file === undefined) return [];
-      return [{ name, createdMs: Math.floor(file.mtimeMs), bytes: file.size, usedBytes: file.blocks * 512 }];
+      const description = parseDescription(await readFile(descriptionPath(dir, name), "utf8").catch(() => ""));
+      const sizes = { bytes: file.size, usedBytes: file.blocks * 512 };
+      return [{ name, createdMs: Math.floor(file.mtimeMs), ...sizes, ...(description && { description }) }];
     }),
   );
   return snapshots.flat();
 }
 
-/** Copies a held volume to the snapshot `name`. If `signal` aborts the copy, nothing of it remains. */
+/** Must precede the file of the snapshot, so that no snapshot is ever without its description, or has a former one. */
+export async function describeSnapshot(dir: RunDir, name: string, description?: SnapshotDescription): Promise<void> {
+  await makeFolder(dir);
+  const path = descriptionPath(dir, name);
+  if (description === undefined) await rm(path, { force: true });
+  else await writeFile(path, JSON.stringify(description), { mode: 0o600, flush: true });
+}
+
+/** Copies a held volume with these disks to the snapshot `name`. If the copy is aborted, nothing of it remains. */
 export async function createSnapshot(
   dir: RunDir,
   name: string,
   volume: HeldVolume,
-  onBytes: OnBytes,
-  signal?: AbortSignal,
+  { layout, ...options }: CopyOptions & { readonly layout: Volume },
 ): Promise<void> {
   await refuseExisting(dir, name);
-  await makeFolder(dir);
-  await removeRemains(dir);
-  await copyTo(pathOf(dir, name), volume, { onBytes, signal });
-  await syncDirectory(dir.path);
+  const copy = await copyForVolume(dir, volume, options);
+  await refuseExisting(dir, name);
+  await describeSnapshot(dir, name, { layout, bytes: volume.bytes });
+  await rename(copy, snapshotPath(dir, name));
+  for (const folder of [snapshotFolder(dir), dir.path]) await syncDirectory(folder);
 }
 
-/**
- * Replaces the volume by a copy of the snapshot `name`. The VM must not run. The present volume becomes the snapshot
- * `former`, so no data is lost. After a crash, either the present volume or the complete copy remains.
- */
-export async function revertVolume(
-  dir: RunDir,
-  name: string,
-  former: string,
-  onBytes: OnBytes,
-  signal?: AbortSignal,
-): Promise<void> {
-  const source = await holdStillVolume(await existing(dir, name), () => false);
-  const copy = join(folderOf(dir), `${name}.copy`);
-  try {
-    await refuseExisting(dir, former);
-    await removeRemains(dir);
-    await copyTo(copy, source, { onBytes, signal });
-  } finally {
-    await source.release();
-  }
-  await replaceVolume(dir, copy, former);
+/** Opens a snapshot for reading. */
+export async function holdSnapshot(dir: RunDir, name: string): Promise<HeldVolume> {
+  return holdStillVolume(await existing(dir, name), () => false);
 }
 
-/** Like `revertVolume`, for a snapshot of another worker. Only the chunks that differ from the volume are sent. */
-export async function revertVolumeFrom(
-  dir: RunDir,
-  source: SnapshotSource,
-  former: string,
-  onBytes: OnBytes,
-): Promise<void> {
-  await refuseExisting(dir, former);
+/** Returns the path of a complete and durable copy of a snapshot, for `replaceVolume`. */
+export async function copySnapshot(dir: RunDir, name: string, options: CopyOptions): Promise<string> {
+  const source = await holdSnapshot(dir, name);
+  return copyForVolume(dir, source, options).finally(() => source.release());
+}
+
+/** Like `copySnapshot`, for a snapshot of another worker. Only the chunks that differ from the volume are sent. */
+export async function fetchSnapshot(dir: RunDir, source: SnapshotSource, onBytes: OnBytes): Promise<string> {
   const onProgress: ReceiveOptions["onProgress"] = ({ bytes, total }) => onBytes(bytes, total);
-  await replaceVolume(dir, await receiveCopy(dir, source, { older: volumePath(dir), onProgress }), former);
+  return receiveCopy(dir, source, { older: volumePath(dir), onProgress });
 }
 
 /**
@@ -139,9 +140,10 @@ export async function receiveSnapshot(dir: RunDir, wanted: string, source: Snaps
     } finally {
       await file.close();
     }
-    await rename(copy, pathOf(dir, name));
+    await describeSnapshot(dir, name, source.description);
+    await rename(copy, snapshotPath(dir, name));
   }
-  for (const folder of [folderOf(dir), dir.path]) await syncDirectory(folder);
+  for (const folder of [snapshotFolder(dir), dir.path]) await syncDirectory(folder);
   return name;
 }
 
@@ -153,8 +155,8 @@ async function receiveCopy(
 ): Promise<string> {
   await makeFolder(dir);
   await removeRemains(dir);
-  if ((await freeAt(folderOf(dir))) < sparedBytes + usedBytes) throw diskFull();
-  const path = join(folderOf(dir), "received.copy");
+  if ((await freeAt(snapshotFolder(dir))) < sparedBytes + usedBytes) throw diskFull();
+  const path = join(snapshotFolder(dir), "received.copy");
   try {
     await receiveVolume({ ...options, path, ask });
     return path;
@@ -174,41 +176,27 @@ export async function* readSnapshot(
   yield* readSection(await existing(dir, name, createdMs), section);
 }
 
-/** Makes the durable file `copy` the volume, and the present volume the snapshot `former`. The VM must not run. */
-export async function replaceVolume(dir: RunDir, copy: string, former: string): Promise<void> {
+/**
+ * Makes the durable file `copy` the volume. The present volume, which has the disks `layout`, becomes the snapshot
+ * `former`, so no data is lost. The VM must not run. After a crash, either the present volume or the copy remains.
+ */
+export async function replaceVolume(dir: RunDir, copy: string, former: string, layout: Volume): Promise<void> {
+  assert(former.startsWith(formerPrefix), "`undoReplacement` knows the snapshot by its name");
   await refuseExisting(dir, former);
-  await makeFolder(dir);
-  await syncDirectory(dir.path);
-  await link(volumePath(dir), pathOf(dir, former)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error; // the volume was lost
-  });
+  // The volume may be lost.
+  const present = await lstat(volumePath(dir)).catch(() => undefined);
   try {
-    await syncDirectory(folderOf(dir));
-    await rename(copy, volumePath(dir));
+    if (present?.isFile() === true) {
+      await describeSnapshot(dir, former, { layout, bytes: present.size });
+      await syncDirectory(dir.path);
+      await link(volumePath(dir), snapshotPath(dir, former));
+      await syncDirectory(snapshotFolder(dir));
+    }
+    await placeVolume(dir, copy);
   } catch (error) {
     await undoReplacement(dir);
     throw error;
   }
-  await syncDirectory(dir.path);
-}
-
-/**
- * Makes the volume a snapshot, unless that was done for entry `index` or a later one before. Returns the name of the
- * snapshot, or null. Nothing may use the volume.
- */
-export async function setVolumeAside(dir: RunDir, index: number): Promise<string | null> {
-  if (Number((await readJson(dir, asideFile))?.["index"] ?? 0) >= index) return null;
-  const name = `passed-over-${index}`;
-  await makeRunDirectory(dir);
-  // After a crash before the mark, the snapshot exists.
-  const isNeeded = existsSync(volumePath(dir)) && !existsSync(pathOf(dir, name));
-  if (isNeeded) {
-    await makeFolder(dir);
-    await rename(volumePath(dir), pathOf(dir, name));
-    for (const folder of [folderOf(dir), dir.path]) await syncDirectory(folder);
-  }
-  await writeJson(dir, asideFile, { index });
-  return isNeeded ? name : null;
 }
 
 /** Removes what a crash in `replaceVolume` has left in the run directories in `parent`. */
@@ -218,21 +206,29 @@ export async function undoReplacements(parent: string): Promise<void> {
 
 /** A snapshot that is only another name of the volume would change with it. */
 async function undoReplacement(dir: RunDir): Promise<void> {
+  for (const name of await otherNamesOfVolume(dir)) if (name.startsWith(formerPrefix)) await removeSnapshot(dir, name);
+}
+
+/** Returns the snapshots that are the same file as the volume. */
+export async function otherNamesOfVolume(dir: RunDir): Promise<readonly string[]> {
   const volume = await stat(volumePath(dir), { bigint: true }).catch(() => null);
-  if (volume === null || volume.nlink === 1n) return;
+  if (volume === null || volume.nlink === 1n) return [];
+  const names: string[] = [];
   for (const { name } of await listSnapshots(dir))
-    if ((await stat(pathOf(dir, name), { bigint: true })).ino === volume.ino) await removeSnapshot(dir, name);
+    if ((await stat(snapshotPath(dir, name), { bigint: true })).ino === volume.ino) names.push(name);
+  return names;
 }
 
 /** With `createdMs`, a snapshot of another time is not deleted. */
 export async function removeSnapshot(dir: RunDir, name: string, createdMs?: number): Promise<void> {
   await rm(await existing(dir, name, createdMs));
-  await syncDirectory(folderOf(dir));
+  await rm(descriptionPath(dir, name), { force: true });
+  await syncDirectory(snapshotFolder(dir));
 }
 
 /** Not recursive: if the VM has just been deleted, its directory must not appear again. */
 async function makeFolder(dir: RunDir): Promise<void> {
-  await mkdir(folderOf(dir), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+  await mkdir(snapshotFolder(dir), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") throw new UserError("NOT_FOUND", "the VM was deleted while its disk was read");
     if (error.code !== "EEXIST") throw error;
   });
@@ -240,13 +236,13 @@ async function makeFolder(dir: RunDir): Promise<void> {
 
 /** Deletes incomplete copies that an earlier daemon has left. Each VM has one copy at a time. */
 async function removeRemains(dir: RunDir): Promise<void> {
-  for (const file of (await readdir(folderOf(dir))).filter((it) => !it.endsWith(ending)))
-    await rm(join(folderOf(dir), file), { force: true });
+  for (const file of (await readdir(snapshotFolder(dir))).filter((it) => !/\.(raw|json)$/.test(it)))
+    await rm(join(snapshotFolder(dir), file), { force: true });
 }
 
 async function existing(dir: RunDir, name: string, createdMs?: number): Promise<string> {
   const found = (await listSnapshots(dir)).find((snapshot) => snapshot.name === name);
-  if (found !== undefined && (createdMs ?? found.createdMs) === found.createdMs) return pathOf(dir, name);
+  if (found !== undefined && (createdMs ?? found.createdMs) === found.createdMs) return snapshotPath(dir, name);
   throw new UserError("NOT_FOUND", `there is no snapshot ${name} on this worker`, {
     next: "See `blixard snapshot list`.",
   });
@@ -257,19 +253,27 @@ async function refuseExisting(dir: RunDir, name: string): Promise<void> {
     throw new UserError("ALREADY_EXISTS", `there is a snapshot ${name} already`, { next: "Choose another name." });
 }
 
-/** Copies a volume to a file beside `path`, and renames it when it is complete and durable. */
-async function copyTo(path: string, volume: HeldVolume, options: Omit<HeldCopyOptions, "requireRoom">): Promise<void> {
-  const part = `${path}.part`;
+/** Copies a volume to a file beside the snapshots, and returns its path when it is complete and durable. */
+export async function copyForVolume(dir: RunDir, volume: HeldVolume, options: CopyOptions): Promise<string> {
+  await makeFolder(dir);
+  await removeRemains(dir);
+  const path = join(snapshotFolder(dir), `${randomUUID()}.copy`);
   const requireRoom = async (bytes: number): Promise<void> => {
-    if ((await freeAt(dirname(path))) < sparedBytes + bytes) throw diskFull();
+    if ((await freeAt(snapshotFolder(dir))) < sparedBytes + bytes) throw diskFull();
   };
-  try {
-    await copyHeldVolume(volume, part, { ...options, requireRoom });
+  await completeCopy(path, async () => {
+    await copyHeldVolume(volume, path, { ...options, requireRoom });
     options.signal?.throwIfAborted();
-    await rename(part, path);
-    await syncDirectory(dirname(path));
+  });
+  return path;
+}
+
+/** Runs `work`, which writes or places the copy at `path`. If that fails, nothing of the copy remains. */
+export async function completeCopy<T>(path: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
   } catch (error) {
-    await rm(part, { force: true });
+    await rm(path, { force: true });
     if (isDiskFull(error)) throw diskFull();
     throw isFileError(error) ? unwritable(dirname(path), error, "write a backup with `blixard vm backup`") : error;
   }

@@ -136,6 +136,8 @@ export interface ReceiveOptions {
   readonly path: string;
   /** Path of an older copy that stays. Default: `path`. */
   readonly older?: string;
+  /** Puts the complete and durable copy at `path`. Default: a rename. */
+  readonly place?: (file: string) => Promise<void>;
   readonly ask: (request: SectionRequest) => AsyncIterable<VolumePiece>;
   readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
   /** How a user can use another worker if this one cannot store the volume. Default: move the VM. */
@@ -169,7 +171,7 @@ export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProg
   } finally {
     await copy.close();
   }
-  await rename(part, path);
+  await (options.place?.(part) ?? rename(part, path));
   await syncDirectory(dirname(path));
   return progress;
 }
@@ -196,10 +198,8 @@ class IncompleteCopy {
   }
 
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
-    const older = await ChunkReader.open(options.older ?? options.path).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "ENOENT") return null;
-      throw error;
-    });
+    // The source has all that a missing or unreadable older copy had.
+    const older = await ChunkReader.open(options.older ?? options.path).catch(() => null);
     const file = await open(part, constants.O_RDWR | constants.O_CREAT, 0o600);
     return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
   }

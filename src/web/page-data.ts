@@ -151,7 +151,13 @@ export interface WorkloadPage {
   readonly disks: readonly (readonly [string, string])[];
   readonly secondCopy: State | null;
   /** `worker` is empty for a snapshot on the worker of the VM. */
-  readonly snapshots: readonly { readonly name: string; readonly createdMs: number; readonly worker: string }[];
+  readonly snapshots: readonly {
+    readonly name: string;
+    readonly createdMs: number;
+    readonly worker: string;
+    /** What a rollback does to deleted and newer disks. */
+    readonly effects: readonly string[];
+  }[];
   readonly snapshotWarnings: readonly string[];
   readonly settings: readonly (readonly [string, string])[];
   /** The values of the dialog that changes it, by flag. */

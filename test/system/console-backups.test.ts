@@ -116,6 +116,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.press("Create");
     const recoveryKey = await tab.page.getByRole("textbox", { name: "Recovery key" }).inputValue();
     expect(recoveryKey).toMatch(/^blixard-key-/i);
+    // A browser lets a page refuse only the first Esc.
+    for (let count = 0; count < 3; count += 1) await tab.page.keyboard.press("Escape");
     await submit(tab, "I have saved it");
     await tab.press("Run away");
     await submit(tab, "Run");

@@ -218,6 +218,7 @@ const voterCommands: readonly (readonly [string, Json])[] = [
 /** Commands that daemons of the first release do not know. */
 const diskCommands = (directory: string): readonly (readonly [string, Json])[] => [
   ["volume list", { volumes: [] }],
+  ["volume acknowledge web", { damages: [] }],
   ["snapshot list web", { nodeName: "n1", snapshots: [] }],
   [`vm backup web ${join(directory, "web.vmbackup")}`, { vm: "web", diskBytes: 0, base: null }],
   [`vm restore ${join(directory, "web.vmbackup")} --name restored`, { vm: { name: "restored", desired: "stopped" } }],
@@ -260,6 +261,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   ["volume list", 1, "NOT_IMPLEMENTED"],
   [`apply ${clusterFile(directory)}`, 1, "NOT_IMPLEMENTED"],
   ["volume forget web n1", 1, "NOT_IMPLEMENTED"],
+  ["volume acknowledge web", 1, "NOT_IMPLEMENTED"],
   ["vm resize web --disk 20", 1, "NOT_IMPLEMENTED"],
   ["volume create web data --size 1", 1, "NOT_IMPLEMENTED"],
   ...["attach", "detach", "delete"].map((verb) => [`volume ${verb} web data`, 1, "NOT_IMPLEMENTED"] as const),

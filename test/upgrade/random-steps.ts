@@ -37,7 +37,7 @@ type LaterCommand =
   | UserCommand
   | ViolationCommand
   | AddressReport
-  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" }>;
+  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" | "volume-damage" | "volume-acknowledge" }>;
 type CommandKind = Exclude<
   Command["kind"],
   "cluster-level" | "failover-set" | "terms-set" | (LaterCommand | MaintenanceCommand)["kind"]

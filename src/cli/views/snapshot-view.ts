@@ -32,6 +32,14 @@ export function snapshotList(response: SnapshotListResponse, choice: Choice = {}
   };
 }
 
+/** Says what a rollback to this snapshot does to the disks that were deleted or added since. */
+export function rollbackNotes({ deletedDisks, newerDisks }: SnapshotView): readonly string[] {
+  return [
+    ...deletedDisks.map((disk) => `disk ${disk} was deleted after the snapshot, and comes back`),
+    ...newerDisks.map((disk) => `disk ${disk} is newer than the snapshot, and keeps its content`),
+  ];
+}
+
 /** Says that the list lacks the snapshots of a worker. */
 export function unreachableNote({ nodeName, snapshots }: UnreachableWorker): string {
   return snapshots.length === 0

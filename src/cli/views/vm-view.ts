@@ -11,9 +11,10 @@ import type {
   VmRecord,
   VmSpec,
 } from "../../machine/model/records.ts";
-import type { VmInspectResponse, VmResponse, VmView } from "../../transport/messages.generated.ts";
+import type { DiskDamage, VmInspectResponse, VmResponse, VmScrub, VmView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { formatDuration } from "../flags/duration.ts";
+import { damageText } from "./damage-view.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import type { Tone } from "../terminal/paint.ts";
 import { formatHealthCheck } from "../flags/health-check.ts";
@@ -34,6 +35,8 @@ import { portNic } from "../../machine/model/nic.ts";
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
   readonly guest?: GuestMachine;
   readonly secondCopy?: SecondCopyView;
+  readonly damages?: readonly DiskDamage[];
+  readonly scrub?: VmScrub;
   /** `to` is null until the worker is chosen. */
   readonly move?: { readonly to: string | null; readonly live: boolean };
   readonly healthCheck?: HealthCheck;
@@ -220,6 +223,8 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["ended", exitText(vm.exit)],
     ...machineFields(vm, details),
     ["second copy", secondCopyCell(vm, details)],
+    ["scrub", scrubText(details)],
+    ...(details.damages ?? []).map((one) => ["damage", { text: damageText(one), tone: "bad" }] as const),
     ["addresses", addresses.join(", ") || null],
     ["publishes", publish.length === 0 ? null : publish.map(formatPublishedPort).join(", ")],
     ["access", isolated === undefined ? null : { text: `no other machine: ${isolated}`, tone: "warning" }],
@@ -251,6 +256,14 @@ function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
   if (state === "in-sync") return `in sync on ${worker}`;
   if (state === "none") return { text: `none: ${reason}`, tone: "warning" };
   return { text: doing === "" ? `${state} on ${worker}` : `${state}: ${doing}`, tone: "warning" };
+}
+
+function scrubText({ scrub }: VmDetails): string | null {
+  if (scrub === undefined) return null;
+  const { completedMs, nextMib } = scrub;
+  const last =
+    completedMs === 0 ? "none completed on this worker" : `last completed ${new Date(completedMs).toISOString()}`;
+  return nextMib === 0 ? last : `${last}; the next one has reached ${formatMebibytes(nextMib)}`;
 }
 
 /** The settings for which `fieldsOf` has lines of their own. */

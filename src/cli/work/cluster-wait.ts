@@ -3,7 +3,13 @@
 import { commitIndices } from "../../base/stop-refusal.ts";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { GroupStatus, MissingCopies, NotifyTargetView, Sharding } from "../../transport/messages.generated.ts";
+import type {
+  GroupStatus,
+  DamagedDisks,
+  MissingCopies,
+  NotifyTargetView,
+  Sharding,
+} from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { leaderText } from "../views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -34,6 +40,7 @@ export interface ClusterSurvey {
   readonly sharding?: Sharding | null;
   /** Only in a survey `withCopies`. */
   readonly missingCopies?: MissingCopies | null;
+  readonly damagedDisks?: DamagedDisks | null;
   readonly failingTargets?: readonly NotifyTargetView[];
 }
 
@@ -46,8 +53,8 @@ export async function surveyCluster(
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
   const status = await asked.cluster.clusterStatus({ withCopies }, options);
-  const { wantedVoters, sharding, missingCopies, failingTargets } = status;
-  return { nodes, wantedVoters, sharding, missingCopies, failingTargets };
+  const { wantedVoters, sharding, missingCopies, damagedDisks, failingTargets } = status;
+  return { nodes, wantedVoters, sharding, missingCopies, damagedDisks, failingTargets };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */

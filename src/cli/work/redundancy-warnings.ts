@@ -1,9 +1,10 @@
 /** Warnings about what one failure would stop or lose, although it has several members or should have two copies. */
 
+import { damageWarnings } from "../views/damage-view.ts";
 import type { ClusterSurvey } from "./cluster-wait.ts";
 
 export function redundancyWarnings(survey: ClusterSurvey): readonly string[] {
-  return [...voterWarnings(survey), ...copyWarnings(survey)];
+  return [...damageWarnings(survey.damagedDisks), ...voterWarnings(survey), ...copyWarnings(survey)];
 }
 
 /** A group of two needs both for a majority. Shards cannot have more voters while the cluster has only two members. */

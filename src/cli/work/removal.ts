@@ -1,5 +1,6 @@
 /** `vm delete`, `service remove` and `task remove`: one name or several. */
 
+import { UserError } from "../../base/errors.ts";
 import type { VmResponse } from "../../transport/messages.generated.ts";
 import { type WorkloadKind } from "../../base/workload-name.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -26,11 +27,18 @@ export function confirmRemoval(names: readonly string[], flags: ConfirmFlags, lo
   return confirmAtTerminal(flags, names.join(" "), lost);
 }
 
-/** Removes all workloads. If one of several does not exist, it removes none. */
+/** Removes all workloads. If one of several does not exist or is protected, it removes none. */
 export async function removeWorkloads(daemon: DaemonSession, { kind, names, wait, answer }: Removal): Promise<Answer> {
   if (names.length > 1) {
-    for (const name of names)
-      await daemon.read((asked, options) => asked[kind].get({ name, read: { consistent: true } }, options));
+    for (const name of names) {
+      const { vm } = await daemon.read((asked, options) =>
+        asked[kind].get({ name, read: { consistent: true } }, options),
+      );
+      if (vm?.settings?.protect === true)
+        throw new UserError("WRONG_STATE", `VM ${name} is protected, so none of the VMs was deleted`, {
+          next: `Leave it out, or remove the protection: \`blixard vm set ${name} --unset protect\`.`,
+        });
+    }
   }
   const changes: { readonly name: string; readonly changed: VmResponse }[] = [];
   for (const name of names) {

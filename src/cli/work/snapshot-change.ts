@@ -4,11 +4,23 @@ import { UserError } from "../../base/errors.ts";
 import type { SnapshotProgress } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { Progress, shareDone } from "../terminal/progress.ts";
+import { rollbackNotes } from "../views/snapshot-view.ts";
 
 export interface SnapshotChange {
   readonly name: string;
   readonly snapshot: string;
   readonly action: "create" | "restore" | "delete";
+}
+
+/** Returns what a rollback would do to deleted and newer disks. The rollback itself reports an unknown snapshot. */
+export async function effectsOfRollback(
+  daemon: DaemonSession,
+  name: string,
+  label: string,
+): Promise<readonly string[]> {
+  const { snapshots } = await daemon.read((asked, options) => asked.vm.listSnapshots({ name }, options));
+  const found = snapshots.find(({ snapshot, nodeName }) => [snapshot, `${snapshot}@${nodeName}`].includes(label));
+  return found === undefined ? [] : rollbackNotes(found);
 }
 
 /** Resolves to the last message. */

@@ -102,8 +102,6 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
  * answer to the request for the move.
  */
 export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
-  const isMoving = ({ vm }: VmResponse): boolean =>
-    (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
   // A daemon of an earlier release does not say that a VM moves. Such a VM stops only in order to start again.
   const isUnderWay = change.vm?.desired === "running" || change.vm?.observed === "stopping";
   if (!isMoving(change) && !isUnderWay) return change;
@@ -187,6 +185,8 @@ export function checkGoal(seen: VmResponse, goal: VmGoal, change: VmResponse, na
   if (vm === null) return { done: false, state: "nothing is known of it" };
   if (goal !== "gone" && vm.uuid !== (change.vm?.uuid ?? vm.uuid)) throw replaced(name);
   if (vm.observed === goal && vm.desired === goal) return { done: true, value: seen };
+  // A VM whose disk is damaged moves to its second copy before it starts.
+  if (goal === "running" && isMoving(seen)) return moving(vm, name);
   const reported = vm.changedIndex > (change.vm?.changedIndex ?? change.index);
   const over = vm.observed === "failed" || ((goal === "running" || goal === "paused") && vm.observed === "stopped");
   if (goal === "stopped" && reported && vm.observed === "failed" && vm.desired === "stopped")
@@ -194,6 +194,10 @@ export function checkGoal(seen: VmResponse, goal: VmGoal, change: VmResponse, na
   if ((goal === "running" || goal === "paused") && reported && over) throw ended(vm, name);
   if (goal !== "gone" && vm.desired !== goal) throw supersededError(vm, goal, name);
   return { done: false, state: stateOf(vm, name) };
+}
+
+function isMoving({ vm }: VmResponse): boolean {
+  return (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
 }
 
 /** Large disks and guests take hours. The worker gives up a move that does not advance. */

@@ -1,16 +1,24 @@
 import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 
 export default class BackupRemove extends DaemonCommand {
   static override summary = "Remove a schedule. Its files stay.";
   static override description =
-    "The cluster forgets the key of an encrypted schedule. Make sure that you have its recovery key.";
+    "The cluster forgets the key of an encrypted schedule. Make sure that you have its recovery key. Asks for that at a terminal, not in scripts.";
   static override examples = ["<%= config.bin %> backup remove nightly"];
   static override args = { name: scheduleArgument };
+  static override flags = { yes: yesFlag };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupRemove);
     const { name } = args;
+    if (!flags.yes && process.stdin.isTTY) {
+      const { schedules } = await this.daemon(flags).read((daemon, options) => daemon.cluster.listBackups({}, options));
+      const { encrypt = false, keyId } = schedules.find((one) => one.name === name) ?? {};
+      const question = `The cluster forgets the key ${keyId}. Without its recovery key, no backup of schedule ${name} can be restored.`;
+      if (encrypt) await confirmAtTerminal(flags, name, question);
+    }
     const { index, schedule } = await this.daemon(flags).write((daemon, request, options) =>
       daemon.cluster.removeSchedule({ request, name }, options),
     );

@@ -2,6 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { nodeFlag, vmArgument } from "../../cli/flags/arguments.ts";
 import { parseName } from "../../cli/flags/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
+import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { copyAnswer } from "../../backup/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
@@ -17,6 +18,7 @@ export default class VmClone extends DaemonCommand {
     "<%= config.bin %> vm clone db db-test",
     "<%= config.bin %> vm clone db db-test --no-publish --start --wait",
     "<%= config.bin %> vm clone db db-before --from n1",
+    "<%= config.bin %> vm clone db db-old --snapshot before-upgrade",
   ];
   static override args = {
     vm: vmArgument,
@@ -31,13 +33,18 @@ export default class VmClone extends DaemonCommand {
       description: "Run the user data of the original again at the first boot of the clone, over the copied disks.",
     }),
     from: nodeFlag({ description: "Worker that keeps an older copy of the disk, to use instead; see `volume list`." }),
+    snapshot: Flags.custom<string>({ parse: async (text) => parseExistingSnapshot(text) })({
+      description: "Snapshot to use instead of the disk; see `snapshot list`.",
+      helpValue: "NAME",
+      exclusive: ["from"],
+    }),
   };
 
   override async run(): Promise<void> {
     const { args, flags: given } = await this.parse(VmClone);
     const { vm, name } = args;
-    const { from = "", node = "", publish, start, wait } = given;
-    const options = { vm, name, from, node, publish, start, runsUserData: given["run-user-data"] };
+    const { from = "", snapshot = "", node = "", publish, start, wait } = given;
+    const options = { vm, name, from, snapshot, node, publish, start, runsUserData: given["run-user-data"] };
     const { warning, created, ...copy } = await cloneVm(this.daemon(given), options);
     if (warning !== "") this.notify(`VM ${vm}: ${warning}`);
     const seen =

@@ -16,7 +16,7 @@ export default class VmStart extends DaemonCommand {
   static override flags = {
     "accept-data-loss": Flags.boolean({
       description:
-        "If the worker that has the disk does not answer, start the VM on another one: from the newest copy that can be reached. If none can, it starts with an empty disk.",
+        "If the worker that has the disk does not answer, start the VM on another one: from the newest copy that can be reached. If none can, it starts with an empty disk. If the disk is damaged and no copy is in sync, start the VM with what is left.",
     }),
     from: Flags.string({
       description:

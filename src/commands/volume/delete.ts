@@ -6,7 +6,7 @@ import { diskChanged } from "../../cli/views/volume-view.ts";
 export default class VolumeDelete extends DaemonCommand {
   static override summary = "Delete a detached disk of a VM.";
   static override description =
-    "Its content is lost, except in backups, in snapshots, and in copies that former workers keep. Asks for confirmation at a terminal, not in scripts.";
+    "Its content is lost, except in backups, in copies that former workers keep, and in snapshots: `snapshot restore` brings the disk back. Asks for confirmation at a terminal, not in scripts.";
   static override examples = ["<%= config.bin %> volume delete db data"];
   static override args = { vm: vmArgument, name: diskArgument };
   static override flags = { yes: yesFlag };

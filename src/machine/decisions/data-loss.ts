@@ -46,13 +46,14 @@ export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
 }
 
 /**
- * Below level 7, the state does not protect a copy that a start has passed over, so its worker must. Returns the index
- * of the latest such start that may concern the copy on `node`, or 0.
+ * Returns the index of the latest start that may have passed over the copy on `node`, or 0. Its worker must keep that
+ * copy as a snapshot: after a start with a damaged file, and below level 7 after a start without the volume.
  */
 export function passedOverAt(state: MachineState, uuid: string, node: NodeId): number {
   const [vm, own] = [getVmByUuid(state, uuid), state.copies.get(copyKey(uuid, node))];
   if (vm === undefined || own === undefined || !holdsData(own)) return 0;
-  if (own.state === "in-sync" || own.syncedIndex !== undefined) return 0;
+  if (own.state === "in-sync") return 0;
+  if (own.keptIndex !== undefined || own.syncedIndex !== undefined) return own.keptIndex ?? 0;
   // The row of the former volume stays until an operator forgets it, and the event until newer ones displace it.
   const rows = listCopies(state, uuid).filter(({ isOnly }) => isOnly === true);
   const events = eventsAfter(state, vm.createdIndex, Infinity).events.filter(

@@ -35,6 +35,7 @@ export function decideDeletion(state: MachineState, { name, disk }: Of<"volume-d
   const found = diskOf(state, name, disk);
   if ("accepted" in found) return found;
   const { vm, chosen } = found;
+  if (vm.spec.protect === true) return refuse("WRONG_STATE", "vm-protected", name);
   if (chosen.isDetached !== true) return refuse("WRONG_STATE", "disk-attached", name, disk);
   const disks = disksOf(vm.spec).filter((one) => one !== chosen);
   return written(state, vm, disks, index, "disk-deleted", phrase("disk-named", disk));

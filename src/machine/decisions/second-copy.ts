@@ -57,7 +57,8 @@ export function exclude(
 
 function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
   const text = phrase("copy-in-sync", workerName(state, copy.node));
-  return [rowOf({ ...copy, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
+  const { keptIndex: _, ...filled } = copy;
+  return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
 /** Returns the writes for a second copy on a worker that has none yet, and reserves its room. */
@@ -65,10 +66,12 @@ function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly
   const node = placeSecondCopy(state, vm);
   if (typeof node !== "string") return node;
   const { spec, uuid } = vm;
-  const copyState = state.copies.has(copyKey(uuid, node)) ? "behind" : "empty";
+  const older = state.copies.get(copyKey(uuid, node));
+  const copyState = older === undefined ? "empty" : "behind";
+  const kept = older?.keptIndex === undefined ? {} : { keptIndex: older.keptIndex };
   const text = phrase("copy-placed", workerName(state, node));
   return [
-    rowOf({ vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState }),
+    rowOf({ vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState, ...kept }),
     recordVmEvent(state, vm, "copy-placed", text),
   ];
 }

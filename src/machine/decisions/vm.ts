@@ -156,6 +156,7 @@ export function decideRestart(state: MachineState, command: Command<"vm-restart"
 export function decideDelete(state: MachineState, command: Command<"vm-delete">, index: number): Decision {
   const vm = state.vms.get(command.name);
   if (vm === undefined || (command.uuid ?? vm.uuid) !== vm.uuid) return noSuchVm(command.name);
+  if (vm.spec.protect === true) return refuse("WRONG_STATE", "vm-protected", command.name);
   if (isForgettable(state, vm)) return accept(answerFor(vm, true), { table: "vm", key: vm.spec.name, record: null });
   if (vm.desired === "deleted") return unchanged(vm);
   const { migration: _, waiting: __, ...kept } = vm;

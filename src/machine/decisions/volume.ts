@@ -12,6 +12,7 @@ import { isFree, withVolumeTransfer } from "./migration.ts";
 import { decideAddition } from "./disk-addition.ts";
 import { decideAttachment, decideDeletion } from "./disk-attachment.ts";
 import { withLargerDisk } from "./disk-growth.ts";
+import { decideReplacement } from "./disk-replacement.ts";
 import type { VmRecord, VolumeState } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -48,6 +49,8 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
       return decideForget(state, command);
     case "volume-dropped":
       return decideDropped(state, command);
+    case "volume-replace":
+      return decideReplacement(state, command, index);
     case "volume-place":
     case "volume-in-sync":
     case "volume-exclude":

@@ -8,6 +8,7 @@ import type { NewDisk } from "./vm-disks.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import type { WebCommand } from "./web-record.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
+import type { DamageCommand, ReplaceCommand } from "./damage-record.ts";
 import type { AdminCommand } from "./drain-record.ts";
 import type { MaintenanceCommand } from "./round-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
@@ -212,6 +213,7 @@ export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; re
 
 export type VolumeCommand =
   | SecondCopyCommand
+  | ReplaceCommand
   /** Reports that the owner has created the volume, or whether a volume from before level 4 exists. */
   | {
       readonly kind: "volume-made";
@@ -365,6 +367,7 @@ export type Command =
   | SteadyReport
   | AddressReport
   | VolumeCommand
+  | DamageCommand
   | TraceCommand
   | ViolationCommand
   | NotifyCommand

@@ -38,6 +38,7 @@ const incidentKinds = [
   "worker-failed",
   "failover",
   "copy-missing",
+  "disk-damaged",
   "backup-failed",
   "violation",
   "certificate-expires",

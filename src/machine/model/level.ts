@@ -171,9 +171,9 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over",
-    commands: ["worker-leave"],
-    fields: ["volume-give-up.from"],
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; and VMs can be protected from deletion",
+    commands: ["worker-leave", "volume-damage", "volume-acknowledge", "volume-replace"],
+    fields: ["volume-give-up.from", "vm-create.spec.protect"],
     tables: [],
     entryKinds: [],
   },
@@ -318,3 +318,6 @@ export const quotaTraceLevel = 6;
 
 /** From this level on, copies record when they were last in sync, and the state guards them (`copy-order.ts`). */
 export const copyOrderLevel = 7;
+
+/** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
+export const damageLevel = 7;

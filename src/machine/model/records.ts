@@ -2,6 +2,7 @@
 
 import type { Text } from "../texts/phrase.ts";
 import type { CloudInit } from "./cloud-init.ts";
+import type { DamageRecord } from "./damage-record.ts";
 import type { Drain, Origin } from "./drain-record.ts";
 import type { DiskBoot } from "./image-record.ts";
 import type { Migration, Placement, PlacementPolicy } from "./placement-record.ts";
@@ -80,6 +81,8 @@ export interface VmSpec extends PcSettings {
   readonly devices?: readonly string[];
   /** The guest gets all features of its worker's processor. Default: a model that all workers have. */
   readonly cpu?: "host";
+  /** Neither the VM nor one of its disks can be deleted. */
+  readonly protect?: boolean;
 }
 
 /** New values of fields of a specification. Null removes a field. */
@@ -271,6 +274,8 @@ export interface VmRecord {
   readonly disk?: VolumeState;
   /** Only while the volume is given up: the worker of the copy from which the VM starts. */
   readonly source?: NodeId;
+  /** Damage of its volume or of a copy that no operator has acknowledged, the oldest first. */
+  readonly damages?: readonly DamageRecord[];
   /**
    * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.
    * `settings` has the other fields that differ from `spec`.

@@ -172,6 +172,14 @@ const table = {
     ...{ fields: ["project"], needs: "nothing", isKept: true, type: { kind: "name" } },
     help: "Project against whose limits it counts.",
   },
+  protect: {
+    fields: ["protect"],
+    needs: "nothing",
+    isKept: true,
+    type: { kind: "switch" },
+    help: "Refuse to delete the VM or one of its disks, from every client.",
+    remark: "`--unset protect` allows the deletion again.",
+  },
   label: { fields: ["labels"], needs: "nothing", value: ({ labels = [] }) => labels },
   placement: {
     ...{ fields: ["place"], needs: "nothing" },

@@ -26,6 +26,8 @@ export interface CopyRecord {
    * this is not known: for a copy from before level 7, for one that was found, and after a recovery.
    */
   readonly syncedIndex?: number;
+  /** Set if the VM has gone on with a damaged file at this entry. The copy becomes a snapshot before it is replaced. */
+  readonly keptIndex?: number;
 }
 
 /** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */

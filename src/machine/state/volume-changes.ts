@@ -38,12 +38,15 @@ export function watchVolumes(
   command: Command,
   writes: readonly Write[],
 ): () => readonly VolumeChange[] {
-  const uuids = levelOf(state) < volumeTraceLevel ? [] : [...new Set(writes.flatMap((it) => volumesOf(state, it)))];
+  // A replacement is listed also if it changes no row, because the worker's line refers to it.
+  const isReplacement = command.kind === "volume-replace" && writes.length > 0;
+  const changed = isReplacement ? [command.uuid] : writes.flatMap((it) => volumesOf(state, it));
+  const uuids = levelOf(state) < volumeTraceLevel ? [] : [...new Set(changed)];
   const former = uuids.map((uuid) => ({ uuid, ...causeOf(state, command), before: placesOf(state, uuid) }));
   return () =>
     former
       .map((change) => ({ ...change, after: placesOf(state, change.uuid) }))
-      .filter(({ before, after }) => JSON.stringify(before) !== JSON.stringify(after));
+      .filter(({ before, after }) => isReplacement || JSON.stringify(before) !== JSON.stringify(after));
 }
 
 function volumesOf(state: MachineState, write: Write): readonly string[] {

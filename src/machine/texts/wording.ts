@@ -24,6 +24,7 @@ import { networkWordings } from "./network-wording.ts";
 import { backupWordings } from "./backup-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import { copyGuardWordings } from "./copy-guard-wording.ts";
+import { damageWordings } from "./damage-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { notifyWordings } from "./notify-wording.ts";
 import { projectWordings } from "./project-wording.ts";
@@ -37,6 +38,7 @@ const wordings = {
   ...networkWordings,
   ...volumeWordings,
   ...copyGuardWordings,
+  ...damageWordings,
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,

@@ -51,9 +51,8 @@ import { findProgramUser } from "../../vm/program-user.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../vm/qemu/qemu-driver.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
-import { readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
+import { readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
 import {
-  volumePath,
   hadVolume,
   holdsData,
   placeArrivedVolume,
@@ -62,17 +61,28 @@ import {
   syncArrivingVolume,
 } from "../../vm/volume-file.ts";
 import {
+  completeCopy,
+  copySnapshot,
   createSnapshot,
+  fetchSnapshot,
+  holdSnapshot,
   listSnapshots,
   readSnapshot,
   receiveSnapshot,
   removeSnapshot,
   replaceVolume,
-  revertVolume,
-  revertVolumeFrom,
-  setVolumeAside,
   undoReplacements,
 } from "../../vm/volume-snapshots.ts";
+import { keepVolume, separateVolume, setVolumeAside } from "../../vm/kept-volume.ts";
+import { arrangeDisks } from "../../vm/rollback-layout.ts";
+import {
+  acceptVolume,
+  hasSizeRecord,
+  inspectVolume,
+  noteSize,
+  placeVolume,
+  truncation,
+} from "../../vm/volume-integrity.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
 import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
@@ -84,6 +94,7 @@ import {
   readIsolation,
   runDirectory,
   uuidOf,
+  volumePath,
 } from "../../vm/run-directory.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
@@ -279,8 +290,8 @@ export interface RunDirectories {
   readonly isolation: (dir: RunDir) => string | null;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
-  /** Prepares the disks of a VM for its start. Throws if they are missing and the VM has run before. */
-  readonly requireVolume: (dir: RunDir, spec: VmSpec, hasRun: boolean) => Promise<void>;
+  /** Prepares the disks of a VM for its start. Throws if they are damaged. */
+  readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
 }
 
 export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDirectories {
@@ -364,8 +375,11 @@ export const openIncomingVolume = IncomingVolume.open;
 export const snapshotFiles = {
   list: listSnapshots,
   create: createSnapshot,
-  revert: revertVolume,
-  revertFrom: revertVolumeFrom,
+  hold: holdSnapshot,
+  copy: copySnapshot,
+  fetch: fetchSnapshot,
+  completeCopy,
+  arrange: arrangeDisks,
   receive: receiveSnapshot,
   read: readSnapshot,
   replace: replaceVolume,
@@ -373,6 +387,22 @@ export const snapshotFiles = {
   remove: removeSnapshot,
 };
 
+/** The file of a volume or of a copy in the run directory of a VM. */
+export const volumeFiles = {
+  inspect: inspectVolume,
+  hasSizeRecord,
+  noteSize,
+  truncation,
+  accept: acceptVolume,
+  place: placeVolume,
+  keep: keepVolume,
+  separate: separateVolume,
+  isWrittenSinceMark,
+  removeEqualMark,
+};
+
+export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";
+export { parseDescription, requireWholeSnapshot } from "../../vm/snapshot-description.ts";
 export { local } from "../../transport/caller.ts";
 export { vmViewBytes } from "../../transport/message-size.ts";
 export { servePages } from "../../transport/pages.ts";
@@ -386,7 +416,7 @@ export {
   nodeDays,
   uriOf,
 } from "../../transport/tls/certificate.ts";
-import { markEqual, takeEqualMark } from "../../vm/equal-mark.ts";
+import { isWrittenSinceMark, markEqual, removeEqualMark, takeEqualMark } from "../../vm/equal-mark.ts";
 export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
@@ -412,6 +442,7 @@ export {
   inspectRun,
   probeOf,
   holdStillVolume,
+  readChunk,
   readSection,
   receiveVolume,
   sectionOf,

@@ -30,6 +30,8 @@ import { growthHandlers } from "./disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
 import { requireResources } from "./host-access.ts";
 import { readAs, requireCluster, timeoutOf } from "./service-parts.ts";
+import { requireWholeSnapshot } from "../host/concrete.ts";
+import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
 import { type SnapshotCalls, snapshotHandlers } from "./snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
@@ -85,12 +87,33 @@ async function* holdDisk(
 ): AsyncGenerator<Init<HeldDisk>> {
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, parseWorkload("vm", request.name));
+  if (request.snapshot !== "") return yield* holdSnapshot(parts, vm, request.snapshot, context);
   const node = request.node === "" ? vm.owner : parts.resolveNode(request.node);
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
     yield* parts.heldVolumes.hold(vm, context.signal, request);
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
+}
+
+async function* holdSnapshot(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  label: string,
+  context: CallContext,
+): AsyncGenerator<Init<HeldDisk>> {
+  const chosen = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
+  requireWholeSnapshot(chosen);
+  if (chosen.node === parts.self) {
+    await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
+    return yield* parts.heldVolumes.holdSnapshot(vm, chosen.name, chosen.description?.layout, context.signal);
+  }
+  const worker = dialWorker(parts, chosen.node, context);
+  try {
+    yield* worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` });
+  } finally {
+    worker.close();
+  }
 }
 
 /** Holds a copy that a former worker of the VM keeps. */

@@ -42,6 +42,7 @@ import type { ApiTokenHandlers } from "./api-token-service.ts";
 import type { UserHandlers } from "./user-service.ts";
 import { acknowledgeViolation, reportViolation } from "./violation-service.ts";
 import { readEvents } from "./event-service.ts";
+import { damagedDisks } from "./damage-view.ts";
 import { missingCopies } from "./second-copy-view.ts";
 import { groupStatus } from "./views.ts";
 import type { ProjectHandlers } from "./project-service.ts";
@@ -136,7 +137,8 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       const status = statusOf(parts, await readAs(parts, read, context));
       if (!withCopies) return status;
       const failingTargets = targetViews(replica.machine).filter(({ failure }) => failure !== "");
-      return { ...status, failingTargets, missingCopies: await missingCopies(replica.machine) };
+      const [missing, damaged] = await Promise.all([missingCopies(replica.machine), damagedDisks(replica.machine)]);
+      return { ...status, failingTargets, missingCopies: missing, damagedDisks: damaged };
     },
 
     ...traceChecks(parts),

@@ -14,6 +14,7 @@ import { textOf } from "../../machine/texts/wording.ts";
 import type { VmNameRequest } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import { callRoll } from "../membership/roll-call.ts";
+import { salvageAtOwner } from "./damage-service.ts";
 import { hashedEnvelope, memberTimeOf, readAs, timeoutOf } from "./service-parts.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
@@ -32,6 +33,8 @@ export async function giveUpVolume(
   const { name } = vm.spec;
   const inSync = copyInSync(machine, vm)?.node;
   const isLost = isExpired(machine, vm.owner);
+  const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
+  if (salvaged !== "") return salvaged;
   if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))
     return isLost ? `VM ${name} loses nothing: its copy on ${workerName(machine, inSync)} is in sync` : "";
   // The state machine refuses a VM whose worker has a lease.

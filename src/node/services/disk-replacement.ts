@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { datedName } from "../../base/snapshot-name.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { withDisks } from "../../machine/decisions/disk-addition.ts";
 import { findImage } from "../../machine/decisions/image.ts";
@@ -58,7 +59,7 @@ export async function replaceDisk(
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
   if (request.uuid === "") return answer;
   const prepare = async (): Promise<VmRecord> => {
-    // The VM may have changed while its volume arrived. From here on, it cannot start or leave.
+    // The VM may have changed while its volume arrived. From here on, it cannot start.
     await readAs(parts, { consistent: true }, context);
     const now = vmNamed(parts, name);
     const planned = planReplacement(parts.replica.machine, now, saved);
@@ -71,7 +72,7 @@ export async function replaceDisk(
       await parts.requests.execute(oneTimeEnvelope({ kind: "vm-set", name, ...planned.changes }), timeoutOf(context));
     return now;
   };
-  const former = `before-restore-${new Date().toISOString().slice(0, 19).replaceAll(/[:T]/g, "-")}`;
+  const former = datedName("before-restore");
   const sent = { chunks: request.chunks, diskMib: layout.diskMib };
   await parts.incomingVolumes.handOver(request.uuid, sent, (file) =>
     parts.snapshots.replace(vm.uuid, file, former, prepare),

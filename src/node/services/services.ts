@@ -90,6 +90,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly salvage: (vm: VmRecord) => Promise<string>;
   readonly copyKeeper: Pick<CopyKeeper, "serve">;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;

@@ -57,7 +57,14 @@ async function listAt(
     const { snapshots } = await callOwner(parts, vm, context, (owner) =>
       owner.vm.listSnapshots({ name: vm.spec.name }),
     );
-    return snapshots.map(({ snapshot: name, ...sizes }) => ({ ...sizes, name, uuid, node }));
+    return snapshots.map(({ snapshot: name, createdMs, bytes, usedBytes }) => ({
+      createdMs,
+      bytes,
+      usedBytes,
+      name,
+      uuid,
+      node,
+    }));
   }
 }
 

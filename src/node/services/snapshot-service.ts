@@ -27,7 +27,7 @@ import { splitSnapshotName } from "../../base/snapshot-name.ts";
 import { snapshotWorkers, storedSnapshots } from "../../machine/decisions/snapshot-drain.ts";
 import { isUuid } from "../host/concrete.ts";
 import { RemoteSnapshots } from "../worker/remote-snapshots.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
+import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
 
 const actions: readonly string[] = ["create", "restore", "delete"];
 
@@ -49,7 +49,11 @@ export function snapshotHandlers(parts: VmServiceParts): Pick<ServiceHandlers["v
     },
     async listLocalSnapshots(request) {
       const found = await parts.snapshots.list(uuidIn(request));
-      return { snapshots: found.map(({ name, ...sizes }) => ({ snapshot: name, ...sizes })) };
+      return {
+        snapshots: found.map(({ name: snapshot, description, ...sizes }) => {
+          return { snapshot, ...sizes, description: description === undefined ? "" : JSON.stringify(description) };
+        }),
+      };
     },
     async *readLocalSnapshot(request) {
       yield* parts.snapshots.read(uuidIn(request), request.snapshot, request.createdMs, request);
@@ -81,8 +85,9 @@ async function listSnapshots(
   return {
     nodeId: vm.owner,
     nodeName: machine.workers.get(vm.owner)?.name ?? vm.owner,
-    snapshots: withLabels(found, vm.owner).map(([snapshot, { createdMs, bytes, usedBytes, node, nodeName }]) => {
-      return { snapshot, createdMs, bytes, usedBytes, nodeId: node, nodeName };
+    snapshots: withLabels(found, vm.owner).map(([snapshot, one]) => {
+      const { createdMs, bytes, usedBytes, node: nodeId, nodeName } = one;
+      return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(machine, vm, one) };
     }),
     unreachable: unreachable.map(({ node, nodeName, error }) => {
       const reported = storedSnapshots(machine, node).filter(({ uuid }) => uuid === vm.uuid);
@@ -112,21 +117,8 @@ async function change(
       const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, signal);
       return { done: true, frozen, warning };
     }
-    case "restore": {
-      if (vm.desired !== "stopped" || vm.migration !== undefined)
-        throw new UserError("WRONG_STATE", `${title} must be stopped before its disk is replaced`, {
-          next: `Run \`blixard vm stop ${vm.spec.name} --wait\`.`,
-        });
-      const former = `before-${new Date()
-        .toISOString()
-        .replace(/\.\d+Z/, "")
-        .replaceAll(/[:T]/g, "-")}`;
-      const chosen = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, snapshot);
-      refuseChanged(parts, vm);
-      if (chosen.node === self) await snapshots.revert(vm, name, former, onBytes, signal);
-      else await snapshots.revertFrom(vm, chosen, remote, former, onBytes, signal);
-      return { done: true, former };
-    }
+    case "restore":
+      return rollBack(parts, vm, snapshot, onBytes, context);
     case "delete": {
       const search = await searchSnapshots(parts, vm, context);
       for (const copy of copiesOf(search.found, chooseSnapshot(search, vm, snapshot)))
@@ -136,15 +128,6 @@ async function change(
     default:
       throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(action)} is not an action on a snapshot`);
   }
-}
-
-/** The search can take seconds. A VM that has moved meanwhile would not get the restored disk. */
-function refuseChanged({ replica }: VmServiceParts, { uuid, generation, spec }: VmRecord): void {
-  const now = getVmByUuid(replica.machine, uuid);
-  if (now?.generation === generation && now.migration === undefined) return;
-  throw new UserError("CONFLICT", `${titleOf(spec.name)} was started, moved or deleted meanwhile`, {
-    next: `Its disk is unchanged. See \`blixard vm status ${spec.name}\`.`,
-  });
 }
 
 /** A worker that does not answer does not prevent a snapshot, although it may have one of this name. */

@@ -7,7 +7,8 @@ import type { NewDisk } from "../../machine/model/vm-disks.ts";
 import { differingSettings, plainSettings, settingValue } from "../../machine/model/vm-settings.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { shortName } from "../../base/workload-name.ts";
-import type { VmCreateRequest, VmPlacement, VmStatus, VmView } from "../../transport/messages.generated.ts";
+import type { DiskDamage, VmCreateRequest, VmPlacement, VmStatus, VmView } from "../../transport/messages.generated.ts";
+import type { ScrubProgress } from "../../vm/scrub-progress.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { SecondCopyView } from "./second-copy-view.ts";
 import type { SettingDetails } from "./setting-details.ts";
@@ -32,6 +33,8 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly observedGeneration?: number;
   readonly secondCopy?: SecondCopyView | undefined;
   readonly guest?: GuestMachine | undefined;
+  readonly damages?: DiskDamage[];
+  readonly scrub?: ScrubProgress | undefined;
   readonly moving?: true;
   readonly move?: { readonly to: string | null; readonly live: boolean };
 }
@@ -108,6 +111,8 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     health: health ?? "",
     ...{ addresses, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output },
     ...{ createdIndex, observedGeneration, secondCopy, guest, boot },
+    damages: details.damages,
+    scrub: details.scrub,
     move: move && { to: move.to ?? "", live: move.live },
   };
 }

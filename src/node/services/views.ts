@@ -37,6 +37,7 @@ import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { settingDetails } from "./setting-details.ts";
 import { typedFields, type ViewDetails } from "./typed-view.ts";
+import { damageViews } from "./damage-view.ts";
 import { secondCopyView } from "./second-copy-view.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
@@ -131,7 +132,7 @@ export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest" | "isGone"> & Silence,
+  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest" | "isGone" | "scrub"> & Silence,
   isTyped = true,
 ): Init<VmView> {
   const { pid, blocked, isolated } = here;
@@ -148,7 +149,8 @@ export function vmView(
   const details: ViewDetails = Object.assign(
     detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
     isOutdated ? doubtedDetails(vm, doubt) : {},
-    { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest },
+    { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
+    record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     moveDetails(machine, vm),
   );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.

@@ -42,6 +42,8 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly copyKeeper: Pick<CopyKeeper, "serve">;
+  /** Lets a VM of this worker go on with a damaged file. Returns a sentence about that, or "" if it is intact. */
+  readonly salvage: (vm: VmRecord) => Promise<string>;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
   readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }

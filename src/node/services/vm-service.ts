@@ -46,6 +46,7 @@ import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "./vm-screen.ts";
 import { sshOf } from "./vm-ssh.ts";
 import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { damageHandlers } from "./damage-service.ts";
 import { giveUpVolume } from "./data-loss-start.ts";
 import { volumeHandlers } from "./volume-service.ts";
 import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
@@ -244,6 +245,7 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
     },
     ...archiveHandlers(parts, (asked, command, context) => changeVm(parts, asked, command, context)),
     ...volumeHandlers(parts),
+    ...damageHandlers(parts),
     pause: (request, context) => changeVm(parts, request, { kind: "vm-pause", name: nameOf(request.name) }, context),
     resume: (request, context) => changeVm(parts, request, { kind: "vm-resume", name: nameOf(request.name) }, context),
     delete: (request, context) => deleteVm(parts, request, context),

@@ -19,6 +19,8 @@ import { volumePieces } from "./volume-pieces.ts";
 
 const pollMs = 10;
 const moveCheckMs = 1_000;
+/** These steps rely on the content of the copy. */
+const usingSteps: ReadonlySet<string> = new Set(["inspect", "sync", "hash", "reopen", "grow", "join"]);
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
 type Answer = Promise<Init<LinkCopyResponse>>;
@@ -46,13 +48,20 @@ export class CopyKeeper {
   async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
     const { runs, copyPlace } = this.#options;
     const { step, uuid, since, bytes, usedBytes, base } = request;
-    if (getVmByUuid(this.#options.machine(), uuid) === undefined) throw this.#refusal();
+    const vm = getVmByUuid(this.#options.machine(), uuid);
+    if (vm === undefined) throw this.#refusal();
     const server = runs.copyServer(runs.of(uuid));
+    if (usingSteps.has(step)) await this.#requireIntact(uuid);
+    if (step === "inspect") return { bytes: (await stat(runs.volumeOf(runs.of(uuid)))).size };
+    if (step === "keep") {
+      await server.sync(request.link);
+      return { snapshot: (await this.#vms.disks.keep(vm, "scrub")) ?? "" };
+    }
     if (step === "check") return server.check(request.link).then(() => ({}));
     if (step === "sync") return server.sync(request.link).then(() => ({}));
     if (step === "break") return server.breakLink(request.link).then(() => ({}));
     if (step === "hash" && request.places.length <= scrubChunks.running)
-      return { hashes: Buffer.from(await server.hashes(request.link, request.places)) };
+      return { hashes: Buffer.from(await this.#hashes(request)) };
     // A late request for an earlier attempt must not be taken for one of this attempt.
     const link = `${since}-${randomUUID()}`;
     if (step === "join") return this.#join(request, link, signal);
@@ -69,6 +78,7 @@ export class CopyKeeper {
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
       if (step !== "open" && step !== "fill")
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
+      await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
       if (step === "fill") return server.fill(fetch).then(() => ({}));
       const compare = request.isNew ? fetch : undefined;
@@ -78,6 +88,21 @@ export class CopyKeeper {
       return { link, ...target };
     });
     return whileAdvancing(done, async () => pieces + (await server.duplicatedBytes()), stalled);
+  }
+
+  async #hashes({ uuid, link, places }: LinkCopyRequest): Promise<Uint8Array> {
+    const { runs } = this.#options;
+    try {
+      return await runs.copyServer(runs.of(uuid)).hashes(link, places);
+    } catch (error) {
+      await this.#vms.disks.noteReadError(uuid, error);
+      throw error;
+    }
+  }
+
+  async #requireIntact(uuid: string): Promise<void> {
+    const damage = await this.#vms.disks.findInCopy(uuid);
+    if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
   }
 
   /** Lets the target of a move connect to the file here: the second copy, or the volume of the guest that leaves. */

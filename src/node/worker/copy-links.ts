@@ -26,6 +26,8 @@ import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
 /** Time for the other worker to accept a connection, or to check its disk. */
 const checkMs = 10_000;
 const faultEveryMs = 1_000;
+/** QEMU does not notice that its file is truncated or deleted, so every fifth check looks at the file. */
+const inspectEveryTicks = 5;
 /** A guest waits this long for its copy before it boots without it. */
 const reopenMs = 8_000;
 
@@ -96,7 +98,12 @@ export class CopyLinks {
     if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
     const fill = (): Promise<unknown> => longStep(peer, { step: "fill", uuid, owner, since }, signal);
-    await runs.markEqual(runs.of(uuid), since, fill).finally(() => peer.close());
+    try {
+      await this.#vms.disks.requireIntact(uuid);
+      await runs.markEqual(runs.of(uuid), since, fill);
+    } finally {
+      peer.close();
+    }
   }
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<void> {
@@ -115,6 +122,7 @@ export class CopyLinks {
   async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
     const { runs, self: owner } = this.#options;
     const { uuid, since } = request;
+    await this.#vms.disks.requireIntact(uuid);
     const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
     const usedBytes = blocks * 512;
     const open = { step: "open", uuid, owner, since, bytes, usedBytes, ...(await link.base()) };
@@ -126,6 +134,8 @@ export class CopyLinks {
           show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
         ),
       );
+      // QEMU reads zeros behind the end of a file that was truncated meanwhile.
+      await this.#vms.disks.requireIntact(uuid);
       await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
     });
   }
@@ -203,7 +213,7 @@ export class CopyLinks {
   async #watchConnection(copy: LinkedCopy, since: number, signal: AbortSignal): Promise<string | null> {
     const { uuid, name, link, peer } = copy;
     const over = new AbortController();
-    const damage = keepUp(this.#options, copy, over.signal);
+    const damage = keepUp(this.#options, this.#vms.disks, copy, over.signal);
     const watching = AbortSignal.any([signal, over.signal]);
     this.#watchOwnDisk(uuid, watching);
     const failure = watchLink(link, this.#checkOf(peer, uuid, name), watching);
@@ -236,9 +246,13 @@ export class CopyLinks {
   #watchOwnDisk(uuid: string, over: AbortSignal): void {
     const handle = this.#vms.handleOf(uuid);
     let reported: DiskFault | null = null;
+    let ticks = 0;
+    let isDamaged = false;
+    const inspect = async (): Promise<void> => void (isDamaged = (await this.#vms.disks.find(uuid)) !== null);
     const timer = setInterval(() => {
       if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);
-      const fault = handle?.diskFault ?? null;
+      if (!isDamaged && ++ticks % inspectEveryTicks === 0) inspect().catch(() => undefined); // the next one follows
+      const fault = isDamaged ? "failed" : (handle?.diskFault ?? null);
       if (fault !== reported) this.#report({ kind: "disk-fault", uuid, fault: (reported = fault) });
     }, faultEveryMs).unref();
   }

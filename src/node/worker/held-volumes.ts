@@ -9,13 +9,14 @@ import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
+import type { Volume } from "../../machine/model/volume-layout.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
 import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { canShare, holdStillVolume, monotonicClock, sectionOf } from "../host/concrete.ts";
+import { canShare, holdStillVolume, monotonicClock, readChunk, sectionOf, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -87,7 +88,31 @@ export class HeldVolumes {
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     await this.#vms.adoptions.wait(vm.uuid);
+    await this.#vms.disks.requireIntact(vm.uuid);
     yield* this.#serve(id, await this.#openFile(vm.uuid), described, signal);
+  }
+
+  /** Holds a snapshot that this worker stores. `layout` has its disks, if they are known. */
+  async *holdSnapshot(
+    vm: VmRecord,
+    snapshot: string,
+    layout: Volume | undefined,
+    signal: AbortSignal,
+  ): AsyncGenerator<Init<HeldDisk>> {
+    const { self: nodeId, runs } = this.#options;
+    const { spec } = withNextSettings(vm);
+    const { disks: _, ...withoutDisks } = spec;
+    // Firmware that came later needs the place that it has in the present layout.
+    const isUsable = layout !== undefined && (layout.nvram !== undefined || spec.nvram === undefined);
+    const id = randomUUID();
+    const described = {
+      id,
+      nodeId,
+      uuid: vm.uuid,
+      snapshot,
+      spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
+    };
+    yield* this.#serve(id, await snapshotFiles.hold(runs.of(vm.uuid), snapshot), described, signal);
   }
 
   #openFile(uuid: string): Promise<HeldVolume> {
@@ -142,9 +167,25 @@ export class HeldVolumes {
 
   /** Holds the volume of a VM until the result is released. */
   async open(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
+    const { disks } = this.#vms;
+    await this.#vms.adoptions.wait(vm.uuid);
+    await disks.requireIntact(vm.uuid);
+    const volume = await this.#openUnchecked(vm, tracking);
+    return {
+      ...volume,
+      read: (...chunk) =>
+        readChunk(volume, ...chunk).catch(async (error: unknown) => {
+          await disks.noteReadError(vm.uuid, error);
+          throw error;
+        }),
+      // A truncated file reads as zeros.
+      check: () => volume.check().then(() => disks.requireIntact(vm.uuid)),
+    };
+  }
+
+  async #openUnchecked(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
     const { self } = this.#options;
     const { uuid, spec } = vm;
-    await this.#vms.adoptions.wait(uuid);
     const handle = this.#vms.handleOf(uuid);
     if (handle === undefined) return this.#openFile(uuid);
     if (handle.holdVolume === undefined)

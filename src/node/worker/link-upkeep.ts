@@ -5,7 +5,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError, withAdvice } from "../../base/errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { VmLink } from "../../vm/driver.ts";
-import { findDamage, wallClock } from "../host/concrete.ts";
+import { findDamage, noteScrubProgress, readScrubProgress, wallClock } from "../host/concrete.ts";
+import type { DiskChecks } from "./disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 /** A repair also sends the writes of the last one or two such periods before the failure. */
@@ -25,21 +26,27 @@ export interface LinkedCopy {
 
 type Options = Pick<ExecutorOptions, "runs" | "log" | "scrubEveryMs">;
 
-/** Returns what is damaged, or null when `signal` aborts. */
-export async function keepUp(options: Options, copy: LinkedCopy, signal: AbortSignal): Promise<string | null> {
+/** Returns why the copy must be excluded, or null when `signal` aborts. */
+export async function keepUp(
+  options: Options,
+  disks: DiskChecks,
+  copy: LinkedCopy,
+  signal: AbortSignal,
+): Promise<string | null> {
   const { uuid, name, link, peer } = copy;
-  const { scrubEveryMs, log } = options;
+  const { scrubEveryMs, log, runs } = options;
   let failedMs = 0;
   while (await delay(Math.min(syncEveryMs, scrubEveryMs), true, { signal, ref: false }).catch(() => false)) {
-    // After an error, the changes only stay known for longer.
-    await link.forgetDurable(() => peer.vm.linkCopy({ step: "sync", uuid, link: name })).catch(() => undefined);
-    const sinceMs = Math.abs(wallClock() - (await link.comparedMs()));
-    if (sinceMs < scrubEveryMs || wallClock() - failedMs < scrubEveryMs * retryPart) continue;
+    // After another error, the changes only stay known for longer.
+    const failure = await link
+      .forgetDurable(() => peer.vm.linkCopy({ step: "sync", uuid, link: name }))
+      .then(() => null, failureOfCopy);
+    const hasBegun = readScrubProgress(runs.of(uuid)).nextMib > 0;
+    const isDue = hasBegun || Math.abs(wallClock() - (await link.comparedMs())) >= scrubEveryMs;
+    if (failure === null && (!isDue || wallClock() - failedMs < scrubEveryMs * retryPart)) continue;
     try {
-      const damage = await scrub(options, copy, signal);
-      if (damage === null) await link.noteCompared();
-      else return await link.distrust().then(() => damage);
-      log.info("a disk is equal to its second copy", { uuid });
+      const reason = failure ?? (await scrub(options, disks, copy, signal));
+      if (reason !== null) return await link.distrust().then(() => reason);
     } catch (error) {
       failedMs = wallClock();
       if (!signal.aborted) log.warn("a disk could not be compared with its copy", { uuid, error: withAdvice(error) });
@@ -48,23 +55,61 @@ export async function keepUp(options: Options, copy: LinkedCopy, signal: AbortSi
   return null;
 }
 
-/** An own file that cannot be read is no reason to give up the copy. */
-async function scrub({ runs }: Options, { uuid, name, link, peer }: LinkedCopy, signal: AbortSignal) {
-  let unreadable: string | null = null;
+function failureOfCopy(error: unknown): string | null {
+  return error instanceof UserError && error.code === "DISK_FAILED" ? error.message : null;
+}
+
+/** Returns why the copy must be excluded, or null. An own file that cannot be read is no reason to give it up. */
+async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, signal: AbortSignal) {
+  const { runs, log } = options;
+  const { uuid, name, link, peer } = copy;
+  const dir = runs.of(uuid);
+  let failure: string | null = null;
+  let isReadable = true;
   const hashesOfCopy = async (places: readonly number[], isUrgent: boolean): Promise<Uint8Array> => {
     try {
       const request = { step: "hash", uuid, link: name, places: [...places] };
       return (await peer.vm.linkCopy(request, isUrgent ? { timeoutMs: stillMs } : {})).hashes;
     } catch (error) {
-      if (error instanceof UserError && error.code === "DISK_FAILED") unreadable = error.message;
+      failure = failureOfCopy(error);
       throw error;
     }
   };
+  const onUnreadable = async ({ message: detail }: Error): Promise<void> => {
+    if (isReadable) await disks.report(uuid, { kind: "unreadable", detail });
+    isReadable = false;
+  };
   try {
-    const place = await findDamage({ path: runs.volumeOf(runs.of(uuid)), link, hashesOfCopy, signal });
-    return place === null ? null : `it differs from the disk at ${place} MiB, so one of them is damaged`;
+    const place = await findDamage({
+      path: runs.volumeOf(dir),
+      link,
+      hashesOfCopy,
+      signal,
+      first: readScrubProgress(dir).nextMib,
+      onProgress: (nextMib) => noteScrubProgress(dir, { nextMib }),
+      onUnreadable,
+    });
+    // A truncated disk differs from its copy, too, or ends before it. Then the copy must take over.
+    await disks.requireIntact(uuid);
+    if (place !== null) return await keepBothVersions(options, disks, copy, place);
   } catch (error) {
-    if (unreadable === null) throw error;
-    return unreadable;
+    if (failure === null) throw error;
+    return failure;
   }
+  await noteScrubProgress(dir, { nextMib: 0, completedMs: wallClock() });
+  await link.noteCompared();
+  if (isReadable) log.info("a disk is equal to its second copy", { uuid });
+  return null;
+}
+
+/** The exclusion starts a resync from this worker, so the other version must be safe first. */
+async function keepBothVersions({ runs }: Options, disks: DiskChecks, copy: LinkedCopy, place: number) {
+  const { uuid, name, peer } = copy;
+  const { snapshot } = await peer.vm.linkCopy({ step: "keep", uuid, link: name });
+  const kept = `snapshot ${snapshot} keeps the version of the second copy`;
+  const detail = `a scrub has found that the two copies differ at ${place} MiB; ${kept}`;
+  await disks.report(uuid, { kind: "differs", detail });
+  // The resync compares everything.
+  await noteScrubProgress(runs.of(uuid), { nextMib: 0 });
+  return `it differs from the disk at ${place} MiB, so one of them is damaged; ${kept}`;
 }

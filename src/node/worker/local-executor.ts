@@ -2,6 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { passedOverAt } from "../../machine/decisions/data-loss.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
@@ -11,6 +13,7 @@ import { leaseClock } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { salvageVolume } from "./disk-salvage.ts";
 import { moveLimits } from "./move-limits.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
@@ -49,7 +52,11 @@ export class LocalExecutor {
   constructor(options: ExecutorOptions) {
     this.#options = options;
     this.pacer = options.pacer;
-    this.#vms = new LocalVms(options, (event) => this.#executor.handle(event));
+    this.#vms = new LocalVms(
+      options,
+      (event) => this.#executor.handle(event),
+      (uuid) => void this.snapshotDuty.noteChange(uuid),
+    );
     this.#vms.adoptions.expectAll();
     this.shutdown = new VmShutdown(options, this.#vms);
     this.#images = new VmImages(options.images);
@@ -152,6 +159,11 @@ export class LocalExecutor {
     return this.#mirroring.has(uuid);
   }
 
+  /** See `salvageVolume`. */
+  salvage(vm: VmRecord): Promise<string> {
+    return salvageVolume(this.#options, this.#vms, vm);
+  }
+
   /** Returns the information about a VM that only this node has. */
   localInfoOf(uuid: string): VmHere {
     const handle = this.#vms.handleOf(uuid);
@@ -193,6 +205,7 @@ export class LocalExecutor {
       case "mirror-volume":
         return void (await this.#mirror(request.question, signal));
       case "send-memory":
+        await this.#requireIntact(request.question.uuid);
         return void (await this.memory.send(request, signal));
       default:
         return this.#vms.perform(request);
@@ -203,8 +216,14 @@ export class LocalExecutor {
   async #keepPassedOver(uuid: string): Promise<void> {
     const { machine, self, log } = this.#options;
     const index = passedOverAt(machine(), uuid, self);
-    const snapshot = index === 0 ? null : await this.snapshots.setAside(uuid, index);
+    const vm = getVmByUuid(machine(), uuid);
+    const snapshot = index === 0 || vm === undefined ? null : await this.snapshots.setAside(vm, index);
     if (snapshot !== null) log.warn("a copy of a disk that was passed over is kept as a snapshot", { uuid, snapshot });
+  }
+
+  /** The file may have been damaged while a live migration sent it. */
+  async #requireIntact(uuid: string): Promise<void> {
+    if (getVmByUuid(this.#options.machine(), uuid)?.disk === "made") await this.#vms.disks.requireIntact(uuid);
   }
 
   async #mirror(question: MemoryQuestion, signal: AbortSignal): Promise<void> {

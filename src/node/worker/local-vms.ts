@@ -5,13 +5,15 @@ import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { portNic } from "../../machine/model/nic.ts";
+import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
-import { endOfConsole, endReason, probeOf, snapshotFiles, startedMs } from "../host/concrete.ts";
+import { endOfConsole, endReason, probeOf, readScrubProgress, snapshotFiles, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import { Adoptions } from "./adoptions.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
+import { type DiskCheckOptions, DiskChecks } from "./disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../worker/vms/second-copy.ts";
 
@@ -24,10 +26,11 @@ type LocalRequest = Exclude<
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
 >;
 
-type LocalVmsOptions = Pick<ExecutorOptions, "runs" | "drivers" | "networks" | "machine" | "log">;
+type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks">;
 
 export class LocalVms {
   readonly adoptions = new Adoptions();
+  readonly disks: DiskChecks;
   readonly #options: LocalVmsOptions;
   readonly #report: (event: VmEvent) => void;
   readonly #bridges: BridgeChecks;
@@ -40,7 +43,8 @@ export class LocalVms {
   #new: VmHandle[] = [];
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
-  constructor(options: LocalVmsOptions, report: (event: VmEvent) => void) {
+  constructor(options: LocalVmsOptions, report: (event: VmEvent) => void, onSnapshot = (_uuid: string): void => {}) {
+    this.disks = new DiskChecks(options, { isRunning: (uuid) => this.#handles.has(uuid), onSnapshot });
     this.#options = options;
     this.#report = report;
     this.#bridges = new BridgeChecks(options.log);
@@ -67,7 +71,7 @@ export class LocalVms {
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
-  filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated"> {
+  filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated" | "scrub"> {
     const { machine, runs } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
@@ -78,6 +82,7 @@ export class LocalVms {
       hasData: runs.holdsData(dir, vm.spec),
       isUp: isRunning && runs.isUp(dir),
       ...(isolated === null ? {} : { isolated }),
+      ...(wantsSecondCopy(vm.spec) && { scrub: readScrubProgress(dir) }),
     };
   }
 
@@ -98,14 +103,13 @@ export class LocalVms {
       case "adopt": {
         const found = await this.#adopt(request.uuid);
         this.adoptions.noteDone(request.uuid);
+        void this.disks.adopt(request.uuid);
         return found;
       }
       case "renew":
         return void (await this.#renew(request));
       case "check-volume":
-        return void (await this.afterOthers(request.uuid, () =>
-          runs.requireVolume(runs.of(request.uuid), request.spec, request.hasRun),
-        ));
+        return this.afterOthers(request.uuid, () => this.disks.prepare(request.uuid, request.spec, request.hasRun));
       case "make-volume":
         return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
       case "take-equal-mark":
@@ -167,6 +171,7 @@ export class LocalVms {
       case "probe":
         return this.#probe(request, handle);
       case "fit-disks":
+        if (request.spec.diskMib > 0) await this.disks.requireIntact(request.uuid);
         return (await handle.fitDisks?.(request.spec))?.reason ?? null;
       case "find-addresses":
         return (await handle.addresses?.(request.spec)) ?? null;

@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Connection } from "../../transport/client.ts";
-import type { DialNode, SnapshotSource, VolumeSnapshot } from "../host/concrete.ts";
+import { type DialNode, parseDescription, type SnapshotSource, type VolumeSnapshot } from "../host/concrete.ts";
 import { volumePieces } from "./volume-pieces.ts";
 
 const requestMs = 30_000;
@@ -23,8 +23,8 @@ export class RemoteSnapshots {
 
   async list(node: NodeId, uuid: string, timeoutMs = requestMs): Promise<readonly PlacedSnapshot[]> {
     const { snapshots } = await this.#at(node, timeoutMs, ({ vm }) => vm.listLocalSnapshots({ uuid }));
-    return snapshots.map(({ snapshot: name, createdMs, bytes, usedBytes }) => {
-      return { uuid, node, name, createdMs, bytes, usedBytes };
+    return snapshots.map(({ snapshot: name, createdMs, bytes, usedBytes, description }) => {
+      return { uuid, node, name, createdMs, bytes, usedBytes, description: parseDescription(description) };
     });
   }
 
@@ -34,10 +34,13 @@ export class RemoteSnapshots {
 
   /** Runs `work` with the content of a snapshot. `signal` ends the reading with an error. */
   read<T>(placed: PlacedSnapshot, signal: AbortSignal, work: (source: SnapshotSource) => Promise<T>): Promise<T> {
-    const { node, uuid, name: snapshot, createdMs, bytes, usedBytes } = placed;
+    const { node, uuid, name: snapshot, createdMs, bytes, usedBytes, description } = placed;
     return this.#at(node, requestMs, ({ vm }) =>
       work({
-        ...{ createdMs, bytes, usedBytes },
+        createdMs,
+        bytes,
+        usedBytes,
+        description,
         async *ask({ first, hashes }) {
           signal.throwIfAborted();
           const request = { uuid, snapshot, createdMs, first, hashes: Buffer.from(hashes) };

@@ -1,24 +1,39 @@
 /** Snapshots that this worker stores. They are files beside the volume of their VM, or beside a copy of it. */
 
-import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/time-limits.ts";
-import type { Name, VmRecord } from "../../machine/model/records.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { layoutOf } from "../../machine/model/snapshot-layout.ts";
+import type { Volume } from "../../machine/model/volume-layout.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { LocalVms } from "./local-vms.ts";
-import { clientOfNode } from "../../machine/model/requester.ts";
-import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
+import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./volume-replacement.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
+
+export interface Rollback {
+  /** It may be on another worker, where it stays. */
+  readonly snapshot: PlacedSnapshot;
+  /** The disks of the snapshot. Without them, its file becomes the volume as it is. */
+  readonly saved: Volume | undefined;
+  /** The snapshot that gets the present content. */
+  readonly former: string;
+  readonly remote: RemoteSnapshots;
+  /** Gives the VM the disks that the snapshot needs. */
+  readonly addDisks: (vm: VmRecord) => Promise<void>;
+  readonly onBytes: OnBytes;
+  readonly signal: AbortSignal;
+}
+
+type Options = ReplacementOptions & Pick<ExecutorOptions, "runs">;
 
 export class Snapshots {
   readonly #self: ExecutorOptions["self"];
   readonly #runs: ExecutorOptions["runs"];
-  readonly #requests: ExecutorOptions["requests"];
+  readonly #options: Options;
   readonly #vms: LocalVms;
   readonly #held: HeldVolumes;
   /** VMs whose volume is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
@@ -28,15 +43,15 @@ export class Snapshots {
   readonly #onChange: (uuid: string) => Promise<void>;
 
   constructor(
-    { self, runs, requests }: Pick<ExecutorOptions, "self" | "runs" | "requests">,
+    options: Options,
     vms: LocalVms,
     held: HeldVolumes,
     onChange: (uuid: string) => Promise<void> = () => Promise.resolve(),
   ) {
     this.#onChange = onChange;
-    this.#requests = requests;
-    this.#self = self;
-    this.#runs = runs;
+    this.#options = options;
+    this.#self = options.self;
+    this.#runs = options.runs;
     this.#vms = vms;
     this.#held = held;
   }
@@ -50,7 +65,11 @@ export class Snapshots {
     return this.#alone(vm.uuid, signal, async () => {
       const volume = await this.#held.open(vm);
       try {
-        await snapshotFiles.create(this.#runs.of(vm.uuid), name, volume, onBytes, signal);
+        await snapshotFiles.create(this.#runs.of(vm.uuid), name, volume, {
+          layout: layoutOf(vm.spec),
+          onBytes,
+          signal,
+        });
         return volume;
       } finally {
         await volume.release();
@@ -58,33 +77,24 @@ export class Snapshots {
     });
   }
 
-  /** The VM must not run. Its present volume becomes the snapshot `former`. */
-  revert(
-    { uuid, spec }: VmRecord,
-    name: string,
-    former: string,
-    onBytes: OnBytes,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    return this.#replace({ uuid, spec }, signal, () =>
-      snapshotFiles.revert(this.#runs.of(uuid), name, former, onBytes, signal),
-    );
-  }
-
-  /** Like `revert`, for a snapshot that another worker stores. It stays there. */
-  revertFrom(
-    vm: VmRecord,
-    placed: PlacedSnapshot,
-    remote: RemoteSnapshots,
-    former: string,
-    onBytes: OnBytes,
-    signal: AbortSignal,
-  ): Promise<void> {
-    return this.#replace(vm, signal, () =>
-      remote.read(placed, signal, (source) =>
-        snapshotFiles.revertFrom(this.#runs.of(vm.uuid), source, former, onBytes),
-      ),
-    );
+  /** The VM must not run. Returns the names of the newer disks that may lack data, because the volume was damaged. */
+  revert(vm: VmRecord, rollback: Rollback): Promise<readonly string[]> {
+    const { snapshot, saved, former, remote, onBytes, signal } = rollback;
+    const dir = this.#runs.of(vm.uuid);
+    return this.#whileStopped(vm.uuid, signal, async () => {
+      const announce = await beginReplacement(this.#options, vm, "a snapshot is restored");
+      await rollback.addDisks(vm);
+      const copy = await (snapshot.node === this.#self
+        ? snapshotFiles.copy(dir, snapshot.name, { onBytes, signal })
+        : remote.read(snapshot, signal, (source) => snapshotFiles.fetch(dir, source, onBytes)));
+      return snapshotFiles.completeCopy(copy, async () => {
+        const { spec } = requireOwnVolume(this.#options, vm);
+        const incomplete = saved === undefined ? [] : await snapshotFiles.arrange(dir, copy, saved, spec);
+        announce();
+        await snapshotFiles.replace(dir, copy, former, layoutOf(vm.spec));
+        return incomplete;
+      });
+    });
   }
 
   /** Copies a snapshot from another worker, and returns its name here. */
@@ -112,34 +122,18 @@ export class Snapshots {
     return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
   }
 
-  #replace(
-    { uuid, spec }: Pick<VmRecord, "uuid" | "spec">,
-    signal: AbortSignal | undefined,
-    work: () => Promise<void>,
-  ): Promise<void> {
-    return this.#alone(uuid, signal, () =>
-      this.#vms.whileStopped(uuid, async () => {
-        // Otherwise a failover would undo the change.
-        if (wantsSecondCopy(spec)) await this.#exclude(spec.name, uuid);
-        await work();
-      }),
-    );
-  }
-
   /** Like `revert`, with a complete `file` that becomes the volume. `prepare` runs first, when the VM cannot start. */
   replace(uuid: string, file: string, former: string, prepare: () => Promise<VmRecord>): Promise<void> {
-    return this.#alone(uuid, undefined, () =>
-      this.#vms.whileStopped(uuid, async () => {
-        const { spec } = await prepare();
-        if (wantsSecondCopy(spec)) await this.#exclude(spec.name, uuid, "a backup is restored");
-        await snapshotFiles.replace(this.#runs.of(uuid), file, former);
-      }),
-    );
+    return this.#whileStopped(uuid, undefined, async () => {
+      const vm = await prepare();
+      const announce = await beginReplacement(this.#options, vm, "a backup is restored");
+      announce();
+      await snapshotFiles.replace(this.#runs.of(uuid), file, former, layoutOf(vm.spec));
+    });
   }
 
-  async #exclude(name: Name, uuid: string, reason = "a snapshot is restored"): Promise<void> {
-    const command = { kind: "volume-exclude", name, uuid, node: this.#self, reason } as const;
-    await this.#requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, hangMs);
+  #whileStopped<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    return this.#alone(uuid, signal, () => this.#vms.whileStopped(uuid, work));
   }
 
   async #alone<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
@@ -162,8 +156,8 @@ export class Snapshots {
   }
 
   /** Makes the copy here a snapshot, once for each start that has passed it over. Returns the name, or null. */
-  async setAside(uuid: string, index: number): Promise<string | null> {
-    const name = await snapshotFiles.setAside(this.#runs.of(uuid), index);
+  async setAside({ uuid, spec }: VmRecord, index: number): Promise<string | null> {
+    const name = await snapshotFiles.setAside(this.#runs.of(uuid), index, layoutOf(spec));
     if (name !== null) await this.#onChange(uuid);
     return name;
   }

@@ -7,7 +7,15 @@ import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.genera
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
-import { monotonicClock, readSection, receiveVolume, type VolumeProgress, syncVolume } from "../host/concrete.ts";
+import {
+  monotonicClock,
+  readSection,
+  receiveVolume,
+  type VolumeProgress,
+  syncVolume,
+  volumeFiles,
+} from "../host/concrete.ts";
+import type { SectionRequest, VolumePiece } from "../../vm/volume-transfer.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -80,7 +88,9 @@ export class VolumeTransfers {
     };
     try {
       await this.#vms.endCopyServer(uuid);
-      const { sent, total } = await receiveVolume({ path: await runs.newVolume(runs.of(uuid)), ask, onProgress });
+      const path = await runs.newVolume(runs.of(uuid));
+      const place = (file: string): Promise<void> => volumeFiles.place(runs.of(uuid), file);
+      const { sent, total } = await receiveVolume({ path, place, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });
       return { kind: "complete" };
@@ -94,10 +104,11 @@ export class VolumeTransfers {
     }
   }
 
-  /** Makes the second copy durable. Returns false if it is missing, or its disk fails. */
+  /** Makes the second copy durable. Returns false if it is damaged, or its disk fails. */
   async #isHere(uuid: string): Promise<boolean> {
     const { runs } = this.#options;
     await this.#vms.endCopyServer(uuid);
+    if ((await this.#vms.disks.find(uuid)) !== null) return false;
     return syncVolume(runs.volumeOf(runs.of(uuid))).then(
       () => true,
       () => false,
@@ -109,23 +120,35 @@ export class VolumeTransfers {
    * only a second copy gets such changes afterwards.
    */
   async *serve({ name, uuid, move, first, hashes, forSecondCopy }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
-    const { self, machine, runs } = this.#options;
+    const { self, machine } = this.#options;
     await this.#vms.adoptions.wait(uuid);
     const vm = getVm(machine(), name);
     const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
     const isReadable = this.#vms.handleOf(uuid) !== undefined || (vm && isVolumeAtRest(vm) && !this.#vms.isInUse(uuid));
-    if (forSecondCopy && isCompared && isReadable)
-      return yield* readSection(runs.volumeOf(runs.of(uuid)), { first, hashes });
+    if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, { first, hashes });
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
     if (forSecondCopy || !isOpen || this.#vms.isInUse(uuid))
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
     let total = 0;
-    for await (const piece of readSection(runs.volumeOf(runs.of(uuid)), { first, hashes })) {
+    for await (const piece of this.#read(uuid, { first, hashes })) {
       // `vm status` requests the progress from the owner.
       if (piece.kind === "size") total = piece.bytes;
       if (piece.kind !== "end")
         this.show(uuid, { bytes: (piece.kind === "chunk" ? piece.place : first) * 2 ** 20, total });
       yield piece;
+    }
+  }
+
+  /** The receiver asks for the size first and last, so a file that is damaged at any time replaces no other one. */
+  async *#read(uuid: string, section: SectionRequest): AsyncGenerator<VolumePiece> {
+    const { runs } = this.#options;
+    const { disks } = this.#vms;
+    if (section.hashes.length === 0) await disks.requireIntact(uuid);
+    try {
+      yield* readSection(runs.volumeOf(runs.of(uuid)), section);
+    } catch (error) {
+      await disks.noteReadError(uuid, error);
+      throw error;
     }
   }
 }

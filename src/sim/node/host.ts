@@ -157,7 +157,7 @@ export class Host {
         return done();
       case "check-volume": {
         const isMissing = request.spec.diskMib > 0 && request.hasRun && !this.volumes.has(request.uuid);
-        return isMissing ? failed("its disk is missing") : done();
+        return done(isMissing ? { kind: "missing", detail: "its disk is missing" } : undefined);
       }
       case "make-volume":
         this.volumes.make(request.uuid);

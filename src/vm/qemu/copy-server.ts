@@ -12,15 +12,14 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { open, rename, rm, stat, writeFile, mkdir } from "node:fs/promises";
+import { open, rm, stat, writeFile, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
-import { syncDirectory } from "../../system/own-directory.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
-import { makeRunDirectory } from "../run-directory.ts";
-import { volumePath } from "../volume-file.ts";
+import { makeRunDirectory, volumePath } from "../run-directory.ts";
+import { noteSize, placeVolume } from "../volume-integrity.ts";
 import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes, hashesAt } from "../volume-transfer.ts";
 import { kill, NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
 
@@ -95,6 +94,7 @@ export class CopyServer {
     const path = volumePath(this.#dir);
     if (grows && ((await sizeOf(path)) ?? Infinity) < order.bytes) await enlarge(path, order.bytes);
     await this.#requireSize(order.bytes);
+    await noteSize(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     const bases = [...(present === null ? [] : await this.#bases()), order.link].slice(-mostBases);
     await writeFile(this.#base, bases.join("\n"), { mode: 0o600 });
@@ -142,8 +142,7 @@ export class CopyServer {
     await makeRunDirectory(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
-    await rename(this.#part, volumePath(this.#dir));
-    await syncDirectory(this.#dir.path);
+    await placeVolume(this.#dir, this.#part);
   }
 
   /** Returns the hashes of chunks of the copy that this link writes. */
@@ -188,8 +187,7 @@ export class CopyServer {
     // The first call may take long. The second one also notices what another call has found meanwhile.
     await this.check(link);
     await this.check(link);
-    await rename(this.#part, volumePath(this.#dir));
-    await syncDirectory(this.#dir.path);
+    await placeVolume(this.#dir, this.#part);
     await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 

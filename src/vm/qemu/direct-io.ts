@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 import { hangMs } from "../../base/time-limits.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
-import { volumePath } from "../volume-file.ts";
+import { volumePath } from "../run-directory.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */

@@ -4,7 +4,7 @@ import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { RunDir } from "../driver.ts";
-import { markEqual } from "../equal-mark.ts";
+import { markEqual, markResting } from "../equal-mark.ts";
 import { presentBoot } from "../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../run-directory.ts";
 import { linkDirectory } from "./qemu-link.ts";
@@ -19,9 +19,10 @@ export async function endLink(dir: RunDir): Promise<void> {
   const { since } = (await readJson(own, "linked.json")) ?? {};
   await rm(own.path, { recursive: true, force: true });
   const hasChanged = await endTpm(dir, async () => (await eventsOfOrderlyEnd(dir)) !== null);
-  if (typeof since !== "number" || hasChanged) return;
-  const events = await eventsOfOrderlyEnd(dir);
-  if (events !== null && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events)) await markEqual(dir, since);
+  if (typeof since !== "number") return;
+  const events = hasChanged ? null : await eventsOfOrderlyEnd(dir);
+  const isEqual = events !== null && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events);
+  await (isEqual ? markEqual(dir, since) : markResting(dir, since));
 }
 
 /** Returns the events of a QEMU whose guest has ended it; otherwise null. */

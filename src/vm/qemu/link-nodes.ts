@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 
 import { UserError } from "../../base/errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
-import { volumeFile, volumePath } from "../volume-file.ts";
+import { volumeFile, volumePath } from "../run-directory.ts";
 import { keyName } from "./link-key.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import type { Qmp, QmpArguments } from "./qmp-commands.ts";

@@ -18,7 +18,8 @@ import {
   type Volume,
 } from "../../machine/model/volume-layout.ts";
 import type { Waits } from "../driver.ts";
-import { arrivingVolume, volumeFile } from "../volume-file.ts";
+import { arrivingVolume } from "../volume-file.ts";
+import { volumeFile } from "../run-directory.ts";
 import { hostModel, hypervOptions, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./qemu-guest-agent.ts";
 import { seedFile } from "./seed.ts";

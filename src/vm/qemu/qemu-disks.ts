@@ -12,7 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
-import { volumeFile, volumePath } from "../volume-file.ts";
+import { volumeFile, volumePath } from "../run-directory.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";

@@ -17,10 +17,9 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
-import { volumePath } from "../volume-file.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";
-import { readJson, writeJson } from "../run-directory.ts";
+import { readJson, writeJson, volumePath } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { hasCopyFailed } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";

@@ -9,10 +9,13 @@ import { ActionOutcome, Command, Prose } from "./parts.tsx";
 export function Dialog({
   title,
   onSubmit,
+  showsSecret = false,
   children,
 }: {
   title: string;
   onSubmit?: () => void;
+  /** The secret is shown only once, so only a button closes the dialog. */
+  showsSecret?: boolean;
   children: ComponentChildren;
 }) {
   const { open } = useShell();
@@ -25,8 +28,13 @@ export function Dialog({
       if (opener instanceof HTMLElement) opener.focus();
     };
   }, []);
+  // Browsers let a page refuse only the first Esc, so the dialog opens again after a second one.
+  const reopen = (): void => void (dialog.current?.isConnected === true && dialog.current.showModal());
+  const closing = showsSecret
+    ? { onCancel: (event: Event) => event.preventDefault(), onClose: reopen }
+    : { onCancel: () => open(null) };
   return (
-    <dialog ref={dialog} aria-labelledby="dialog-title" onCancel={() => open(null)}>
+    <dialog ref={dialog} aria-labelledby="dialog-title" {...closing}>
       <form onSubmit={(event) => (event.preventDefault(), onSubmit?.())}>
         <h2 id="dialog-title">{title}</h2>
         {children}

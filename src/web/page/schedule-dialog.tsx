@@ -105,7 +105,7 @@ function Keeping({ field, isEncrypted }: { field: FieldOf; isEncrypted: boolean 
 
 function KeyDialog({ name, recoveryKey }: { name: string; recoveryKey: string }) {
   return (
-    <Dialog title={`Recovery key of ${name}`}>
+    <Dialog title={`Recovery key of ${name}`} showsSecret>
       <p>
         <b>Keep this key outside the cluster and the target.</b> The page shows it only now. If the cluster is lost,
         nothing can be restored without it.

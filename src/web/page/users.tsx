@@ -113,7 +113,7 @@ function InvitationDialog({
   invitation: Invitation;
 }) {
   return (
-    <Dialog title={`Invitation for ${name}`}>
+    <Dialog title={`Invitation for ${name}`} showsSecret>
       <p>
         Send one of these to {name} in private. The invitation works once, until {timeText(expiresAtMs)}, and cannot be
         shown again.

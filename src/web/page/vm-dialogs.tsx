@@ -193,9 +193,11 @@ export function OldSnapshotDialog({
   name,
   snapshot,
   action,
+  effects,
 }: {
   name: string;
   snapshot: string;
+  effects: readonly string[];
   action: "restore" | "delete";
 }) {
   const button = action === "restore" ? "Restore" : "Delete";
@@ -213,6 +215,7 @@ export function OldSnapshotDialog({
           ? `The disks of ${name} get the content of the snapshot. The VM must be stopped.`
           : "This cannot be undone."}
       </p>
+      {action === "restore" && effects.map((effect) => <p>{effect}</p>)}
     </CallDialog>
   );
 }

@@ -138,8 +138,8 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
 function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, canAddDisk } }: { page: WorkloadPage }) {
   const { open } = useShell();
   const { name } = row;
-  const button = (snapshot: string, action: "restore" | "delete", text: string) => (
-    <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog {...{ name, snapshot, action }} />)}>
+  const button = (snapshot: string, effects: readonly string[], action: "restore" | "delete", text: string) => (
+    <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog {...{ name, snapshot, action, effects }} />)}>
       {text}
     </ChangeButton>
   );
@@ -161,7 +161,7 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
               <td class="number">{size}</td>
             </tr>
           ))}
-          {snapshots.map(({ name: snapshot, createdMs, worker }) => (
+          {snapshots.map(({ name: snapshot, createdMs, worker, effects }) => (
             <tr>
               <td>
                 {snapshot}
@@ -171,7 +171,7 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
                 </span>
               </td>
               <td class="number">
-                {button(snapshot, "restore", "Restore…")} {button(snapshot, "delete", "Delete…")}
+                {button(snapshot, effects, "restore", "Restore…")} {button(snapshot, effects, "delete", "Delete…")}
               </td>
             </tr>
           ))}

@@ -66,6 +66,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     ReceiveDisk: say`${node} has all of the disk of ${vm}`,
     OpenDisk: say`${node} gives ${vm} its disk`,
     UnlinkCopy: say`${node} lets ${vm} write without its second copy`,
+    ReplaceDisk: say`${node} replaces the disk of ${vm}`,
     DeleteDisk: say`${node} deletes its copy of the disk of ${vm}`,
   };
   return sentences[line.event] ?? say`${node}: ${line.event} of ${vm}`;

@@ -4,7 +4,9 @@ import { comesFromFile, settingText, wordsOf } from "../../cli/flags/setting-for
 import { formatMebibytes } from "../../cli/flags/size.ts";
 import { settingsIn } from "../../cli/views/vm-spec-view.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
-import type { ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
+import { damageText } from "../../cli/views/damage-view.ts";
+import { rollbackNotes } from "../../cli/views/snapshot-view.ts";
+import type { DiskDamage, ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { Kind, State, Timeline, WorkloadPage } from "../page-data.ts";
@@ -59,14 +61,22 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
       formatMebibytes(diskMib),
     ]),
     secondCopy: secondCopyOf(workload),
-    snapshots: parts.snapshots.snapshots.map(({ snapshot, createdMs, nodeName }) => {
-      return { name: snapshot, createdMs, worker: nodeName === row.worker ? "" : nodeName };
+    snapshots: parts.snapshots.snapshots.map((one) => {
+      const { snapshot, createdMs, nodeName } = one;
+      const effects = rollbackNotes(one).map((note) => asSentence(note));
+      return { name: snapshot, createdMs, worker: nodeName === row.worker ? "" : nodeName, effects };
     }),
-    snapshotWarnings: parts.snapshots.warnings.map((warning) => asSentence(warning)),
+    snapshotWarnings: [...(details.damages ?? []).map(damageNote), ...parts.snapshots.warnings].map((warning) =>
+      asSentence(warning),
+    ),
     settings: settingsOf(workload),
     form: formValues(wanted),
     steps: parts.story === null ? eventRows(events.slice(-latestSteps), nameOf) : endOf(parts.story),
   };
+}
+
+function damageNote(damage: DiskDamage): string {
+  return `damaged, ${damageText(damage)}. \`blixard volume acknowledge ${damage.vm}\` ends this warning`;
 }
 
 export function eventsAbout({ events }: ClusterState, kind: Kind, name: string): readonly ClusterEvent[] {

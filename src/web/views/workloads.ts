@@ -5,7 +5,7 @@ import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/setting-details.ts";
-import type { VmView } from "../../transport/messages.generated.ts";
+import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
 import { endingText } from "../timeline/step-sentences.ts";
 
@@ -17,6 +17,7 @@ export interface Details extends SettingDetails {
   readonly addresses?: readonly string[];
   readonly moving?: boolean;
   readonly createdIndex?: number;
+  readonly damages?: readonly DiskDamage[];
   readonly secondCopy?: {
     readonly worker: string;
     readonly state: string;

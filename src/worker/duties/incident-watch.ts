@@ -9,7 +9,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";
 import { listIncidents } from "../../machine/state/incidents.ts";
-import { getVmByUuid, listVms } from "../../machine/state/query.ts";
+import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 
@@ -41,7 +41,8 @@ export class IncidentWatch {
   /** Returns null if the incidents are up to date. */
   report(seen: Observation): NotifyCommand | null {
     const { machine, nowMs } = seen;
-    const lacking = listVms(machine).filter((vm) => lacksCopy(machine, vm));
+    const vms = listVms(machine);
+    const lacking = vms.filter((vm) => lacksCopy(machine, vm));
     this.#lacksCopy = new Map(lacking.map(({ uuid }) => [uuid, this.#lacksCopy.get(uuid) ?? nowMs]));
     const lasting = lacking.filter(({ uuid }) => nowMs - (this.#lacksCopy.get(uuid) ?? nowMs) >= copyGraceMs);
     const problems: readonly Problem[] = [
@@ -49,6 +50,7 @@ export class IncidentWatch {
       ...lasting.map(
         ({ uuid, spec }) => ({ kind: "copy-missing", about: uuid, subject: spec.name, detail: "" }) as const,
       ),
+      ...damagedDisks(machine, vms),
       ...failedBackups(machine),
       ...expiringCertificates(seen),
     ];
@@ -84,6 +86,7 @@ function lasts({ kind, about }: IncidentRecord, { machine, certificates }: Obser
     case "certificate-expires":
       return certificates === null || certificates.some(({ of, expiresMs }) => of === about && expiresMs === null);
     case "worker-failed":
+    case "disk-damaged":
     case "backup-failed":
       return false;
   }
@@ -93,6 +96,14 @@ function failedWorkers({ workers, leases }: MachineState): readonly Problem[] {
   return workers.keys().flatMap((node) => {
     const subject = workers.get(node)?.name ?? node;
     return leases.get(node)?.held === false ? [{ kind: "worker-failed", about: node, subject, detail: "" }] : [];
+  });
+}
+
+function damagedDisks(machine: MachineState, vms: readonly VmRecord[]): readonly Problem[] {
+  return vms.flatMap(({ uuid, spec, damages: [first] = [] }) => {
+    if (first === undefined) return [];
+    const detail = `on ${workerName(machine, first.node)}, ${first.detail}`;
+    return [{ kind: "disk-damaged", about: uuid, subject: spec.name, detail }];
   });
 }
 

@@ -1,6 +1,7 @@
 /** Events and effects of a worker with regard to its VMs, services and tasks. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
+import type { Damage } from "../../machine/model/damage-record.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
@@ -82,7 +83,7 @@ export type Request =
   | { readonly kind: "bring-cd"; readonly spec: VmSpec }
   /** Fetch all of an image, and enter this worker as one of its holders. */
   | { readonly kind: "keep-image"; readonly image: ImageRecord }
-  /** Prepare the disks of a VM for its start. Fails if the VM has run before and they are missing. */
+  /** Prepare the disks of a VM for its start. Returns their damage instead; a VM that has run must have them. */
   | { readonly kind: "check-volume"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
   /** Create and sync the volume of a VM. An existing volume is not changed. */
   | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec }
@@ -205,6 +206,7 @@ interface Results {
   readonly adopt: FoundVm;
   readonly launch: { readonly launchedMs: number };
   readonly "ask-guest": boolean;
+  readonly "check-volume": Damage | undefined;
   readonly "find-volume": boolean;
   readonly "take-equal-mark": boolean;
   readonly "copy-volume": VolumeReceived;

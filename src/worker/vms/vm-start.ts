@@ -5,6 +5,7 @@ import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { endedByItself, endedWithWorker } from "../../machine/decisions/lease.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/task-state.ts";
+import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
 import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endVm } from "./vm-end.ts";
@@ -33,7 +34,8 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     running = yield* processFor(worker, vm);
   } catch (error) {
     if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
-    return yield* reportFailedStart(worker, vm, before, error.message);
+    const failure = error instanceof DiskDamaged ? yield* leaveDamagedDisk(worker, vm, error.damage) : error.message;
+    return failure === null ? undefined : yield* reportFailedStart(worker, vm, before, failure);
   }
   // A free process outlives the lease, which these reports need. The start goes on when the lease is back.
   const mustWait = (): boolean => running.isFree && !worker.mayRun;

@@ -14,6 +14,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies, copyInSync } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
+import { DiskDamaged } from "./damaged-start.ts";
 import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
@@ -46,8 +47,11 @@ export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
   const vm = latestOf(worker.machine, read);
   const isMade = vm.disk === "made";
-  if (!isTracked(worker.machine, vm) || isMade)
-    return yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
+  if (!isTracked(worker.machine, vm) || isMade) {
+    const damage = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
+    if (damage !== undefined) throw new DiskDamaged(damage);
+    return;
+  }
   if (isSuperseded(worker.machine, read)) throw new RequestFailed("the VM has a newer request");
   traceDisk(worker, { uuid, name: spec.name }, { event: "MakeDisk", since: vm.createdIndex });
   yield* request(worker, { kind: "make-volume", uuid, spec });

@@ -10,7 +10,7 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { createSnapshot, revertVolume } from "../../../src/vm/volume-snapshots.ts";
+import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/vm/volume-snapshots.ts";
 import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/held-volume.ts";
 import { IncomingVolume } from "../../../src/vm/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
@@ -67,17 +67,20 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   test("snapshots and clones take no space, and keep their content when the disk changes", async () => {
     const content = randomBytes(24 * mib);
     writeFileSync(disk, content);
+    const layout = { diskMib: 24 };
     let clone = "";
     const space = await spaceOf(async () => {
       const held = await holdStillVolume(disk, () => false);
-      await createSnapshot(dir, "one", held, ignore);
+      await createSnapshot(dir, "one", held, { layout, onBytes: ignore });
       clone = await cloneOf(held);
       await held.release();
     });
     expect(space).toBeLessThan(2 * mib);
     writeFileSync(disk, randomBytes(24 * mib));
     expect(readFileSync(clone).equals(content)).toBe(true);
-    expect(await spaceOf(() => revertVolume(dir, "one", "before", ignore))).toBeLessThan(2 * mib);
+    const revert = async () =>
+      replaceVolume(dir, await copySnapshot(dir, "one", { onBytes: ignore }), "before-1", layout);
+    expect(await spaceOf(revert)).toBeLessThan(2 * mib);
     expect(readFileSync(disk).equals(content)).toBe(true);
   });
 

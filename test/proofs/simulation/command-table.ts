@@ -133,6 +133,8 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "vm-reassign", "vm-report", "health-report", "steady-report", "address-report", "lease-acquire"),
   ...row(byCluster, "volume-made", "volume-copied", "volume-found", "volume-dropped", "image-hold", "access"),
   ...row(byCluster, "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
+  ...row(byCluster, "volume-damage", "volume-replace"),
+  ...row("it changes only the list of damage", "volume-acknowledge"),
   ...row(byCluster, "worker-report", "return-give-up", "worker-shutdown", "maintenance-step", "maintenance-fail"),
   ...row("it changes no VM; the drains that follow are those of worker-admin", "maintenance-begin", "maintenance-stop"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),

@@ -9,6 +9,7 @@ export async function deleteEverything(site: Site): Promise<void> {
   await site.give("backup remove nightly");
   await site.give("cluster web --off");
   await site.give("vm kill pc");
+  await site.give("vm set db --unset protect");
   await site.give("vm delete db pc --yes --wait");
   await site.give("service remove api --yes --wait");
   await site.give("network delete lan");

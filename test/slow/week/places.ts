@@ -45,6 +45,7 @@ export const settingPlaces: Readonly<Record<SettingName, Place>> = {
   placement: { db: "--strategy most-available --prefer-apart app=pc", pc: "--prefer-apart app=db" },
   priority: both("--priority 5"),
   preempt: both("--preempt"),
+  protect: { db: "--protect" },
   hostname: { pc: "--hostname desktop" },
   "ssh-key": { pc: "--ssh-key key.pub" },
   "password-file": { pc: "--password-file password" },

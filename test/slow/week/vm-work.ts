@@ -91,6 +91,7 @@ async function changeStoppedVms(site: Site, inspection: Inspection): Promise<voi
     await site.give(`${line} pc scratch`);
   await site.give("vm restart pc --wait");
   expect(await site.give("vm wait db")).toMatchObject({ vm: { memoryMib: 104, diskMib: 8 } });
+  expect((await site.give("volume acknowledge db")).damages).toEqual([]);
   const { volumes } = await site.give("volume list --consistent");
   expect(volumes).toContainEqual(expect.objectContaining({ vm: "db", state: "disk", diskMib: 8 }));
 }
@@ -127,6 +128,8 @@ async function backUp(site: Site, { entries }: Inspection): Promise<void> {
     const { spec } = (await site.give(`vm inspect ${name}`)).record;
     expect([settingValue("health", spec), settingValue("publish", spec)], name).toEqual([null, null]);
   }
+  // A restored VM keeps its protection, and a clone does not.
+  await site.give("vm set beside --unset protect");
   await site.give(`vm delete ${copies.join(" ")} twin beside --yes --wait`);
 }
 

@@ -54,7 +54,10 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
   const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
-  const vms = new LocalVms({ ...options, drivers: new Map(), networks: undefined as never }, () => undefined);
+  const vms = new LocalVms(
+    { ...options, drivers: new Map(), networks: undefined as never, requests: undefined as never },
+    () => undefined,
+  );
   return new VolumeTransfers(options, vms);
 }
 

@@ -53,13 +53,13 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {
     "node open":
-      "Carry MirrorDisk ReadDisk LinkCopy ExtendDisk ListLocalSnapshots ReadLocalSnapshot DeleteLocalSnapshot",
+      "Carry MirrorDisk ReadDisk LinkCopy SalvageDisk ExtendDisk ListLocalSnapshots ReadLocalSnapshot DeleteLocalSnapshot",
     [`node ${users}`]: "Logs Inspect Usage ListSnapshots",
     [`node ${operators}`]:
       "Exec Ssh Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ReplaceDisk ChangeSnapshot",
     [users]: "List Get Plan PlanMigrate ListVolumes",
     [operators]:
-      "Create Start Stop Delete Pause Resume Restart Migrate ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",
+      "Create Start Stop Delete Pause Resume Restart Migrate AcknowledgeDamage ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",
   },
   Service: { [users]: "List Get Logs Plan", [operators]: "Stop Restart Remove Migrate", [admins]: "Start" },
   Task: { [users]: "List Get Logs", [operators]: "Cancel Remove", [admins]: "Submit" },

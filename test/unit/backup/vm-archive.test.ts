@@ -29,6 +29,7 @@ import { connectClient } from "../../../src/transport/client.ts";
 import type { VmRestoreRequest } from "../../../src/transport/messages.generated.ts";
 import { handlersOf, startServer } from "../transport/loopback.ts";
 import { blixard, type RunResult } from "../cli/captured.ts";
+import { intactDisks } from "../node/worker/intact-disks.ts";
 
 const mib = 1024 * 1024;
 const diskMib = 5;
@@ -71,6 +72,7 @@ beforeEach(async () => {
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
   };
   const held = new HeldVolumes(options, {
+    disks: intactDisks,
     adoptions: new Adoptions(),
     handleOf: () => undefined,
     isInUse: () => isRunning,

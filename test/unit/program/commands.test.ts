@@ -83,7 +83,7 @@ const promised = {
     "vnc",
     "wait",
   ],
-  volume: ["attach", "create", "delete", "detach", "forget", "list"],
+  volume: ["acknowledge", "attach", "create", "delete", "detach", "forget", "list"],
   worker: ["drain", "list", "register", "remove", "status", "top", "undrain"],
 };
 const promisedIds = [

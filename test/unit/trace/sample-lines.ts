@@ -153,6 +153,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   SyncCopy: { event: "SyncCopy", vm: "web-1", uuid: "u-1", to: "n2", since: 9 },
   OpenDisk: { event: "OpenDisk", vm: "web-1", uuid: "u-1" },
   UnlinkCopy: { event: "UnlinkCopy", vm: "web-1", uuid: "u-1" },
+  ReplaceDisk: { event: "ReplaceDisk", vm: "web-1", uuid: "u-1", since: 9 },
   DeleteDisk: { event: "DeleteDisk", vm: "web-1", uuid: "u-1" },
   StopVm: { event: "StopVm", ...vmProcess },
   AwaitVm: { event: "AwaitVm", ...vmProcess, move: 9 },

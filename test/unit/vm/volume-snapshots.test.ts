@@ -15,19 +15,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import {
+  copySnapshot,
   createSnapshot,
+  fetchSnapshot,
   listSnapshots,
   type SnapshotSource,
   readSnapshot,
   receiveSnapshot,
   removeSnapshot,
   replaceVolume,
-  revertVolume,
-  revertVolumeFrom,
-  setVolumeAside,
   undoReplacements,
 } from "../../../src/vm/volume-snapshots.ts";
 import { holdStillVolume } from "../../../src/vm/held-volume.ts";
+import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/kept-volume.ts";
+import { placeVolume } from "../../../src/vm/volume-integrity.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -42,11 +43,16 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const ignore = (): void => undefined;
+const onBytes = (): void => undefined;
+const layout = { diskMib: 4 };
+const revert = async (name: string, former: string) =>
+  replaceVolume(dir, await copySnapshot(dir, name, { onBytes }), former, layout);
+const revertFrom = async (source: SnapshotSource, former: string) =>
+  replaceVolume(dir, await fetchSnapshot(dir, source, onBytes), former, layout);
 const names = async (): Promise<readonly string[]> => (await listSnapshots(dir)).map(({ name }) => name);
 async function snapshot(name: string, isInUse = false): Promise<void> {
   const held = await holdStillVolume(disk, () => isInUse);
-  await createSnapshot(dir, name, held, ignore).finally(() => held.release());
+  await createSnapshot(dir, name, held, { layout, onBytes }).finally(() => held.release());
 }
 
 test("a disk is reverted to a snapshot, and its previous content is kept as another snapshot", async () => {
@@ -55,14 +61,14 @@ test("a disk is reverted to a snapshot, and its previous content is kept as anot
   await snapshot("one");
   expect((await listSnapshots(dir))[0]).toMatchObject({ name: "one", bytes: 4 * mib });
   writeFileSync(disk, second);
-  await revertVolume(dir, "one", "before", ignore);
+  await revert("one", "before-1");
   expect(readFileSync(disk).equals(first)).toBe(true);
-  expect(await names()).toEqual(["before", "one"]);
+  expect(await names()).toEqual(["before-1", "one"]);
   // Later writes of the VM do not change a snapshot.
   writeFileSync(disk, "changed");
-  await revertVolume(dir, "before", "third", ignore);
+  await revert("before-1", "before-3");
   expect(readFileSync(disk).equals(second)).toBe(true);
-  await revertVolume(dir, "one", "fourth", ignore);
+  await revert("one", "before-4");
   expect(readFileSync(disk).equals(first)).toBe(true);
   await removeSnapshot(dir, "one");
   expect(readFileSync(disk).equals(first)).toBe(true);
@@ -72,7 +78,7 @@ test("a lost disk is restored from a snapshot", async () => {
   writeFileSync(disk, "precious");
   await snapshot("one");
   rmSync(disk);
-  await revertVolume(dir, "one", "before", ignore);
+  await revert("one", "before-1");
   expect(readFileSync(disk, "utf8")).toBe("precious");
 });
 
@@ -80,7 +86,7 @@ test("a snapshot does not bring back the directory of a VM that was deleted mean
   writeFileSync(disk, "precious");
   const held = await holdStillVolume(disk, () => false);
   rmSync(dir.path, { recursive: true });
-  await expect(createSnapshot(dir, "one", held, ignore)).rejects.toThrow("the VM was deleted");
+  await expect(createSnapshot(dir, "one", held, { layout, onBytes })).rejects.toThrow("the VM was deleted");
   await held.release();
   expect(readdirSync(root)).toEqual([]);
 });
@@ -89,7 +95,7 @@ test("a failed operation changes neither the disk nor the snapshots", async () =
   writeFileSync(disk, "precious");
   await expect(snapshot("one", true)).rejects.toThrow("the VM was started while its disk was read");
   expect(readdirSync(join(dir.path, "snapshots"))).toEqual([]);
-  await expect(revertVolume(dir, "one", "before", ignore)).rejects.toThrow("there is no snapshot one");
+  await expect(revert("one", "before-1")).rejects.toThrow("there is no snapshot one");
   await expect(removeSnapshot(dir, "one")).rejects.toThrow("there is no snapshot one");
   await snapshot("one");
   await expect(snapshot("one")).rejects.toThrow("there is a snapshot one already");
@@ -112,10 +118,10 @@ test("a disk is reverted to a smaller snapshot of another worker, and its previo
   const common = randomBytes(mib);
   const [first, second] = [Buffer.concat([common, Buffer.alloc(mib)]), Buffer.concat([common, randomBytes(2 * mib)])];
   writeFileSync(disk, second);
-  await revertVolumeFrom(dir, await elsewhere(first, 1_000), "before", ignore);
+  await revertFrom(await elsewhere(first, 1_000), "before-1");
   expect(readFileSync(disk).equals(first)).toBe(true);
-  expect(contentOf("before").equals(second)).toBe(true);
-  expect(readdirSync(join(dir.path, "snapshots"))).toEqual(["before.raw"]);
+  expect(contentOf("before-1").equals(second)).toBe(true);
+  expect(readdirSync(join(dir.path, "snapshots"))).toEqual(["before-1.json", "before-1.raw"]);
 });
 
 test("a snapshot that arrives keeps its time, replaces no other, and is stored once", async () => {
@@ -138,7 +144,7 @@ test("an interrupted transfer of a snapshot changes nothing and leaves nothing",
       for await (const piece of whole.ask(section)) if (piece.kind !== "end") yield piece;
     },
   };
-  await expect(revertVolumeFrom(dir, source, "before", ignore)).rejects.toThrow("the sender stopped");
+  await expect(revertFrom(source, "before-1")).rejects.toThrow("the sender stopped");
   await expect(receiveSnapshot(dir, "one", source)).rejects.toThrow("the sender stopped");
   expect(readFileSync(disk, "utf8")).toBe("present");
   expect(readdirSync(join(dir.path, "snapshots"))).toEqual([]);
@@ -157,24 +163,48 @@ test("another worker neither reads nor deletes a later snapshot with the same na
 test("a replacement that fails or crashes before its rename leaves no snapshot that would change with the disk", async () => {
   writeFileSync(disk, "present");
   await snapshot("one");
-  await expect(replaceVolume(dir, join(root, "missing"), "failed")).rejects.toThrow(/ENOENT/);
-  linkSync(disk, join(dir.path, "snapshots/crashed.raw"));
-  expect(await names()).toEqual(["crashed", "one"]);
+  await expect(replaceVolume(dir, join(root, "missing"), "before-failure", layout)).rejects.toThrow(/ENOENT/);
+  linkSync(disk, join(dir.path, "snapshots/before-crash.raw"));
+  expect(await names()).toEqual(["before-crash", "one"]);
   await undoReplacements(root);
   expect([await names(), readFileSync(disk, "utf8")]).toEqual([["one"], "present"]);
 });
 
+async function fill(content: string): Promise<void> {
+  writeFileSync(`${disk}.part`, content);
+  await placeVolume(dir, `${disk}.part`);
+}
+
 test("a copy that was passed over becomes a snapshot once, and the file that replaces it stays", async () => {
   writeFileSync(disk, "passed over");
-  expect(await setVolumeAside(dir, 40)).toBe("passed-over-40");
-  writeFileSync(disk, "filled");
-  for (const index of [40, 39]) expect(await setVolumeAside(dir, index)).toBeNull();
+  expect(await setVolumeAside(dir, 40, layout)).toBe("passed-over-40");
   // A crash has lost the mark.
   rmSync(join(dir.path, "set-aside.json"));
-  expect(await setVolumeAside(dir, 40)).toBeNull();
-  expect(await setVolumeAside(dir, 90)).toBe("passed-over-90");
-  const contents = (await listSnapshots(dir)).map(({ name }) =>
-    readFileSync(join(dir.path, "snapshots", `${name}.raw`), "utf8"),
-  );
-  expect(contents).toEqual(["passed over", "filled"]);
+  await setVolumeAside(dir, 40, layout);
+  await fill("filled");
+  for (const index of [40, 39]) expect(await setVolumeAside(dir, index, layout)).toBeNull();
+  expect(await setVolumeAside(dir, 90, layout)).toBe("passed-over-90");
+  expect((await names()).map((name) => String(contentOf(name)))).toEqual(["passed over", "filled"]);
+});
+
+test("a kept file survives a restart of the daemon, and a guest that starts with it does not change it", async () => {
+  writeFileSync(disk, "other version");
+  for (const name of ["scrub-1", "scrub-2"]) expect(await keepVolume(dir, name, layout)).toBe("scrub-1");
+  await undoReplacements(root);
+  await separateVolume(dir);
+  writeFileSync(disk, "guest", { flag: "r+" });
+  expect([await names(), String(contentOf("scrub-1")), readFileSync(disk, "utf8")]).toEqual([
+    ["scrub-1"],
+    "other version",
+    "guest version",
+  ]);
+});
+
+test("a snapshot takes the layout of its disks to another worker", async () => {
+  const description = {
+    layout: { diskMib: 1, disks: [{ name: "books", port: 1, offsetMib: 0, diskMib: 1 }] },
+    bytes: mib,
+  };
+  await receiveSnapshot(dir, "one", { ...(await elsewhere(randomBytes(mib), 1_000)), description });
+  expect(await listSnapshots(dir)).toMatchObject([{ name: "one", description }]);
 });

@@ -207,6 +207,7 @@ export const withoutRow: Readonly<Record<string, string>> = {
   ...because("it is for a quorum that is lost already", "cluster:recover", "cluster:restore"),
   ...because("its purpose is to replace the data, and it keeps the former disk", "vm:restore", "snapshot:restore"),
   ...because("it makes something new", "init", "cluster:init", "vm:create", "vm:clone", "vm:import", "volume:create"),
+  ...because("it ends a warning, and changes no file", "volume:acknowledge"),
   ...because("it changes the same disk in all copies", "vm:resize", ...inTopic("volume", "attach detach delete")),
   ...because(
     "it changes no member, shard, worker or copy, and moves no VM",

@@ -13,6 +13,7 @@ import { Adoptions } from "../../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
+import { intactDisks } from "./intact-disks.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -43,7 +44,11 @@ function worker() {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: () => null,
   };
-  const held = new HeldVolumes(options, { adoptions: new Adoptions(), handleOf: () => running } as unknown as LocalVms);
+  const held = new HeldVolumes(options, {
+    disks: intactDisks,
+    adoptions: new Adoptions(),
+    handleOf: () => running,
+  } as unknown as LocalVms);
   const disks = new IncomingVolumes(options, held);
   return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
 }

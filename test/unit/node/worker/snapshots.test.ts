@@ -12,17 +12,19 @@ import { Adoptions } from "../../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
 import { Snapshots } from "../../../../src/node/worker/snapshots.ts";
+import { intactDisks } from "./intact-disks.ts";
 
 test("of two snapshots at the same time, one is refused and the other is complete", async () => {
   const root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
-  const vms = { adoptions: new Adoptions(), handleOf: () => undefined, isInUse: () => false } as unknown as LocalVms;
-  const snapshots = new Snapshots(
-    { self: "n1", runs, requests: null as never },
-    vms,
-    new HeldVolumes({ self: "n1", runs }, vms),
-  );
+  const vms = {
+    disks: intactDisks,
+    adoptions: new Adoptions(),
+    handleOf: () => undefined,
+    isInUse: () => false,
+  } as unknown as LocalVms;
+  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, new HeldVolumes({ self: "n1", runs }, vms));
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   const { path } = runs.of(vm.uuid);
   const content = randomBytes(3 * 1024 * 1024);
@@ -43,9 +45,13 @@ test("the snapshot of a running VM ends when its machine shuts down, and leaves 
   let holds = 0;
   const read = async (): Promise<Buffer> => (held.letGuestsLeave(), randomBytes(2 ** 20));
   const holdVolume = async () => (holds++, { bytes: 3 * 2 ** 20, read, release: async () => void holds-- });
-  const vms = { adoptions: new Adoptions(), handleOf: () => ({ holdVolume }) } as unknown as LocalVms;
+  const vms = {
+    disks: intactDisks,
+    adoptions: new Adoptions(),
+    handleOf: () => ({ holdVolume }),
+  } as unknown as LocalVms;
   const held = new HeldVolumes({ self: "n1", runs }, vms);
-  const snapshots = new Snapshots({ self: "n1", runs, requests: null as never }, vms, held);
+  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, held);
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   mkdirSync(runs.of(vm.uuid).path, { recursive: true });
 

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
+import { takeEqualMark } from "../../../../src/vm/equal-mark.ts";
 import { presentBoot } from "../../../../src/vm/present-boot.ts";
 import { endLink } from "../../../../src/vm/qemu/link-end.ts";
 
@@ -33,9 +34,9 @@ function ended(reason: string, hasTpm = true) {
     mkdirSync(join(path, name, ".."), { recursive: true });
     writeFileSync(join(path, name), content);
   }
-  const outcome = () => ({
+  const outcome = async () => ({
     state: latestTpmRecord(readFileSync(join(path, "disk.raw")))?.state.toString(),
-    isEqual: existsSync(join(path, "equal.json")),
+    isEqual: await takeEqualMark({ path }, 7),
     hasDirectory: existsSync(join(path, "tpm")),
   });
   return endLink({ path }).then(outcome);

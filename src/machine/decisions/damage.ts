@@ -1,0 +1,43 @@
+/** Decides reports of damaged files of volumes, and their acknowledgements (`damage-record.ts`). */
+
+import { type DamageCommand, type DamageReport, hasDamage, keptDamages } from "../model/damage-record.ts";
+import { accept, type Decision, refuse, type Write } from "../model/decision.ts";
+import type { Moment } from "../model/moment.ts";
+import type { VmRecord } from "../model/records.ts";
+import { copyKey, holdsData } from "../model/volume-record.ts";
+import { recordVmEvent } from "../state/events.ts";
+import { listCopies, workerName } from "../state/query.ts";
+import type { MachineState } from "../state/state.ts";
+import { phrase } from "../texts/wording.ts";
+import { answerFor, noSuchVm } from "./vm-answer.ts";
+
+export function decideDamage(state: MachineState, command: DamageCommand, moment: Moment): Decision {
+  const vm = state.vms.get(command.name);
+  if (vm === undefined) return noSuchVm(command.name);
+  return command.kind === "volume-damage" ? decideReport(state, vm, command, moment) : decideAcknowledgement(state, vm);
+}
+
+function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, moment: Moment): Decision {
+  const { name, uuid, node, damage } = report;
+  if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
+  const kept = report.keepsCopies === true ? keptCopies(state, uuid, moment.index) : [];
+  if (hasDamage(vm.damages, node, damage)) return accept(answerFor(vm, kept.length > 0), ...kept);
+  const found = { kind: damage.kind, detail: damage.detail, node, timeMs: moment.dateMs };
+  const record: VmRecord = { ...vm, damages: [...(vm.damages ?? []), found].slice(-keptDamages) };
+  const text = phrase("disk-damaged", workerName(state, node), damage.detail);
+  const event = recordVmEvent(state, vm, "disk-damaged", text);
+  return accept(answerFor(record, true), { table: "vm", key: name, record }, event, ...kept);
+}
+
+function keptCopies(state: MachineState, uuid: string, keptIndex: number): readonly Write[] {
+  return listCopies(state, uuid)
+    .filter(holdsData)
+    .map((copy) => ({ table: "copy", key: copyKey(uuid, copy.node), record: { ...copy, keptIndex } }));
+}
+
+function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
+  const { damages, ...record } = vm;
+  if (damages === undefined) return accept(answerFor(vm, false));
+  const event = recordVmEvent(state, vm, "damage-acknowledged", "");
+  return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record }, event);
+}

@@ -1,0 +1,176 @@
+/**
+ * Checks the files of volumes on this worker before they are used (`vm/volume-integrity.ts`), and reports their damage.
+ * A damaged file is never filled up with zeros, and never copied over another one, unless an operator asks for that.
+ */
+
+import { randomUUID } from "node:crypto";
+import { stat } from "node:fs/promises";
+
+import { UserError, withAdvice } from "../../base/errors.ts";
+import { datedName } from "../../base/snapshot-name.ts";
+import { briefMs } from "../../base/time-limits.ts";
+import { type Damage, hasDamage } from "../../machine/model/damage-record.ts";
+import { damageLevel, levelOf } from "../../machine/model/level.ts";
+import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
+import { clientOfNode } from "../../machine/model/requester.ts";
+import { layoutOf } from "../../machine/model/snapshot-layout.ts";
+import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import { volumeFiles } from "../host/concrete.ts";
+import type { ExecutorOptions } from "./executor-options.ts";
+
+export type DiskCheckOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
+
+export interface DiskUsers {
+  /** Whether a process here may write the volume. */
+  readonly isRunning: (uuid: string) => boolean;
+  readonly onSnapshot: (uuid: string) => void;
+}
+
+export class DiskChecks {
+  readonly #options: DiskCheckOptions;
+  readonly #users: DiskUsers;
+  /** The last damage in the log of the daemon, by uuid. */
+  readonly #logged = new Map<string, string>();
+
+  constructor(options: DiskCheckOptions, users: DiskUsers) {
+    this.#options = options;
+    this.#users = users;
+  }
+
+  /** Returns the damage of a file that must exist, after it is reported; otherwise null. */
+  async find(uuid: string): Promise<Damage | null> {
+    const damage = await volumeFiles.inspect(this.#options.runs.of(uuid), this.#users.isRunning(uuid));
+    if (damage !== null) await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  /** Like `find`, for a copy. One that this release has never written may be absent. */
+  async findInCopy(uuid: string): Promise<Damage | null> {
+    const dir = this.#options.runs.of(uuid);
+    const damage = (await volumeFiles.hasSizeRecord(dir)) ? await volumeFiles.inspect(dir, false) : null;
+    if (damage !== null) await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  async requireIntact(uuid: string): Promise<void> {
+    const damage = await (this.#users.isRunning(uuid) ? this.find(uuid) : this.findBeforeUse(uuid));
+    if (damage === null) return;
+    const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
+    throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
+      node: this.#options.self,
+      next: `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
+    });
+  }
+
+  /** Reports a read that has failed somewhere in the file. */
+  async noteReadError(uuid: string, error: unknown): Promise<void> {
+    if (error instanceof UserError && error.code === "DISK_FAILED" && (await this.find(uuid)) === null)
+      await this.#tryReport(uuid, { kind: "unreadable", detail: error.message });
+  }
+
+  /** Prepares the volume for a guest. Returns its damage instead, and then leaves the file as it is. */
+  async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | undefined> {
+    const { runs } = this.#options;
+    const dir = runs.of(uuid);
+    if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
+    const damage = await this.findBeforeUse(uuid);
+    if (damage !== null) return damage;
+    await volumeFiles.separate(dir);
+    await runs.requireVolume(dir, spec);
+    // What this worker has just written must not look like the work of another program.
+    if (await this.#isWrittenAtRest(uuid)) await volumeFiles.removeEqualMark(dir);
+    return undefined;
+  }
+
+  /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
+  async findBeforeUse(uuid: string): Promise<Damage | null> {
+    const damage = (await this.find(uuid)) ?? (await this.#compareWithCopy(uuid));
+    if (damage !== null || !(await this.#isWrittenAtRest(uuid))) return damage;
+    const { runs } = this.#options;
+    const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
+    await this.report(uuid, { kind: "changed", detail }, true);
+    await volumeFiles.removeEqualMark(runs.of(uuid));
+    return null;
+  }
+
+  async #isWrittenAtRest(uuid: string): Promise<boolean> {
+    const { runs, machine, self } = this.#options;
+    const { sinceIndex: since, node } = copyInSync(machine(), { uuid }) ?? {};
+    return since !== undefined && node !== self && volumeFiles.isWrittenSinceMark(runs.of(uuid), since);
+  }
+
+  /** A short file without a record of its size may wait for growth. But then its copy in sync is short, too. */
+  async #compareWithCopy(uuid: string): Promise<Damage | null> {
+    const { runs, machine } = this.#options;
+    const path = runs.volumeOf(runs.of(uuid));
+    const { size } = await stat(path);
+    const isShort = size < (getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
+    if (!isShort || (await volumeFiles.hasSizeRecord(runs.of(uuid)))) return null;
+    const copyBytes = (await this.sizeOfCopy(uuid)) ?? 0;
+    if (copyBytes <= size) return null;
+    const damage = volumeFiles.truncation(path, size, copyBytes);
+    await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  /** Returns the size of the second copy if it is in sync, and its worker finds it intact; otherwise null. */
+  async sizeOfCopy(uuid: string): Promise<number | null> {
+    const { machine, dialNode } = this.#options;
+    const copy = copyInSync(machine(), { uuid });
+    const peer = copy === undefined ? null : dialNode(copy.node, briefMs);
+    try {
+      return (await peer?.vm.linkCopy({ step: "inspect", uuid }))?.bytes ?? null;
+    } catch {
+      return null;
+    } finally {
+      peer?.close();
+    }
+  }
+
+  /** Records the size of a file from an earlier release, if it is certain that the file does not wait for growth. */
+  async adopt(uuid: string): Promise<void> {
+    const { runs, machine } = this.#options;
+    const dir = runs.of(uuid);
+    const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
+    const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
+    if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);
+  }
+
+  /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */
+  async keep({ uuid, spec }: VmRecord, prefix: string): Promise<string | null> {
+    const name = await volumeFiles.keep(this.#options.runs.of(uuid), datedName(prefix), layoutOf(spec));
+    this.#users.onSnapshot(uuid);
+    return name;
+  }
+
+  /** Resolves when the log has the damage. Below level 7, only the log of the daemon gets it. */
+  async report(uuid: string, damage: Damage, keepsCopies = false): Promise<void> {
+    const { machine, self: node, requests, log } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    if (vm === undefined) return;
+    if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
+    this.#logged.set(uuid, damage.detail);
+    if (levelOf(machine()) < damageLevel || (!keepsCopies && hasDamage(vm.damages, node, damage))) return;
+    const report = { kind: "volume-damage", name: vm.spec.name, uuid, node, damage } as const;
+    const command = keepsCopies ? { ...report, keepsCopies } : report;
+    await requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, briefMs);
+  }
+
+  /** The VM will go on with its copy in sync, whose resync replaces the file here. So what is left of it is kept. */
+  async #handle(uuid: string, damage: Damage): Promise<void> {
+    const { machine, self, log } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    if (vm?.owner === self && damage.kind !== "missing" && copyInSync(machine(), vm) !== undefined)
+      await this.keep(vm, "damaged").catch((error: unknown) =>
+        log.warn("a damaged disk cannot be kept as a snapshot", { uuid, error: withAdvice(error) }),
+      );
+    await this.#tryReport(uuid, damage);
+  }
+
+  /** The caller must learn of the damage also if there is no quorum. The next check reports it again. */
+  async #tryReport(uuid: string, damage: Damage): Promise<void> {
+    await this.report(uuid, damage).catch((error: unknown) =>
+      this.#options.log.warn("the damage of a disk is not reported yet", { uuid, error: withAdvice(error) }),
+    );
+  }
+}

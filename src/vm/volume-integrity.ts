@@ -1,0 +1,115 @@
+/**
+ * Compares the file of a volume with what is known about it. `disk.json` has the size that this worker has last given
+ * the file. A file that is shorter than that is truncated. One that is only shorter than its VM's disks waits for
+ * growth. A file of an earlier release has no record until it is first used.
+ *
+ * The record never says more than is durable: it grows after the file, and shrinks before a smaller file replaces it.
+ */
+
+import { constants } from "node:fs";
+import { open, rename, stat } from "node:fs/promises";
+
+import { UserError } from "../base/errors.ts";
+import type { Damage } from "../machine/model/damage-record.ts";
+import { syncDirectory } from "../system/own-directory.ts";
+import type { RunDir } from "./driver.ts";
+import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
+
+const recordFile = "disk.json";
+const mebibyte = 1024 * 1024;
+/** Errors that the file or its disk cause. Others, such as a lack of memory, say nothing about it. */
+const unreadableCodes = new Set(["EIO", "EISDIR", "EACCES", "EPERM", "ELOOP", "ENXIO", "EBADMSG", "EUCLEAN"]);
+
+interface SizeRecord {
+  readonly bytes: number;
+  /** A guest has used this file while it was truncated. Its writes may have restored the size, but not the data. */
+  readonly cut?: { readonly ino: string; readonly bytes: number };
+}
+
+async function readRecord(dir: RunDir): Promise<SizeRecord | null> {
+  const record = await readJson(dir, recordFile);
+  return typeof record?.["bytes"] === "number" ? (record as unknown as SizeRecord) : null;
+}
+
+export async function hasSizeRecord(dir: RunDir): Promise<boolean> {
+  return (await readRecord(dir)) !== null;
+}
+
+/** Returns what is wrong with a file that should exist, or null. `isWritten`: a guest may write it at this moment. */
+export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Damage | null> {
+  const path = volumePath(dir);
+  try {
+    // The record is read first, because the file may grow meanwhile.
+    const record = await readRecord(dir);
+    const { size, ino } = await (isWritten ? stat(path, { bigint: true }) : probe(path));
+    if (record === null) return null;
+    if (record.cut?.ino === String(ino)) return truncation(path, record.cut.bytes, record.bytes);
+    if (size >= record.bytes) return null;
+    const cut = { ino: String(ino), bytes: Number(size) };
+    if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(() => undefined);
+    return truncation(path, cut.bytes, record.bytes);
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT") return { kind: "missing", detail: `the disk ${path} is missing` };
+    if (!unreadableCodes.has(code)) throw error;
+    return { kind: "unreadable", detail: `the disk ${path} cannot be read: ${code}` };
+  }
+}
+
+async function probe(path: string): Promise<{ readonly size: bigint; readonly ino: bigint }> {
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    await file.read(Buffer.alloc(1), 0, 1, 0);
+    return await file.stat({ bigint: true });
+  } finally {
+    await file.close();
+  }
+}
+
+export function truncation(path: string, bytes: number, wholeBytes: number): Damage {
+  const [has, had] = [bytes, wholeBytes].map((size) =>
+    size % mebibyte === 0 ? `${size / mebibyte} MiB` : `${size} B`,
+  );
+  return { kind: "truncated", detail: `the disk ${path} is truncated from ${had} to ${has}` };
+}
+
+/** Throws if the file is damaged, so that it is neither copied nor filled up with zeros. */
+export async function requireIntactVolume(dir: RunDir, isWritten = false): Promise<void> {
+  const damage = await inspectVolume(dir, isWritten);
+  if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
+}
+
+/** Records that the file has grown. A failure costs only the check, so it does not stop a VM on a full disk. */
+export async function noteSize(dir: RunDir): Promise<void> {
+  try {
+    const record = await readRecord(dir);
+    const file = await open(volumePath(dir), "r");
+    try {
+      const { size } = await file.stat();
+      if (size <= (record?.bytes ?? -1)) return;
+      await file.sync();
+      await writeJson(dir, recordFile, { ...record, bytes: size });
+    } finally {
+      await file.close();
+    }
+  } catch {
+    // The next use of the file tries again.
+  }
+}
+
+/** Takes the file as it is, or an empty one if it is missing. An operator has accepted the damage. */
+export async function acceptVolume(dir: RunDir): Promise<void> {
+  await makeRunDirectory(dir);
+  const file = await open(volumePath(dir), "a", 0o600);
+  const { size } = await file.stat().finally(() => file.close());
+  await writeJson(dir, recordFile, { bytes: size }, "durable");
+}
+
+/** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
+export async function placeVolume(dir: RunDir, file: string): Promise<void> {
+  const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
+  if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
+  await rename(file, volumePath(dir));
+  await syncDirectory(dir.path);
+  await writeJson(dir, recordFile, { bytes: size }).catch(() => undefined); // a full disk
+}

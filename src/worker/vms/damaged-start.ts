@@ -1,0 +1,38 @@
+/** The start of a VM whose volume is damaged: it moves to its second copy, or fails and says what is left. */
+
+import { damageAdvice } from "../../machine/decisions/damage-advice.ts";
+import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
+import type { Damage } from "../../machine/model/damage-record.ts";
+import { levelOf, rescueLevel } from "../../machine/model/level.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
+import { CommandRefused, log, request, RequestFailed } from "./work.ts";
+import type { Steps, Worker } from "./worker.ts";
+
+const failureLimit = 4_000;
+
+export class DiskDamaged extends RequestFailed {
+  readonly damage: Damage;
+
+  constructor(damage: Damage) {
+    super(damage.detail);
+    this.damage = damage;
+  }
+}
+
+/** Returns null if the VM moves to its second copy, or has a newer request; otherwise why the start has failed. */
+export function* leaveDamagedDisk(worker: Worker, read: VmRecord, damage: Damage): Steps<string | null> {
+  const { machine } = worker;
+  if (!worker.mayRun || isSuperseded(machine, read)) return null;
+  const vm = latestOf(machine, read);
+  const rescue = rescueOf(machine, vm, "failed");
+  // Only a move that has failed leaves a VM like this. Another attempt would fail, too, and so on for ever.
+  const hasReturned = vm.observed === "pending" && vm.failure !== null;
+  if (hasReturned || !decideRescue(machine, rescue, 0).accepted)
+    return `${damage.detail}. ${damageAdvice(machine, vm, damage)}`.slice(0, failureLimit);
+  log(worker, "warn", "a VM cannot use its disk, and moves to its second copy", { vm: vm.spec.name });
+  const { rescue: _, ...move } = rescue;
+  const reply = yield* request(worker, { kind: "submit", command: levelOf(machine) < rescueLevel ? move : rescue });
+  if (!reply.ok) throw new CommandRefused(reply.message);
+  return null;
+}

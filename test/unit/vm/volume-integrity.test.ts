@@ -1,0 +1,88 @@
+/** A truncated file is told from one that waits for growth, and a scrub continues where it was (row D2). */
+
+import { randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { keepUp } from "../../../src/node/worker/link-upkeep.ts";
+import { readScrubProgress } from "../../../src/vm/scrub-progress.ts";
+import { ensureVolume, requireVolume } from "../../../src/vm/volume-file.ts";
+import { inspectVolume, placeVolume } from "../../../src/vm/volume-integrity.ts";
+import { findDamage } from "../../../src/vm/volume-scrub.ts";
+
+const mib = 1024 * 1024;
+
+async function volumeOf(diskMib: number) {
+  const root = mkdtempSync(join(tmpdir(), "blixard-integrity-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const dir = { path: join(root, randomUUID()) };
+  mkdirSync(dir.path);
+  await ensureVolume(dir, { diskMib });
+  return { dir, path: join(dir.path, "disk.raw") };
+}
+
+test("a file grows to the size of its disks, but a truncated one stays as it is until it is put back", async () => {
+  const { dir, path } = await volumeOf(4);
+  const larger = { diskMib: 8, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 8 }] };
+  await requireVolume(dir, larger);
+  truncateSync(path, 8 * mib - 1);
+  await expect(requireVolume(dir, larger)).rejects.toThrow("is truncated from 8 MiB to 8388607 B");
+  expect(statSync(path).size).toBe(8 * mib - 1);
+  writeFileSync(path, Buffer.alloc(8 * mib));
+  expect(await inspectVolume(dir)).toBeNull();
+});
+
+test("a file that was truncated under a guest stays damaged when it grows again, until another one replaces it", async () => {
+  const { dir, path } = await volumeOf(4);
+  truncateSync(path, mib);
+  await inspectVolume(dir, true);
+  truncateSync(path, 4 * mib);
+  expect(await inspectVolume(dir)).toMatchObject({ kind: "truncated" });
+  writeFileSync(`${path}.part`, Buffer.alloc(2 * mib));
+  await placeVolume(dir, `${path}.part`);
+  expect(await inspectVolume(dir)).toBeNull();
+});
+
+test("a scrub continues where an earlier link or daemon has stopped", async () => {
+  const { dir, path } = await volumeOf(200);
+  const asked: number[] = [];
+  const scrubUntil = async (lastMib: number): Promise<void> => {
+    const over = new AbortController();
+    const linkCopy = async ({ step, places = [] }: { step: string; places?: number[] }) => {
+      if (step === "hash") asked.push(places[0]!);
+      if (places.includes(lastMib as never)) over.abort();
+      return { hashes: new Uint8Array(32 * places.length) };
+    };
+    // A restart of the VM makes the next scrub wait, but not one that has begun.
+    const comparedMs = async () => (asked.length === 0 ? 0 : Date.now());
+    const link = { forgetDurable: async () => {}, comparedMs, noteCompared: async () => over.abort() };
+    const options = { runs: { of: () => dir, volumeOf: () => path }, log: { info() {} }, scrubEveryMs: 10 };
+    const copy = { uuid: "u", name: "link", link, peer: { vm: { linkCopy } } };
+    // The timers of the upkeep do not keep a process alive.
+    const timer = setInterval(() => {}, 1_000);
+    await keepUp(options as never, { requireIntact: async () => {} } as never, copy as never, over.signal);
+    clearInterval(timer);
+  };
+  await scrubUntil(64);
+  expect(readScrubProgress(dir)).toEqual({ nextMib: 128, completedMs: 0 });
+  await scrubUntil(-1);
+  expect(asked).toEqual([0, 64, 128, 192]);
+  expect(readScrubProgress(dir)).toEqual({ nextMib: 0, completedMs: expect.toSatisfy((ms) => ms > 0) });
+});
+
+test("a scrub reports a part of its own file that cannot be read, and does not blame the copy", async () => {
+  const { dir } = await volumeOf(1);
+  const errors: string[] = [];
+  // A directory can be opened, but not read.
+  const damaged = await findDamage({
+    path: dir.path,
+    link: null as never,
+    hashesOfCopy: async () => new Uint8Array(32),
+    signal: new AbortController().signal,
+    first: 0,
+    onProgress: async () => {},
+    onUnreadable: async ({ message }) => void errors.push(message),
+  });
+  expect([damaged, errors]).toEqual([null, [expect.stringContaining("the disk cannot be read at 0 MiB")]]);
+});
