@@ -19,7 +19,7 @@ test("the garbage collector runs less often if many entries are written at once"
 
 /**
  * Creates 14 MB of old garbage. Prints how many MB of it are left after 50 checks with hardly any writes. The garbage
- * collector runs in the main thread, so the result does not depend on when other threads get a processor.
+ * collector runs in the main thread and has no timer, so the result does not depend on the load of the machine.
  */
 const program = `
 import { getHeapSpaceStatistics } from "node:v8";
@@ -38,10 +38,11 @@ const adapt = adaptTo(raft, packing);
 gc();
 const least = old();
 const make = (length) => Array.from({ length }, (_, at) => ({ at, value: [at] }));
-// The burst ends between two full collections: the heap has grown since the last one, but not up to its limit.
-let entries = [make(125_000)];
+// The burst ends between two full collections: the heap has grown since the last one by a quarter of what it may. Near
+// the limit, a collection could begin before the entries are garbage.
+let entries = [make(140_000)];
 gc();
-entries.push(make(25_000));
+entries.push(make(12_000));
 for (let round = 0; round < 10; round += 1) work();
 entries = null;
 raft.log.lastIndex += Number(process.argv.at(-2));
@@ -55,7 +56,7 @@ process.stdout.write(String((old() - least) / 1e6));
 `;
 
 test("garbage of a burst is collected after the burst, and garbage of packed rows at once", () => {
-  const flags = ["--expose-gc", "--single-threaded-gc", "--import", "tsx", "--input-type=module"];
+  const flags = ["--expose-gc", "--single-threaded-gc", "--no-memory-reducer", "--import=tsx", "--input-type=module"];
   const left = (entries: number, passes: number): number =>
     Number(
       execFileSync(process.execPath, [...flags, "-e", program, String(entries), String(passes)], { encoding: "utf8" }),
