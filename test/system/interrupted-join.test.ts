@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { useRun } from "./run.ts";
+import { SlowDisk } from "./slow-disk.ts";
 
 const run = useRun();
 
@@ -26,16 +27,18 @@ async function forwardTo(port: number, connecting: () => void): Promise<string> 
 }
 
 test("a node whose join dies with the leader joins again with the same token and data", async () => {
-  const cluster = await run.cluster(3, steadyLeader);
+  const disk = new SlowDisk(run.directory);
+  const cluster = await run.cluster(3, { ...steadyLeader, environment: disk.environment });
   const leader = await cluster.leader();
   const followers = await cluster.followers();
   const joiner = await cluster.make("n4");
 
-  // The leader connects to the new node after it has used the token, and before it adds the node.
-  let isPaused = false;
+  // The leader connects to the new node after it has used the token, and before it adds the node. It adds none while
+  // the followers are silent, so only their disks hang.
+  let isHanging = false;
   const advertised = await forwardTo(Number(joiner.address.split(":")[1]), () => {
-    if (!isPaused) for (const follower of followers) follower.pause();
-    isPaused = true;
+    if (!isHanging) disk.hangExcept(leader.pid);
+    isHanging = true;
   });
   joiner.launchOptions = { flags: [...(steadyLeader.flags ?? []), "--advertise", advertised] };
   await joiner.start();
@@ -44,13 +47,13 @@ test("a node whose join dies with the leader joins again with the same token and
   await eventually(
     async () => {
       const { lastLogIndex, commitIndex } = await leader.groupStatus();
-      return isPaused && lastLogIndex > commitIndex;
+      return isHanging && lastLogIndex > commitIndex;
     },
     60_000,
     "the leader has appended the entry",
   );
   await leader.kill9();
-  for (const follower of followers) follower.resume();
+  disk.setDelay(0);
   expect(await first).toMatchObject({ status: 7, stderr: expect.stringContaining("with the same token") });
 
   const [seed] = followers;

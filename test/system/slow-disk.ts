@@ -40,6 +40,8 @@ static long next_delay_ms(void) {
 static void delay(void) {
   int former_errno = errno;
   long ms = next_delay_ms();
+  /* A negative number is the pid of the only process that does not hang. */
+  for (; ms < 0 && -ms != getpid(); ms = next_delay_ms()) usleep(10000);
   struct timespec left = { ms / 1000, ms % 1000 * 1000000 };
   while (ms > 0 && nanosleep(&left, &left) != 0 && errno == EINTR) continue;
   errno = former_errno;
@@ -97,5 +99,10 @@ export class SlowDisk {
     const numbers = [usualMs, spikes.every, spikes.longestMs].map(Math.round);
     writeFileSync(`${this.#delays}.next`, numbers.join(" "));
     renameSync(`${this.#delays}.next`, this.#delays);
+  }
+
+  /** Lets the durable writes of all other processes hang until the next call of `setDelay`. */
+  hangExcept(pid: number): void {
+    this.setDelay(-pid);
   }
 }
