@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { Chance } from "../../src/sim/world/chance.ts";
-import { type Cluster, steadyVms } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { createMarkedVm, damages, diskOf, goodFiles, importMarkedImage, isGood, waits } from "./marked-disk.ts";
 import { endProcessesIn } from "./own-processes.ts";
@@ -64,7 +64,7 @@ async function act({ action, state, damage }: Cell, holder: string): Promise<voi
   if (action === "move elsewhere") await give(`vm migrate db --to ${holder === "n2" ? "n3" : "n2"}`, ...live, ...waits);
   if (action === "scrub") await until(isNamed, "the damage is noticed");
   if (action === "backup") await backUp(damage);
-  if (action === "failover") await loseOwner();
+  if (action === "failover") await loseOwner(state);
 }
 
 async function backUp(damage: Cell["damage"]): Promise<void> {
@@ -75,32 +75,31 @@ async function backUp(damage: Cell["damage"]): Promise<void> {
   await must("vm delete again --yes", ...waits);
 }
 
-async function loseOwner(): Promise<void> {
+async function loseOwner(state: Cell["state"]): Promise<void> {
   const lost = cluster.node("n1");
   await lost.kill9();
   await endProcessesIn(lost.dataDir);
-  await until(async () => Boolean(await must("worker drain n1 --dead --assert off --yes")), "n1 is off");
+  await until(async () => (await must("worker status n1")).health === "failed", "n1 has failed");
+  // A stopped VM stays on its worker until it is started.
+  if (state === "stopped") await give("vm start db");
   const isOver = async (): Promise<boolean> => {
     const { ownerName, secondCopy } = await cluster.vm("db");
     return ownerName !== "n1" || secondCopy.state !== "in-sync";
   };
   await until(isOver, "the copy has taken over, unless it was excluded");
   await cluster.revive();
-  await must("worker undrain n1");
   await cluster.workersAreHealthy();
 }
 
 /** Returns whether some worker must have noticed the damage by the end. */
 function mustBeNoticed(cell: Cell): boolean {
-  const { copy, damage, state, action } = cell;
-  if (damage === "changed") return state === "running" || (copy === "primary" && !swapsCopies(cell));
-  // The drain may give the copy to a third worker, so that nobody looks at the file again.
-  return copy !== "primary" || action !== "failover";
+  const { copy, damage, state } = cell;
+  return damage !== "changed" || state === "running" || (copy === "primary" && !swapsCopies(cell));
 }
 
 describe.skipIf(missingForQemu("qemu-nbd") !== null)(`damaged copies, seed ${seed}`, () => {
   beforeAll(async () => {
-    cluster = await run.cluster(3, { flags: [...(steadyVms.flags ?? []), "--scrub-every", "2s"] });
+    cluster = await run.cluster(3, { flags: [...(steadyLeader.flags ?? []), "--scrub-every", "2s"] });
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
     await importMarkedImage(cluster, run.directory);
   });
