@@ -134,6 +134,7 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     environment: "node",
+    tags: [{ name: "long", description: "system tests that CI runs only with --all, and otherwise counts as skipped" }],
     setupFiles: ["test/times/processor-time.ts"],
     // Tests that pass print nothing. Failed tests print where their data is.
     reporters: ["default", earlyFailures, otherTiers, fileTimes, ...(proofCache === null ? [] : [proofCache])],

@@ -19,6 +19,7 @@ const { directory: former = "", missing } = await formerBuild();
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
 // One after the other: former commands give each member one second to answer, which an overloaded machine exceeds.
 const isSkipped = missing !== undefined;
+const long = { tags: ["long"] };
 
 const formerCommands =
   former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
@@ -78,7 +79,7 @@ test.skipIf(isSkipped)(`present commands work with daemons of the first release$
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, async () => {
+test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, long, async () => {
   const answers = await answersOf("former-both", { commands: former, daemons: former, without: ["demo"] });
   if (!existsSync(formerAnswersFile)) {
     const lines = Object.entries(answers).map(([id, fields]) => `${JSON.stringify(id)}: ${JSON.stringify(fields)}`);
@@ -90,6 +91,7 @@ test.skipIf(isSkipped)(`the recorded answers are those of the first release${rea
 
 test.skipIf(isSkipped)(
   `answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`,
+  long,
   async () => {
     const { directory: last = "" } = await formerBuild(level4Commit);
     const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;

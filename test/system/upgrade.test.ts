@@ -128,7 +128,10 @@ async function replacePrograms(order: Order, program?: string): Promise<void> {
   expect(await inDatabase("dd if=disk.raw bs=8 count=1 2>/dev/null")).toBe("precious");
 }
 
-test.skipIf(missing !== undefined).each(orders)(`%s, %s, %s are upgraded under writes${reason}`, async (...order) => {
-  await replacePrograms(order);
-  await replacePrograms(order, former);
-});
+for (const [at, order] of orders.entries()) {
+  const options = { skip: missing !== undefined, tags: at === 0 ? [] : ["long"] };
+  test(`${order.join(", ")} are upgraded under writes${reason}`, options, async () => {
+    await replacePrograms(order);
+    await replacePrograms(order, former);
+  });
+}

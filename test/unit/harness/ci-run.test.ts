@@ -61,7 +61,8 @@ function run(args: readonly string[], failing = "no command") {
   return { status, stdout, stderr, calls, tests, lastLine: stdout.trimEnd().split("\n").at(-1) };
 }
 
-const tiers = ["npm run test:proofs", "npm run test:system", "npm test"];
+const wholeTiers = ["npm run test:proofs", "npm run test:system", "npm test"];
+const tiers = wholeTiers.with(1, "npm run test:system -- --tags-filter=!long");
 
 test.for(["bin/setup.js", "tsc -p tsconfig.json", "tsc -p src/web/page", "oxlint", "prettier"])(
   "a failure of %s ends the run before any test",
@@ -79,7 +80,7 @@ test("the fixed set has the three tiers, one fresh Debian and one installation",
     ...tiers,
   ]);
   expect([status, lastLine]).toEqual([0, "6 passed, 0 failed, 0 skipped"]);
-  expect(stdout).toMatch(/== summary\n.*the slowest files/s);
+  expect(stdout).toMatch(/== summary\n.*the slowest files\nSkipped: the system tests with the tag long/s);
 });
 
 test.for(["npm test", "installations.sh", "--start"])("a failure of %s fails the run, which goes on", (failing) => {
@@ -88,10 +89,11 @@ test.for(["npm test", "installations.sh", "--start"])("a failure of %s fails the
   expect([status, lastLine]).toEqual([1, expect.stringMatching(/^\d passed, [12] failed, 0 skipped$/)]);
 });
 
-test("--all adds both releases of Debian, all installations, and the newest LTS release of Node.js", () => {
-  const { status, calls, tests } = run(["--all"]);
+test("--all adds the long tests, both releases of Debian, all installations, and the newest LTS release of Node.js", () => {
+  const { status, stdout, calls, tests } = run(["--all"]);
+  expect(stdout).not.toContain("Skipped:");
   const roots = ["--start 12", "--start 13", "--test 12", "--test 13"].map((words) => `.ci/root ${words}`);
-  expect(tests).toEqual([...roots, "blixard.js verify traces/", "installations.sh ", ...tiers, "npm test"]);
+  expect(tests).toEqual([...roots, "blixard.js verify traces/", "installations.sh ", ...wholeTiers, "npm test"]);
   expect(calls.match(/nodejs.*/g)).toEqual(["nodejs", "nodejs<27"]);
   expect(status).toBe(0);
 });

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
+import type { Command } from "../../../../src/machine/model/commands.ts";
 import { beginReplacement } from "../../../../src/node/worker/volume-replacement.ts";
 import { CopyStory, db, uuid } from "../../machine/decisions/copy-story.ts";
 import { report } from "../../machine/machine-log.ts";
@@ -12,7 +13,7 @@ function stopped(level: number, overtake: (story: CopyStory) => void = () => {})
   story.log.accept({ kind: "vm-stop", name: db, force: true });
   story.log.accept(report("db", "stopped", 2, { node: "n1" }));
   const lines: object[] = [];
-  const execute = async ({ command }: { command: { kind: string } }) => {
+  const execute = async ({ command }: { command: Command }) => {
     overtake(story);
     const reply = story.log.run(command);
     if (!reply.ok) throw new UserError(reply.code, reply.message);
