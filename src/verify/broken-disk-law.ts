@@ -33,6 +33,8 @@ function lostByChange({ index, op, since, before, after }: TracedDiskChange): Br
   const isWhole = there?.state === "in-sync" || (before.arrived && before.target === after.home);
   if (before.state === "made" && ![before.home, ""].includes(after.home) && !isWhole)
     return { law: "NoStaleStart", facts: `entry ${index} gives a disk to ${after.home}, which lacks some of its data` };
+  if (op === "volume-replace" && before.target !== "")
+    return { law: "NoLostReplacement", facts: `entry ${index} allows the replacement of a disk that moves` };
   const isKept = before.copies.some((copy) => copy.state === "in-sync" && copy.since < since);
   if (op === "vm-hand-over" && !isKept && after.copies.some(({ state }) => state === "in-sync"))
     return { law: "InSyncHasFlushed", facts: `entry ${index} keeps a copy in sync that was excluded during the move` };
