@@ -229,7 +229,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     const node = cluster.node((await cluster.vm("db")).secondCopy.worker);
     rmSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"));
     await cluster.any.json(["vm", "start", "db", "--wait"]);
-    expect(await events()).toMatch(/falls behind: it cannot be linked at the start: .*its file is missing/);
+    expect(await events()).toMatch(/falls behind: it cannot be linked at the start: .*disk\.raw is missing/);
     const { server } = await inSync();
     await cluster.any.json(["vm", "stop", "db", "--force", "--wait"]);
     const logged = node.log.length;
