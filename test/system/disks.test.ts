@@ -132,7 +132,7 @@ test("a missing disk is never replaced by an empty one, also not by a move", asy
   const refused = await owner.cli(["vm", "start", "lost", "--wait"]);
   expect([refused.status, refused.stderr]).toEqual([
     1,
-    expect.stringMatching(/its disk .*disk\.raw is missing\. Put the file back/),
+    expect.stringMatching(/disk .*disk\.raw is missing\..* If you have the file, put it back/s),
   ]);
   await owner.json(["vm", "migrate", "lost", "--to", other.name]);
   await eventually(

@@ -117,7 +117,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a stopped VM", () => {
     await must("volume detach db books");
     await must("vm clone db other");
     for (const line of ["vm delete db", "vm delete other db", "volume delete db books"])
-      expectRefusal(await give(line, "--yes"), 6, "WRONG_STATE", /VM db is protected.* --unset protect/);
+      expectRefusal(await give(line, "--yes"), 6, "WRONG_STATE", /VM db is protected[^]* --unset protect/);
     await must("vm delete other --yes");
     await must("vm set db --unset protect");
     await must("vm delete db --yes");
