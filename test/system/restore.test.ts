@@ -158,7 +158,7 @@ test.skipIf(lacksQemu)(
 
     await json(`snapshot restore shop ${restored.json.former}`);
     await boot("shop");
-    expect([await read("data"), await read("logs"), await read("later")]).toEqual(["evil", "", "news"]);
+    expect([await read("data"), await read("logs"), await read("later")]).toEqual(["evil", "kept", "news"]);
     expect((await json(`vm restore ${backup} --in-place --start --wait`)).vm.observed).toBe("running");
     expect(await read("data")).toBe("good");
     await json("vm stop shop --force --wait");

@@ -204,7 +204,7 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
 
 test("a large chain is read once a week; only then do files expire, and damage leads to a full backup", async () => {
   const target = targetIn("a directory", "large");
-  fs.writeFileSync(diskPath(), Buffer.alloc(mib));
+  fs.writeFileSync(diskPath(), Buffer.alloc(12 * mib));
   const expired = await target.backUp();
   fs.writeFileSync(diskPath(), randomBytes(65 * mib));
   const keep = { ...target.job.settings, keep: {} };
