@@ -142,13 +142,14 @@ export class MemberChanges {
     await this.#guardQuorum({ kind: "promote", id }, deadline);
     const { count, isHeld } = wantedVoters(replica.machine);
     if (hasEnoughVoters(replica)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
-    const done = await this.#until(deadline, async (left) => {
+    const attempt = async (left: number): Promise<Changed | undefined> => {
       const { configuration, index } = this.#committed;
       if (staysVoter(configuration, id)) return { index, complete: true };
       await requests.change({ kind: "promote", id }, left);
       return undefined;
-    });
-    return { ...done, id };
+    };
+    // With a higher number of voters, the leader may promote the learner by itself first.
+    return { ...(await this.#until(deadline, attempt, new Set([...mayPass, "ALREADY_EXISTS"]))), id };
   }
 
   /** Sets the preferred leader: the voter that leads whenever possible. Null: none. */

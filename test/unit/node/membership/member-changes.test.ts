@@ -94,6 +94,21 @@ test.each([
   expect(asked()).toBe(times);
 });
 
+test("a promotion succeeds if the leader has made it before this node knows that", async () => {
+  const raft = leaderOf(before);
+  const requests = {
+    linearize: () => Promise.resolve(),
+    change: () => Promise.reject(new UserError("ALREADY_EXISTS", "d is no learner")),
+    nextChange() {
+      raft.configurations.push({ index: 2, configuration: after });
+      raft.commitIndex = 2;
+      return Promise.resolve();
+    },
+  } as unknown as Requests;
+  const changes = changesAt({ raft, machine: emptyState() } as unknown as Replica, requests);
+  expect(await changes.promote("d", 10_000)).toEqual({ id: "d", index: 2, complete: true });
+});
+
 test("a refused removal is not requested again", async () => {
   const raft = leaderOf(before);
   const requests = {
