@@ -55,7 +55,7 @@ test("the operator chooses among copies of unknown order, and a move keeps the o
   await at(0, "vm migrate db --to n1 --wait");
 
   const directory = join(root, "n1", "vms", uuid);
-  const [kept = ""] = readdirSync(join(directory, "snapshots"));
+  const [kept = ""] = readdirSync(join(directory, "snapshots")).filter((name) => !name.endsWith(".json"));
   const contents = ["disk.raw", `snapshots/${kept}`].map((file) =>
     readFileSync(join(directory, file), "latin1").slice(0, 2),
   );
