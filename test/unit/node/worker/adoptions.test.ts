@@ -14,7 +14,8 @@ import { Scenario } from "../../worker/vms/scenario.ts";
 function restarted(uuid: string, found: object, more: object = {}) {
   const real = openRunDirectories({ dataDir: "/nonexistent" });
   const runs = { ...real, list: async () => [real.of(uuid)] };
-  const options = { drivers: new Map([["qemu", { adopt: async () => found }]]), runs, ...more };
+  const drivers = new Map([["qemu", { adopt: async () => found }]]);
+  const options = { drivers, runs, machine: () => new Scenario().log.state, ...more };
   const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined);
   vms.adoptions.expectAll();
   return { vms, options: options as unknown as ExecutorOptions };
