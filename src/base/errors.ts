@@ -108,6 +108,10 @@ export class UserError extends Error {
 export const oldDirectoryAdvice =
   "End the VMs of the old directory with `blixard node end-vms`, and keep it: it has their disks.";
 
+/** Advice for a member that has missed both a join and a change of the certificate authority. */
+export const strandedAdvice =
+  "start a member that it knows from before it was off. If none is left, run `blixard cluster remove NAME --keep-disks`, then `blixard join TOKEN --keep-disks` on its machine";
+
 /** Adds the node to an error of a user that names none. */
 export function atNode(node: string, error: unknown): unknown {
   if (!(error instanceof UserError) || error.place.node !== undefined) return error;

@@ -1,5 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
+import { keepDisksFlag } from "../cli/flags/keep-disks.ts";
 import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
@@ -10,13 +11,18 @@ export default class Join extends LocalCommand {
   static override summary = "Add this machine to a cluster.";
   static override description =
     "Checks the machine, starts its daemon, joins the cluster and registers the worker. `blixard cluster token NAME` on a member prints the token, which contains the name of the new node and the addresses of the cluster. A second run changes nothing.";
-  static override examples = ["<%= config.bin %> join TOKEN", "<%= config.bin %> join TOKEN --witness"];
+  static override examples = [
+    "<%= config.bin %> join TOKEN",
+    "<%= config.bin %> join TOKEN --witness",
+    "<%= config.bin %> join TOKEN --keep-disks",
+  ];
   static override args = {
     token: Args.string({ description: "The token from `cluster token`. [default: the value of BLIXARD_TOKEN]" }),
   };
   static override flags = {
     ...setupFlags("the name in the token"),
     witness: Flags.boolean({ description: "Vote, but run no VMs: the small third machine beside two servers." }),
+    "keep-disks": keepDisksFlag,
   };
 
   override async run(): Promise<void> {
@@ -29,6 +35,9 @@ export default class Join extends LocalCommand {
     const { id: name, listen, "data-dir": dataDir, timeout: timeoutMs, witness = false } = flags;
     const { machineCheck: check } = await import("../node/host/machine-check.ts");
     const options = { name, listen, dataDir, needsQemu: !witness && !flags["no-qemu"], check, timeoutMs, notify };
-    await this.print(flags, machineSetUp(await joinMachine(token, witness, options)));
+    await this.print(
+      flags,
+      machineSetUp(await joinMachine(token, { isWitness: witness, keepDisks: flags["keep-disks"] === true }, options)),
+    );
   }
 }

@@ -38,6 +38,8 @@ import { decideVm } from "./decisions/vm-decision.ts";
 import { withVolume } from "./decisions/volume-laws.ts";
 import { withCopyOrder } from "./decisions/copy-order.ts";
 import { decideDamage } from "./decisions/damage.ts";
+import { decideFormer } from "./decisions/former-worker.ts";
+import { type FormerCommand, isFormerCommand } from "./model/former-record.ts";
 import type { DamageCommand } from "./model/damage-record.ts";
 import { decideVolume } from "./decisions/volume.ts";
 import { decideTrace } from "./decisions/trace.ts";
@@ -339,10 +341,12 @@ type OtherCommand =
   | UserCommand
   | VolumeCommand
   | DamageCommand
+  | FormerCommand
   | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "worker-leave" }>
   | Extract<Command, { kind: "lease-off" | "survivor-report" }>;
 
 function decideOther(state: MachineState, command: OtherCommand, moment: Moment): Decision {
+  if (isFormerCommand(command)) return decideFormer(state, command, moment.index);
   switch (command.kind) {
     case "volume-damage":
     case "volume-acknowledge":

@@ -57,6 +57,7 @@ import {
 } from "./decisions/vm-spec.ts";
 import { backupShapes } from "./model/schedule-record.ts";
 import { damageShapes } from "./model/damage-record.ts";
+import { formerShapes } from "./model/former-record.ts";
 import { notifyShapes } from "./model/incident-record.ts";
 import { projectShapes } from "./model/project-record.ts";
 import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
@@ -263,7 +264,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       failure: orNull(isMessage),
     }),
   ],
-  ["volume-give-up", shape({ kind: isKind, name: isName }, { from: isIdentifier })],
+  ["volume-give-up", shape({ kind: isKind, name: isName }, { from: isIdentifier, isBrought: isTrue })],
   [
     "volume-add",
     shape({ kind: isKind, name: isName, disk: isShape(shape({ name: isDiskName, diskMib: isCount(1, mibLimit) })) }),
@@ -277,6 +278,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-exclude", shape({ ...ownerFields, reason: isMessage })],
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
   ...damageShapes,
+  ...formerShapes,
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["check-set", shape({ kind: isKind, isOn: isBoolean })],

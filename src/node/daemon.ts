@@ -23,6 +23,8 @@ import {
   serverCheck,
   wallClock,
 } from "./host/concrete.ts";
+import { DaemonSuccession } from "./daemon-succession.ts";
+import { readBrought } from "./host/brought-file.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
 import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
@@ -31,9 +33,10 @@ import { makeLog, type Log } from "./host/log.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { Loop } from "../shell/loop.ts";
 import { usualTerms } from "../worker/lease/lease-terms.ts";
-import { nodeSecurity } from "./host/node-security.ts";
+import { type IntroducedKeys, nodeSecurity } from "./host/node-security.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
+import { finishSettingAside, setFormerNodeAside } from "./host/set-aside.ts";
 import { timers } from "./host/timers.ts";
 import { Leases } from "./leases/leases.ts";
 import { StoredAddresses } from "./membership/addresses.ts";
@@ -43,15 +46,17 @@ import { Levels } from "./membership/levels.ts";
 import { checkedListen } from "./membership/own-address.ts";
 import { WebDuty } from "./membership/web-duty.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
-import { openNetwork, type Network } from "./network.ts";
+import { openNetwork, type Network, type NetworkParts } from "./network.ts";
 import { askAboutShard, askLevelTask, askPeer, pingPeer } from "./peers.ts";
 import { Maintenance } from "./maintenance.ts";
 import { Notifier } from "./notifier.ts";
 import { Monitoring } from "./monitoring.ts";
 import type { Requests } from "./requests/requests.ts";
+import { startRetired } from "./retired-daemon.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
 import { TraceReading } from "./services/trace-reading.ts";
 import { BackupDuty } from "./worker/backup-duty.ts";
+import { BroughtDisks } from "./worker/brought-disks.ts";
 import { Encryption } from "./worker/encryption.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
@@ -78,15 +83,29 @@ export async function startDaemon(
   options: DaemonOptions,
   readOptions = (): Promise<DaemonOptions> => Promise.resolve(options),
 ): Promise<Daemon> {
+  return new DaemonSuccession(await startOne(options, readOptions), ({ address }, { next }) => {
+    // The command that has asked for the new node waits at this address.
+    const isAnyPort = parseAddress(options.listen, 0).port === 0 && options.advertise === undefined;
+    return startOne(isAnyPort ? { ...options, listen: address } : options, readOptions, next === "renew");
+  });
+}
+
+async function startOne(options: DaemonOptions, readOptions: Opened["readOptions"], renews = false): Promise<Daemon> {
   const config = parseConfig(options);
   const inForce: InForce = { config };
   const { name, logFormat, isJournal } = config;
   const write = (line: string): void => void process.stderr.write(line);
   const log = makeLog(name, () => inForce.config.logLevel, write, logFormat, isJournal);
+  for (const vm of renews ? await setFormerNodeAside(config.dataDir) : [])
+    log.warn("a VM of the former node was shut down", { vm: vm.name, how: vm.how });
+  await finishSettingAside(config.dataDir);
   const registry = new Registry();
   const logWrites = registry.histogram("blixard_log_write_duration_seconds", {});
   const storage = await openStorage(config, (ms) => logWrites.observe(ms / 1000));
   try {
+    const stored = await storage.identity();
+    if (stored?.retired !== undefined && stored.name === name)
+      return await startRetired(config, log, storage, stored.retired);
     const daemon = await compose({ config, inForce, readOptions, log, storage, registry });
     daemon.start();
     return daemon;
@@ -153,14 +172,11 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const reload = new Reload({ ...node, inForce, readOptions, log });
   const usage = new UsageKeeper({ ...node, ...networking, executor, requests, log: log.for("samples") });
-  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage };
+  const brought = new BroughtDisks({ ...node, requests, runs, images, log: log.for("disks") }, node.broughtFile);
+  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const maintenance = new Maintenance({ ...parts, inForce, transport: () => network.transport });
-  const network: Network = await openNetwork({
-    ...{ ...parts, maintenance, fail },
-    stopSoon: (reason, exit) => daemon.stopSoon(reason, exit),
-    removed: (configurationIndex) => daemon.leave(configurationIndex),
-  });
+  const network: Network = await openNetwork({ ...parts, maintenance, fail, ...endingsOf(() => daemon) });
   const daemon: RunningDaemon = new RunningDaemon({
     ...parts,
     network,
@@ -172,6 +188,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   return daemon;
 }
 
+function endingsOf(daemon: () => RunningDaemon): Pick<NetworkParts, "stopSoon" | "retire" | "removed"> {
+  return {
+    stopSoon: (...how) => daemon().stopSoon(...how),
+    retire: (retirement) => daemon().retire(retirement),
+    removed: (configurationIndex) => daemon().leave(configurationIndex),
+  };
+}
+
 function loopTimes({ tickMs, diskStallMs, diskStallAdapts, lease }: DaemonConfig, machine: () => MachineState) {
   const leaseMs = diskStallAdapts ? (): number => usualTerms(machine(), lease).leaseMs : undefined;
   return { tickMs, diskStallMs, leaseMs };
@@ -179,14 +203,16 @@ function loopTimes({ tickMs, diskStallMs, diskStallAdapts, lease }: DaemonConfig
 
 /** Loads the data of this node, and returns what most parts of the daemon use. */
 async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) {
+  const broughtFile = await readBrought(config.dataDir);
   const stored = await identify(storage, config);
   const loaded = await loadGroup(storage, group);
   const { trace, notices } = openTraceWithUpkeep(config, stored, log.for("trace"));
   const replica = openReplica(group, loaded, config, stored.nodeId, trace);
   const identity = new OwnIdentity(storage, trace, stored);
   const keys = await openKeys(config.dataDir, stored.nodeId);
+  const introduced: IntroducedKeys = new Map();
   const security = {
-    ...nodeSecurity(stored.nodeId, keys, () => identity.clusterId, replica),
+    ...nodeSecurity(stored.nodeId, keys, () => identity.clusterId, replica, introduced),
     checkServer: serverCheck(config),
   };
   const addresses = new StoredAddresses(identity, replica);
@@ -211,6 +237,8 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     identity,
     keys,
     security,
+    introduced,
+    broughtFile,
     replica,
     traceReading: new TraceReading(stored.nodeId, openPieceReader(config), dialNode),
     checkpointStore: openCheckpointStore(config),

@@ -8,12 +8,12 @@ import { listVms } from "../machine/state/query.ts";
 import { members } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
-import type { Storage } from "../storage/storage.ts";
+import type { Retirement, Storage } from "../storage/storage.ts";
 import type { CheckpointStore } from "../trace/checkpoint-files.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { RunningServer } from "../transport/server.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
-import type { PeerTransport } from "../transport/transport.ts";
+import type { RunningPeerTransport } from "../transport/peer.ts";
 import type { Probe } from "../vm/driver.ts";
 import {
   builtInOf,
@@ -28,6 +28,7 @@ import type { Log } from "./host/log.ts";
 import { promiseOf } from "./host/task-promise.ts";
 import type { Loop } from "../shell/loop.ts";
 import { DaemonPort } from "./host/daemon-port.ts";
+import type { IntroducedKeys } from "./host/node-security.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
@@ -35,6 +36,9 @@ import type { Leases } from "./leases/leases.ts";
 import type { StoredAddresses } from "./membership/addresses.ts";
 import type { Certificates } from "./membership/certificates.ts";
 import type { CheckDuty } from "./membership/check-duty.ts";
+import { DuplicateCheck } from "./membership/duplicate-check.ts";
+import { EpochCheck } from "./membership/epoch-check.ts";
+import { RollbackCheck } from "./membership/rollback-check.ts";
 import type { WebDuty } from "./membership/web-duty.ts";
 import type { Levels } from "./membership/levels.ts";
 import { Membership } from "./membership/membership.ts";
@@ -50,6 +54,7 @@ import { paceTransfers } from "./services/paced-transfers.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import { limitWeb, webCallerOf } from "./services/web-limits.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
+import type { BroughtDisks } from "./worker/brought-disks.ts";
 import type { Encryption } from "./worker/encryption.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
@@ -77,7 +82,9 @@ export interface NetworkParts {
   readonly levels: Levels;
   readonly keys: NodeKeys;
   readonly security: TlsSecurity;
+  readonly introduced: IntroducedKeys;
   readonly certificates: Certificates;
+  readonly brought: BroughtDisks;
   readonly images: LocalImages;
   readonly qemu: LocalQemu;
   readonly networks: LocalNetworks;
@@ -96,7 +103,8 @@ export interface NetworkParts {
   readonly monitoring: Pick<Monitoring, "pages" | "observer" | "open" | "close">;
   readonly maintenance: StatusParts["maintenance"];
   readonly reload: Reload;
-  readonly stopSoon: (reason: string, exit?: number) => void;
+  readonly stopSoon: DaemonParts["stopSoon"];
+  readonly retire: (retirement: Retirement) => void;
   readonly fail: (error: unknown) => void;
   /** Called when the cluster has removed this node. */
   readonly removed: (configurationIndex: number) => void;
@@ -104,7 +112,9 @@ export interface NetworkParts {
 
 export interface Network {
   readonly server: RunningServer;
-  readonly transport: PeerTransport;
+  readonly transport: RunningPeerTransport;
+  /** They find nodes from the past. */
+  readonly checks: { readonly epoch: EpochCheck; readonly duplicate: DuplicateCheck; readonly rollback: RollbackCheck };
   readonly membership: Membership;
   /** Address at which other nodes reach this one. */
   readonly address: string;
@@ -129,8 +139,7 @@ export async function openNetwork(parts: NetworkParts): Promise<Network> {
  * port 0 the port is known only when the server listens.
  */
 async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
-  const { config, log, identity, replica, executor, levels, security, keys, monitoring } = parts;
-  const { nodeId: id, incarnation } = identity.stored;
+  const { config, log, identity, replica, executor, security, keys, monitoring } = parts;
   let opened: Network | null = null;
   const network = (): Network => {
     if (opened === null) throw new Error("a call came before the node listened");
@@ -159,8 +168,21 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
   );
   if (port.isWaiting) log.info("the port opens when this node founds or joins a cluster", { listen: config.listen });
   const address = config.advertise ?? bound;
-  const transport = openTransport({
-    self: { id, address, incarnation },
+  const { transport, checks } = openPeers(parts, address);
+  opened = { server, transport, checks, membership: makeMembership(parts, address, port), address, bound };
+  server.servePeers(transport.service);
+  transport.setMembers(parts.addresses.members());
+  server.setServing(true);
+  return opened;
+}
+
+function openPeers(parts: NetworkParts, address: string): Pick<Network, "transport" | "checks"> {
+  const { log, identity, replica, executor, levels, security } = parts;
+  const { nodeId: id, incarnation } = identity.stored;
+  const checks = makeChecks(parts, () => transport);
+  const transport: RunningPeerTransport = openTransport({
+    self: { id, address, incarnation, instance: checks.duplicate.instance },
+    instanceAt: (peer) => checks.duplicate.instanceAt(peer),
     clusterId: () => identity.clusterId,
     epoch: () => identity.epoch,
     program: () => levels.program(),
@@ -174,14 +196,14 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
       mayReceive: (message) => levels.mayReceive(message),
       carryOut: (task) => levels.carryOut(task),
       answerKeys: (from, question) => parts.certificates.answer(from, question),
+      rollbackCheck: checks.rollback,
     }),
-    report: (event) => log.for("peers").warn(event.kind, { ...event }),
+    report(event) {
+      if (event.kind === "duplicate-peer") checks.duplicate.noteDuplicate(event.peer, event.from);
+      else log.for("peers").warn(event.kind, { ...event });
+    },
   });
-  opened = { server, transport, membership: makeMembership(parts, address, port), address, bound };
-  server.servePeers(transport.service);
-  transport.setMembers(parts.addresses.members());
-  server.setServing(true);
-  return opened;
+  return { transport, checks };
 }
 
 /** Returns what the services use. They call `network` only when the server listens. */
@@ -203,6 +225,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     prepareRestart: () => leases.prepareRestart(),
     health: leases.duties.health,
     membership: () => network().membership,
+    duplicateCheck: () => network().checks.duplicate,
     ownAddress: () => network().address,
     isConnected: (node) => network().transport.connected(node),
     pullSnapshot: (...asked) => network().transport.pullSnapshot(...asked),
@@ -228,6 +251,12 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     drivers: () => [...probes].filter(([, { available }]) => available).map(([driver]) => driver),
     withoutKvm: probes.get("qemu")?.withoutKvm ?? null,
   };
+}
+
+function makeChecks(parts: NetworkParts, transport: () => RunningPeerTransport): Network["checks"] {
+  const self = parts.identity.stored.nodeId;
+  const own = { ...parts, self, transport, clock: monotonicClock, log: parts.log.for("membership") };
+  return { epoch: new EpochCheck(own), duplicate: new DuplicateCheck(own), rollback: new RollbackCheck(own) };
 }
 
 function makeMembership(parts: NetworkParts, address: string, port: DaemonPort): Membership {

@@ -12,6 +12,7 @@ import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/transport.ts";
 import { makeRoom } from "./host/v8-flags.ts";
 import type { KeyQuestion } from "./membership/certificates.ts";
+import type { RollbackCheck, RollbackQuestion } from "./membership/rollback-check.ts";
 import type { LevelTask } from "../shell/level-raise.ts";
 import type { Log } from "./host/log.ts";
 import type { Loop } from "../shell/loop.ts";
@@ -63,6 +64,7 @@ export interface PeerParts {
   readonly carryOut: (task: LevelTask) => Promise<void>;
   /** Answers a question about keys. */
   readonly answerKeys: (from: NodeId, question: KeyQuestion) => Promise<unknown>;
+  readonly rollbackCheck: Pick<RollbackCheck, "noteConnected" | "answer">;
 }
 
 /**
@@ -75,6 +77,7 @@ type Asked = { readonly clock: number } & (
   | { readonly levelTask: LevelTask }
   | { readonly keyQuestion: KeyQuestion }
   | { readonly shardQuestion: ShardQuestion }
+  | { readonly rollbackQuestion: RollbackQuestion }
 );
 
 function encode(value: unknown): Uint8Array {
@@ -101,6 +104,8 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
       const asked = decode<Asked>(body);
       trace.observe(asked.clock);
       if ("vmHere" in asked) return encode({ clock: trace.clock, ...parts.vmHere(asked.vmHere) });
+      if ("rollbackQuestion" in asked)
+        return encode({ answer: parts.rollbackCheck.answer(peer, group, asked.rollbackQuestion) });
       if ("levelTask" in asked) {
         await parts.carryOut(asked.levelTask);
         return encode({ clock: trace.clock });
@@ -129,7 +134,8 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
     snapshot: (group, atLeastIndex, resume) => snapshots.send(group, atLeastIndex, resume),
     peerChanged(peer, connected) {
       log.info(connected ? "peer connected" : "peer disconnected", { peer });
-      if (!connected) for (const group of loop.replicas.keys()) loop.handle(group, { kind: "disconnected", peer });
+      if (connected) parts.rollbackCheck.noteConnected(peer);
+      else for (const group of loop.replicas.keys()) loop.handle(group, { kind: "disconnected", peer });
     },
     peerGone(peer) {
       for (const group of loop.replicas.keys()) loop.handle(group, { kind: "gone", peer });
@@ -162,6 +168,8 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-exclude",
   "volume-replace",
   "volume-damage",
+  "former-disks",
+  "former-joined",
   "image-hold",
   "return-give-up",
   "worker-shutdown",

@@ -1,10 +1,12 @@
 /** Runs the parts of the daemon: starts them, carries out the outputs of the replica, and stops everything in order. */
 
+import { InvariantViolation } from "../base/assert.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import type { NodeId } from "../machine/model/records.ts";
+import { committedEntryStays } from "../raft/append-entries.ts";
 import type { GroupId } from "../raft/message.ts";
 import type { Output, Replica } from "../replica/replica.ts";
-import type { FencedStorage } from "../storage/storage.ts";
+import type { FencedStorage, Retirement } from "../storage/storage.ts";
 import type { EpochTrace } from "../trace/epoch-trace.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
 import { endNetworks } from "./host/concrete.ts";
@@ -23,6 +25,7 @@ import type { Certificates } from "./membership/certificates.ts";
 import type { CheckDuty } from "./membership/check-duty.ts";
 import type { WebDuty } from "./membership/web-duty.ts";
 import type { Levels } from "./membership/levels.ts";
+import { memberName } from "./membership/past-parts.ts";
 import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Maintenance } from "./maintenance.ts";
 import type { Monitoring } from "./monitoring.ts";
@@ -31,6 +34,7 @@ import type { Notifier } from "./notifier.ts";
 import { fetchSnapshot } from "./peers.ts";
 import type { TraceReading } from "./services/trace-reading.ts";
 import type { BackupDuty } from "./worker/backup-duty.ts";
+import type { BroughtDisks } from "./worker/brought-disks.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
 import type { LocalNetworks } from "./worker/local-networks.ts";
@@ -44,6 +48,8 @@ import type { Shards } from "./shards/shards.ts";
 export interface Ended {
   readonly reason: string;
   readonly exit: number;
+  /** The process goes on with another daemon: that of the retired node, or that of a new one with its disks. */
+  readonly next?: "retire" | "renew";
 }
 
 export interface Daemon {
@@ -71,6 +77,7 @@ export interface RunningParts {
   readonly certificates: Certificates;
   readonly traceKeeping: TraceKeeping;
   readonly images: LocalImages;
+  readonly brought: BroughtDisks;
   readonly qemu: LocalQemu;
   readonly networks: LocalNetworks;
   readonly overlay: LocalOverlay;
@@ -126,6 +133,8 @@ export class RunningDaemon implements Daemon {
   start(): void {
     const { log, identity, replica, loop, shards, levels, certificates, traceKeeping } = this.#parts;
     const { images, qemu, overlay, networks, executor, leases, network, checkDuty, monitoring } = this.#parts;
+    // This protects the files of images before their cleanup begins.
+    this.#parts.brought.maintain();
     loop.start();
     leases.worker.start();
     images.start();
@@ -139,6 +148,8 @@ export class RunningDaemon implements Daemon {
       shards.groups.expire();
       shards.maintain();
       network.membership.maintain();
+      for (const check of Object.values(network.checks)) check.maintain();
+      this.#parts.brought.maintain();
       levels.maintain();
       certificates.maintain();
       traceKeeping.maintain();
@@ -212,9 +223,14 @@ export class RunningDaemon implements Daemon {
     await endNetworks(config.dataDir);
   }
 
+  /** Ends the part of this node in its cluster, at once and for good. */
+  retire(retired: Retirement): void {
+    void this.#abort({ reason: retired.cause, exit: exitStatus.conflict, next: "retire" }, retired);
+  }
+
   /** Stops the daemon after the latest responses have been sent. */
-  stopSoon(reason: string, exit: number = exitStatus.ok): void {
-    setTimeout(() => void this.#end({ reason, exit }), lastResponseMs);
+  stopSoon(reason: string, exit: number = exitStatus.ok, next?: "renew"): void {
+    setTimeout(() => void this.#end({ reason, exit, ...(next && { next }) }), lastResponseMs);
   }
 
   async reload(): Promise<void> {
@@ -249,6 +265,7 @@ export class RunningDaemon implements Daemon {
     this.#limitEnd(ended);
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     executor.stop();
+    this.#parts.images.stop();
     this.#parts.backupDuty.stop();
     const checkEnded = checkDuty.stop();
     const webEnded = this.#parts.webDuty.stop();
@@ -283,26 +300,47 @@ export class RunningDaemon implements Daemon {
     void this.stopped.then(() => clearTimeout(timer));
   }
 
-  /** Ends the daemon after an error with which it cannot continue. First of all it stops writing and sending. */
+  /** Ends the daemon after an error with which it cannot continue. */
   async fail(error: unknown): Promise<void> {
+    if (!(error instanceof InvariantViolation) || error.message !== committedEntryStays)
+      return this.#abort(this.#report(error));
+    // After a restart, this node might not know that these entries are committed, and would remove them.
+    const { leader, commitIndex: index } = this.#parts.replica.raft;
+    this.#parts.log.error("the leader lacks committed entries", { error: stackOf(error) });
+    this.retire({ cause: "contradicted", member: memberName(this.#parts, leader ?? "unknown"), index });
+  }
+
+  /** First of all, this stops writing and sending. */
+  async #abort(ended: Ended, retired?: Retirement): Promise<void> {
     const { storage, loop, leases, network, checkDuty, traceReading, monitoring } = this.#parts;
     this.#parts.backupDuty.stop();
     this.#parts.shards.stop();
     void this.#parts.webDuty.stop();
     const checkEnded = checkDuty.stop();
     monitoring.close();
-    const ended = this.#report(error);
     if (this.#ending !== null) return;
     this.#ending = Promise.resolve();
     this.#limitEnd(ended);
     this.#endHousekeeping();
     leases.stop();
+    if (retired !== undefined) this.#parts.executor.stop();
     await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)));
+    const failed = retired && (await this.#storeRetirement(retired).catch((error: unknown) => this.#report(error)));
     await this.#close("the connections to peers", network.transport.close());
     await this.#close("the connections of clients", network.server.close(0));
     await this.#close("the check of traces", traceReading.close(), checkEnded);
     await this.#close("the storage", storage.close()).catch(() => undefined);
-    this.#resolveStopped(ended);
+    this.#resolveStopped(failed ?? ended);
+  }
+
+  /** The process goes on, so all work of this daemon must end. */
+  async #storeRetirement(retired: Retirement): Promise<undefined> {
+    const { identity, executor, images, networks, usage, trace } = this.#parts;
+    await this.#close("its retirement", identity.change({ retired }));
+    images.stop();
+    await this.#close("the links of second copies", executor.shutdown.breakCopyLinks(), executor.completeLaunches());
+    await this.#close("the networks of VMs", networks.stop(), usage.stop());
+    trace.close();
   }
 
   /** Logs the error that ends the daemon. */

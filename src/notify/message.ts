@@ -48,6 +48,11 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
     (it) => `the violation in the trace of ${it} is acknowledged`,
     "cluster verify",
   ],
+  "node-duplicated": [
+    (it) => `a second daemon has claimed to be node ${it}, and was refused`,
+    (it) => `the second daemon of node ${it} was seen an hour ago`,
+    "cluster health",
+  ],
   "certificate-expires": [
     (it) => `${certificate(it)} expires soon`,
     (it) => `${certificate(it)} is renewed`,

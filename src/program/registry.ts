@@ -155,6 +155,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "volume:delete": () => import("../commands/volume/delete.ts"),
   "volume:detach": () => import("../commands/volume/detach.ts"),
   "volume:forget": () => import("../commands/volume/forget.ts"),
+  "volume:import": () => import("../commands/volume/import.ts"),
   "volume:list": () => import("../commands/volume/list.ts"),
   web: () => import("../commands/web.ts"),
   "worker:drain": () => import("../commands/worker/drain.ts"),

@@ -95,11 +95,14 @@ function freshEntries(state: RaftState, entries: readonly Entry[]): { fresh: rea
   return { fresh: at === 0 ? entries : entries.slice(at) };
 }
 
+/** This invariant also fails if a member that had forgotten entries has helped to elect the leader. */
+export const committedEntryStays = "a committed entry is never truncated";
+
 /**
  * Removes conflicting entries from the end of the log, and with them their configurations (dissertation, 4.1; row M4).
  */
 function truncate(state: RaftState, from: number): void {
-  assert(from > state.commitIndex, "a committed entry is never truncated");
+  assert(from > state.commitIndex, committedEntryStays);
   state.log.truncateFrom(from);
   state.configurations = state.configurations.filter((placed) => placed.index < from);
 }

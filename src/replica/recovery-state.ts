@@ -77,12 +77,19 @@ export interface Foundation {
 
 /**
  * Creates the new group with `self` as its only member, in `epoch`. It adds one entry, the new configuration, in a term
- * that is higher than all that the stored log and vote contain. Changes the state in `remains`.
+ * that is higher than all that the stored log and vote contain. Changes the state in `stored`.
  */
-export function foundCluster(stored: RecoveryState, self: Member, epoch: number, timeMs: number): Foundation {
-  const { machine, lastIndex, members } = stored;
+export function foundCluster(
+  stored: RecoveryState,
+  self: Member,
+  epoch: number,
+  timeMs: number,
+  lostEpoch = 1,
+): Foundation {
+  const { machine, lastIndex, appliedIndex, members } = stored;
   const { id, name, address } = self;
-  applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" });
+  const lost = { epoch: lostEpoch, appliedIndex };
+  applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" }, lost);
   return foundGroup(stored, self, epoch);
 }
 

@@ -17,6 +17,6 @@ export function refusedId(raft: RaftState, machine: MachineState, event: RaftEve
   const { id, name } = event.change.member;
   const former = machine.former.get(id);
   if (former === undefined) return null;
-  const message = `the node id ${id} (${name}) was removed by entry ${former.removedIndex}, and is never used again: start that node with an empty data directory`;
+  const message = `the node id ${id} (${name}) was removed by entry ${former.removedIndex}, and is never used again: let its machine join as a new node, with --keep-disks`;
   return { code: "REMOVED", message, leader: raft.self };
 }

@@ -126,7 +126,20 @@ export interface StoredIdentity {
   readonly formerEpoch?: number;
   /** New addresses of members that an admin has given to this node, until the log has them. */
   readonly addressChanges?: readonly AddressChange[] | undefined;
+  /** Set when the node has learned that its data is from the past. It then takes no part in its cluster. */
+  readonly retired?: Retirement;
 }
+
+/** `member` is the name of the node from which this one has learned it. */
+export type Retirement =
+  /** The cluster was recovered without this node. */
+  | { readonly cause: "superseded"; readonly member: string; readonly epoch: number }
+  /** The log lacks the entry `index`, which this node had acknowledged. */
+  | { readonly cause: "rolled-back"; readonly member: string; readonly index: number }
+  /** The leader lacks entries up to `index`, which were committed. */
+  | { readonly cause: "contradicted"; readonly member: string; readonly index: number }
+  /** Another daemon runs as this node at its recorded address. */
+  | { readonly cause: "duplicate"; readonly address: string };
 
 /** A position between two pages of a snapshot, for the reader that returned it. */
 export interface SnapshotMark {

@@ -123,7 +123,7 @@ export interface TraceHeader extends TraceStamp {
   readonly name: string;
   readonly cluster: string;
   readonly version: string;
-  /** Wall clock, only for people. */
+  /** Wall clock. No step of the specification depends on it. */
   readonly timeMs: number;
 }
 

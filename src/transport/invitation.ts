@@ -1,4 +1,4 @@
-/** The fourth part of a join token: the name of the new node, and addresses of members. It is no secret. */
+/** Reads join tokens. Their fourth part, the invitation, has the name of the new node and addresses of members. */
 
 import { UserError } from "../base/errors.ts";
 import { parseAddress } from "./address.ts";
@@ -24,7 +24,26 @@ export function invitationIn(token: string): Invitation | null {
   return { name, addresses };
 }
 
-export function malformedToken(): UserError {
+interface TokenParts {
+  readonly tokenId: string;
+  readonly secret: string;
+  readonly pin: string | null;
+}
+
+/** Throws `UserError INVALID_ARGUMENT` if the token is malformed. */
+export function partsOf(token: string): TokenParts {
+  invitationIn(token);
+  const [tokenId = "", secret = "", pin] = token.split(".");
+  if (pin !== undefined && !/^[\w-]{43}$/.test(pin)) throw malformedToken();
+  return { tokenId, secret, pin: pin === undefined ? null : Buffer.from(pin, "base64url").toString("hex") };
+}
+
+/** Returns the pin of a token. Null if the cluster that made it has no authority. */
+export function pinOf(token: string): string | null {
+  return partsOf(token).pin;
+}
+
+function malformedToken(): UserError {
   return new UserError("INVALID_ARGUMENT", "the join token is malformed", {
     next: "Copy all of it, or make one with `blixard cluster token NAME`.",
   });

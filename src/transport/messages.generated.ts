@@ -106,6 +106,7 @@ export interface Hello {
   readonly epoch: number;
   readonly program: ProgramLevels | null;
   readonly configurationIndex: number;
+  readonly instance: string;
 }
 
 export function writeHello(writer: Writer, message: Init<Hello>): void {
@@ -116,6 +117,7 @@ export function writeHello(writer: Writer, message: Init<Hello>): void {
   if (message.epoch) writer.uint(40, message.epoch);
   if (message.program !== undefined && message.program !== null) writer.nested(50, writeProgramLevels, message.program);
   if (message.configurationIndex) writer.uint(56, message.configurationIndex);
+  if (message.instance) writer.string(66, message.instance);
 }
 
 export function readHello(reader: Reader, end: number): Hello {
@@ -126,6 +128,7 @@ export function readHello(reader: Reader, end: number): Hello {
   let epoch: number = 0;
   let program: ProgramLevels | null = null;
   let configurationIndex: number = 0;
+  let instance: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -150,12 +153,15 @@ export function readHello(reader: Reader, end: number): Hello {
       case 56:
         configurationIndex = reader.uint();
         break;
+      case 66:
+        instance = reader.string("instance");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { clusterId, nodeId, address, incarnation, epoch, program, configurationIndex };
+  return { clusterId, nodeId, address, incarnation, epoch, program, configurationIndex, instance };
 }
 
 export type PeerFrameFrame =
@@ -4152,18 +4158,21 @@ export interface NodeStatusRequest {
   readonly nodeId: string;
   readonly withUse: boolean;
   readonly keys: readonly string[];
+  readonly evenIfRetired: boolean;
 }
 
 export function writeNodeStatusRequest(writer: Writer, message: Init<NodeStatusRequest>): void {
   if (message.nodeId) writer.string(10, message.nodeId);
   if (message.withUse) writer.bool(16, message.withUse);
   for (const item of message.keys ?? []) writer.string(26, item);
+  if (message.evenIfRetired) writer.bool(32, message.evenIfRetired);
 }
 
 export function readNodeStatusRequest(reader: Reader, end: number): NodeStatusRequest {
   let nodeId: string = "";
   let withUse: boolean = false;
   let keys: string[] | undefined;
+  let evenIfRetired: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4176,12 +4185,15 @@ export function readNodeStatusRequest(reader: Reader, end: number): NodeStatusRe
       case 26:
         (keys ??= []).push(reader.string("keys"));
         break;
+      case 32:
+        evenIfRetired = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, withUse, keys: keys ?? none };
+  return { nodeId, withUse, keys: keys ?? none, evenIfRetired };
 }
 
 export interface NodeStatusResponse {
@@ -4217,6 +4229,8 @@ export interface NodeStatusResponse {
   readonly tree: TreeSize | null;
   readonly opened: number | null;
   readonly diskLatencyMs: number;
+  readonly retired: Retirement | null;
+  readonly duplicatedIds: readonly string[];
 }
 
 export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatusResponse>): void {
@@ -4252,6 +4266,8 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
   if (message.opened !== undefined && message.opened !== null) writer.uint(256, message.opened);
   if (message.diskLatencyMs) writer.uint(360, message.diskLatencyMs);
+  if (message.retired !== undefined && message.retired !== null) writer.nested(370, writeRetirement, message.retired);
+  for (const item of message.duplicatedIds ?? []) writer.string(378, item);
 }
 
 export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusResponse {
@@ -4287,6 +4303,8 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let tree: TreeSize | null = null;
   let opened: number | null = null;
   let diskLatencyMs: number = 0;
+  let retired: Retirement | null = null;
+  let duplicatedIds: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -4386,12 +4404,54 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 360:
         diskLatencyMs = reader.uint();
         break;
+      case 370:
+        retired = reader.nested(readRetirement);
+        break;
+      case 378:
+        (duplicatedIds ??= []).push(reader.string("duplicated_ids"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened, diskLatencyMs };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened, diskLatencyMs, retired, duplicatedIds: duplicatedIds ?? none };
+}
+
+export interface Retirement {
+  readonly cause: string;
+  readonly message: string;
+  readonly next: string;
+}
+
+export function writeRetirement(writer: Writer, message: Init<Retirement>): void {
+  if (message.cause) writer.string(10, message.cause);
+  if (message.message) writer.string(18, message.message);
+  if (message.next) writer.string(26, message.next);
+}
+
+export function readRetirement(reader: Reader, end: number): Retirement {
+  let cause: string = "";
+  let message: string = "";
+  let next: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        cause = reader.string("cause");
+        break;
+      case 18:
+        message = reader.string("message");
+        break;
+      case 26:
+        next = reader.string("next");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { cause, message, next };
 }
 
 export interface CallerStatus {
@@ -5361,18 +5421,21 @@ export interface JoinClusterRequest {
   readonly seedAddress: string;
   readonly token: string;
   readonly standby: boolean;
+  readonly keepDisks: boolean;
 }
 
 export function writeJoinClusterRequest(writer: Writer, message: Init<JoinClusterRequest>): void {
   if (message.seedAddress) writer.string(10, message.seedAddress);
   if (message.token) writer.string(18, message.token);
   if (message.standby) writer.bool(24, message.standby);
+  if (message.keepDisks) writer.bool(32, message.keepDisks);
 }
 
 export function readJoinClusterRequest(reader: Reader, end: number): JoinClusterRequest {
   let seedAddress: string = "";
   let token: string = "";
   let standby: boolean = false;
+  let keepDisks: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5385,12 +5448,15 @@ export function readJoinClusterRequest(reader: Reader, end: number): JoinCluster
       case 24:
         standby = reader.bool();
         break;
+      case 32:
+        keepDisks = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { seedAddress, token, standby };
+  return { seedAddress, token, standby, keepDisks };
 }
 
 export interface JoinClusterResponse {
@@ -5399,6 +5465,7 @@ export interface JoinClusterResponse {
   readonly seedName: string;
   readonly seedAheadMs: number;
   readonly isSpare: boolean;
+  readonly restarts: boolean;
 }
 
 export function writeJoinClusterResponse(writer: Writer, message: Init<JoinClusterResponse>): void {
@@ -5407,6 +5474,7 @@ export function writeJoinClusterResponse(writer: Writer, message: Init<JoinClust
   if (message.seedName) writer.string(26, message.seedName);
   if (message.seedAheadMs) writer.double(33, message.seedAheadMs);
   if (message.isSpare) writer.bool(40, message.isSpare);
+  if (message.restarts) writer.bool(48, message.restarts);
 }
 
 export function readJoinClusterResponse(reader: Reader, end: number): JoinClusterResponse {
@@ -5415,6 +5483,7 @@ export function readJoinClusterResponse(reader: Reader, end: number): JoinCluste
   let seedName: string = "";
   let seedAheadMs: number = 0;
   let isSpare: boolean = false;
+  let restarts: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -5433,12 +5502,15 @@ export function readJoinClusterResponse(reader: Reader, end: number): JoinCluste
       case 40:
         isSpare = reader.bool();
         break;
+      case 48:
+        restarts = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { clusterId, nodeId, seedName, seedAheadMs, isSpare };
+  return { clusterId, nodeId, seedName, seedAheadMs, isSpare, restarts };
 }
 
 export interface AddMemberRequest {
@@ -5557,26 +5629,32 @@ export function readAddMemberResponse(reader: Reader, end: number): AddMemberRes
 
 export interface RemoveMemberRequest {
   readonly node: string;
+  readonly keepDisks: boolean;
 }
 
 export function writeRemoveMemberRequest(writer: Writer, message: Init<RemoveMemberRequest>): void {
   if (message.node) writer.string(10, message.node);
+  if (message.keepDisks) writer.bool(16, message.keepDisks);
 }
 
 export function readRemoveMemberRequest(reader: Reader, end: number): RemoveMemberRequest {
   let node: string = "";
+  let keepDisks: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
       case 10:
         node = reader.string("node");
         break;
+      case 16:
+        keepDisks = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { node };
+  return { node, keepDisks };
 }
 
 export interface RemoveMemberResponse {
@@ -7504,16 +7582,19 @@ export function readRecordCheckpointResponse(reader: Reader, end: number): Recor
 export interface IdentifyRequest {
   readonly program: ProgramLevels | null;
   readonly nodeId: string;
+  readonly instance: string;
 }
 
 export function writeIdentifyRequest(writer: Writer, message: Init<IdentifyRequest>): void {
   if (message.program !== undefined && message.program !== null) writer.nested(10, writeProgramLevels, message.program);
   if (message.nodeId) writer.string(18, message.nodeId);
+  if (message.instance) writer.string(26, message.instance);
 }
 
 export function readIdentifyRequest(reader: Reader, end: number): IdentifyRequest {
   let program: ProgramLevels | null = null;
   let nodeId: string = "";
+  let instance: string = "";
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -7523,12 +7604,15 @@ export function readIdentifyRequest(reader: Reader, end: number): IdentifyReques
       case 18:
         nodeId = reader.string("node_id");
         break;
+      case 26:
+        instance = reader.string("instance");
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { program, nodeId };
+  return { program, nodeId, instance };
 }
 
 export interface IdentifyResponse {
@@ -7542,6 +7626,9 @@ export interface IdentifyResponse {
   readonly address: string;
   readonly memberAddress: string;
   readonly configurationIndex: number;
+  readonly instance: string;
+  readonly voterKeys: readonly MemberKeys[];
+  readonly isRetired: boolean;
 }
 
 export function writeIdentifyResponse(writer: Writer, message: Init<IdentifyResponse>): void {
@@ -7555,6 +7642,9 @@ export function writeIdentifyResponse(writer: Writer, message: Init<IdentifyResp
   if (message.address) writer.string(66, message.address);
   if (message.memberAddress) writer.string(74, message.memberAddress);
   if (message.configurationIndex) writer.uint(80, message.configurationIndex);
+  if (message.instance) writer.string(90, message.instance);
+  for (const item of message.voterKeys ?? []) writer.nested(98, writeMemberKeys, item);
+  if (message.isRetired) writer.bool(104, message.isRetired);
 }
 
 export function readIdentifyResponse(reader: Reader, end: number): IdentifyResponse {
@@ -7568,6 +7658,9 @@ export function readIdentifyResponse(reader: Reader, end: number): IdentifyRespo
   let address: string = "";
   let memberAddress: string = "";
   let configurationIndex: number = 0;
+  let instance: string = "";
+  let voterKeys: MemberKeys[] | undefined;
+  let isRetired: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -7601,12 +7694,51 @@ export function readIdentifyResponse(reader: Reader, end: number): IdentifyRespo
       case 80:
         configurationIndex = reader.uint();
         break;
+      case 90:
+        instance = reader.string("instance");
+        break;
+      case 98:
+        (voterKeys ??= []).push(reader.nested(readMemberKeys));
+        break;
+      case 104:
+        isRetired = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { nodeId, name, clusterId, program, removedIndex, epoch, timeMs, address, memberAddress, configurationIndex };
+  return { nodeId, name, clusterId, program, removedIndex, epoch, timeMs, address, memberAddress, configurationIndex, instance, voterKeys: voterKeys ?? none, isRetired };
+}
+
+export interface MemberKeys {
+  readonly nodeId: string;
+  readonly keys: readonly string[];
+}
+
+export function writeMemberKeys(writer: Writer, message: Init<MemberKeys>): void {
+  if (message.nodeId) writer.string(10, message.nodeId);
+  for (const item of message.keys ?? []) writer.string(18, item);
+}
+
+export function readMemberKeys(reader: Reader, end: number): MemberKeys {
+  let nodeId: string = "";
+  let keys: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        nodeId = reader.string("node_id");
+        break;
+      case 18:
+        (keys ??= []).push(reader.string("keys"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { nodeId, keys: keys ?? none };
 }
 
 export interface EventsRequest {
@@ -11606,6 +11738,48 @@ export function readVolumeView(reader: Reader, end: number): VolumeView {
   return { vm, uuid, nodeId, nodeName, diskMib, state };
 }
 
+export interface VolumeImportRequest {
+  readonly request: RequestId | null;
+  readonly vm: string;
+  readonly node: string;
+  readonly newName: string;
+}
+
+export function writeVolumeImportRequest(writer: Writer, message: Init<VolumeImportRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+  if (message.vm) writer.string(18, message.vm);
+  if (message.node) writer.string(26, message.node);
+  if (message.newName) writer.string(34, message.newName);
+}
+
+export function readVolumeImportRequest(reader: Reader, end: number): VolumeImportRequest {
+  let request: RequestId | null = null;
+  let vm: string = "";
+  let node: string = "";
+  let newName: string = "";
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      case 18:
+        vm = reader.string("vm");
+        break;
+      case 26:
+        node = reader.string("node");
+        break;
+      case 34:
+        newName = reader.string("new_name");
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request, vm, node, newName };
+}
+
 export interface VolumeForgetRequest {
   readonly request: RequestId | null;
   readonly vm: string;
@@ -15408,6 +15582,13 @@ export const vmMethods = {
     [false, false] as const,
     [writeVolumeForgetRequest, readVolumeForgetRequest],
     [writeVolumeForgetResponse, readVolumeForgetResponse],
+  ),
+  importVolume: method(
+    "/blixard.v1.Vm/ImportVolume",
+    ["node","admin"],
+    [false, false] as const,
+    [writeVolumeImportRequest, readVolumeImportRequest],
+    [writeVmResponse, readVmResponse],
   ),
   acknowledgeDamage: method(
     "/blixard.v1.Vm/AcknowledgeDamage",

@@ -15,6 +15,7 @@ import { type EntryPacker, fromFrame, maxEntryBytes, toFrame } from "./codec.ts"
 import { largestBodyBytes } from "./channel.ts";
 import { isProved } from "./credentials.ts";
 import { Dialler } from "./dialler.ts";
+import { DuplicateGuard } from "./duplicate-guard.ts";
 import { Forwards } from "./forwards.ts";
 import {
   type ForwardRequest,
@@ -24,7 +25,7 @@ import {
   writePeerFrame,
 } from "./messages.generated.ts";
 import { Outbox, type Outgoing } from "./outbox.ts";
-import type { PeerEvent, PeerLimits } from "./peer-options.ts";
+import type { PeerEvent, PeerLimits, PeerTransportOptions } from "./peer-options.ts";
 import { type PeerStream, type PeerStreamEvents, Refusal, type StreamEnd } from "./peer-stream.ts";
 import { toDetail } from "./status.ts";
 import type { PeerContact, PeerHandlers } from "./transport.ts";
@@ -42,6 +43,7 @@ export interface LinkContext {
   hello(): Init<Hello>;
   /** Throws `Refusal` if the Hello comes from another cluster or epoch, or is invalid. */
   checkHello(hello: Hello): void;
+  readonly instanceAt?: PeerTransportOptions["instanceAt"];
   report(event: PeerEvent): void;
 }
 
@@ -63,12 +65,15 @@ function encodeBatch(frames: readonly Frame[]): Buffer {
 export class PeerLink implements PeerStreamEvents {
   readonly peer: NodeId;
   dropped = 0;
+  /** The peer has rejected the last connection of this node. */
+  isRefused = false;
   /** Address from the peer's last Hello. */
   helloAddress: string | undefined;
   readonly #context: LinkContext;
   readonly #outbox: Outbox<Frame>;
   readonly #forwards: Forwards;
   readonly #dialler: Dialler;
+  readonly #duplicates: DuplicateGuard | undefined;
   #address: string | undefined;
   #accepted: PeerStream | undefined;
   #incarnation = 0;
@@ -85,6 +90,15 @@ export class PeerLink implements PeerStreamEvents {
     this.#outbox = new Outbox({ count: limits.queueCount, bytes: limits.queueBytes }, encodeBatch);
     this.#forwards = new Forwards(peer, limits.forwardsInFlight);
     this.#dialler = new Dialler(peer, limits, security, this, (stream) => stream.sendHello(context.hello()));
+    const { instanceAt } = context;
+    this.#duplicates =
+      instanceAt &&
+      new DuplicateGuard({
+        connected: () => this.#sender()?.instance,
+        askAddress: () => instanceAt(peer),
+        disconnect: () => this.#disconnect(),
+        report: (from) => context.report({ kind: "duplicate-peer", peer, from }),
+      });
   }
 
   get connected(): boolean {
@@ -166,9 +180,10 @@ export class PeerLink implements PeerStreamEvents {
 
   /**
    * Takes over a stream that the peer opened, after its Hello was accepted. Throws `Refusal` if a later start of the
-   * peer is known.
+   * peer is known, or another daemon is connected in its name.
    */
   accept(stream: PeerStream, hello: Hello): void {
+    this.#duplicates?.admit(stream);
     if (hello.incarnation < this.#incarnation) throw new Refusal("this node has restarted since");
     this.#incarnation = hello.incarnation;
     this.helloAddress = hello.address;
@@ -194,7 +209,7 @@ export class PeerLink implements PeerStreamEvents {
     this.#lost("this node is stopping");
   }
 
-  hello(_stream: PeerStream, hello: Hello): void {
+  hello(stream: PeerStream, hello: Hello): void {
     this.#context.checkHello(hello);
     if (hello.nodeId !== this.peer) {
       throw new Refusal(`node ${this.peer} was expected, but ${hello.nodeId || "a node without an id"} answers there`);
@@ -205,6 +220,9 @@ export class PeerLink implements PeerStreamEvents {
     this.#dialler.up();
     this.#lastTrouble = "";
     this.#choose();
+    // The daemon at the recorded address is the node.
+    if (this.#duplicates !== undefined && this.#accepted?.instance !== stream.instance)
+      this.#accepted?.abort(status.ABORTED, "another daemon answers at the address of this node");
   }
 
   frame(_stream: PeerStream, { frame }: PeerFrame): void {
@@ -248,7 +266,14 @@ export class PeerLink implements PeerStreamEvents {
     this.#dialIfAlone();
   }
 
-  #logTrouble({ refused, reason }: StreamEnd): void {
+  #disconnect(): void {
+    const reason = "the node has opened another connection";
+    this.#accepted?.abort(status.ABORTED, reason);
+    this.#dialler.stream?.abort(status.ABORTED, reason);
+  }
+
+  #logTrouble({ refused, denied, reason }: StreamEnd): void {
+    this.isRefused = refused || denied;
     if (reason === this.#lastTrouble) return;
     this.#lastTrouble = reason;
     this.#context.report({ kind: refused ? "refused-by-peer" : "unreachable", peer: this.peer, reason });
@@ -278,6 +303,7 @@ export class PeerLink implements PeerStreamEvents {
     if (sender === this.#accepted && this.#dialler.state === "up") this.#dialler.stream?.retire();
     if (this.#connectedNow) return;
     this.#connectedNow = true;
+    this.isRefused = false;
     this.#context.handlers.peerChanged(this.peer, true);
   }
 

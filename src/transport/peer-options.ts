@@ -35,6 +35,8 @@ export type PeerEvent =
   /** The peer has refused this node. */
   | { readonly kind: "refused-by-peer"; readonly peer: NodeId; readonly reason: string }
   | { readonly kind: "unreachable"; readonly peer: NodeId; readonly reason: string }
+  /** A second daemon has connected as this peer, while the first one answers at the recorded address. */
+  | { readonly kind: "duplicate-peer"; readonly peer: NodeId; readonly from: string }
   /** The peer sent an invalid frame, and its stream was closed. */
   | { readonly kind: "malformed"; readonly peer: NodeId; readonly reason: string }
   /** An interrupted snapshot was resumed after this number of pages. */
@@ -44,7 +46,12 @@ export type PeerEvent =
 
 export interface PeerTransportOptions {
   /** `address` is the address at which other nodes reach this one. */
-  readonly self: { readonly id: NodeId; readonly address: string; readonly incarnation: number };
+  readonly self: {
+    readonly id: NodeId;
+    readonly address: string;
+    readonly incarnation: number;
+    readonly instance?: string;
+  };
   /** Id of the cluster. Empty: this node belongs to no cluster, so it neither connects to peers nor accepts them. */
   readonly clusterId: () => string;
   /** Epoch of the cluster. Members of another epoch are refused by both sides. Default: 1, the first epoch. */
@@ -58,6 +65,11 @@ export interface PeerTransportOptions {
   readonly refusalOf?: (most: number) => string | null;
   /** Index of the configuration whose addresses this node uses. Default: 0, with which no address is checked. */
   readonly configurationIndex?: () => number;
+  /**
+   * Returns the instance that answers at the recorded address of a peer, or null if that is not known. Without this
+   * function, a later daemon of a peer replaces the one that is connected.
+   */
+  readonly instanceAt?: (peer: NodeId) => Promise<string | null>;
   readonly security: Security;
   readonly handlers: PeerHandlers;
   readonly limits?: Partial<PeerLimits>;

@@ -18,6 +18,8 @@ export interface StreamEnd {
   readonly graceful: boolean;
   /** The other side rejected this node. */
   readonly refused: boolean;
+  /** The other side does not know the key of this node, or does not allow it the call. */
+  readonly denied: boolean;
   readonly reason: string;
   /** The connection was refused: the peer's machine is up, but no process listens at the address. */
   readonly nobodyListens: boolean;
@@ -43,6 +45,8 @@ export class PeerStream implements StreamEvents {
   readonly call: MessageStream;
   /** Id of the peer, known after its Hello. */
   peer: NodeId | undefined;
+  /** Identifies the daemon of the peer, known after its Hello. */
+  instance: string | undefined;
   readonly #events: PeerStreamEvents;
   #over = false;
 
@@ -75,7 +79,7 @@ export class PeerStream implements StreamEvents {
   }
 
   failed({ code, details, nobodyListens = false }: StreamRefusal): void {
-    this.#finish(false, details, code === status.FAILED_PRECONDITION, nobodyListens);
+    this.#finish(false, details, code, nobodyListens);
   }
 
   message(bytes: Buffer): void {
@@ -97,17 +101,25 @@ export class PeerStream implements StreamEvents {
   }
 
   /** Reports the end of the stream once; no event follows. */
-  #finish(graceful: boolean, reason: string, refused = false, nobodyListens = false): void {
+  #finish(graceful: boolean, reason: string, code = status.OK, nobodyListens = false): void {
     if (this.#over) return;
     this.#over = true;
-    this.#events.ended(this, { graceful, refused, reason, nobodyListens });
+    const refused = code === status.FAILED_PRECONDITION;
+    const denied = code === status.UNAUTHENTICATED || code === status.PERMISSION_DENIED;
+    this.#events.ended(this, { graceful, refused, denied, reason, nobodyListens });
   }
 
   #handle(frame: PeerFrame): void {
     if (frame.frame === null) throw new WireError("a frame is empty or of a kind that this version does not know");
     if (this.peer !== undefined) return this.#events.frame(this, frame);
     if (frame.frame.kind !== "hello") throw new WireError("a peer sends before it greets");
+    this.instance = instanceOf(frame.frame.value);
     this.#events.hello(this, frame.frame.value);
     this.peer = frame.frame.value.nodeId;
   }
+}
+
+/** Former releases send only the number of their starts. */
+function instanceOf({ instance, incarnation }: Hello): string {
+  return instance || `start ${incarnation}`;
 }

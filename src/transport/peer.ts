@@ -38,6 +38,8 @@ export interface RunningPeerTransport extends PeerTransport {
   /** Pass this to `RunningServer.servePeers`. */
   readonly service: PeerService;
   statistics(): PeerStatistics;
+  /** Returns the members that have rejected the last connection of this node. */
+  refusing(): readonly NodeId[];
 }
 
 /** Upper limit of the list of refusals that have been reported. */
@@ -56,7 +58,7 @@ const firstEpoch = 1;
 
 function epochRefusal(mine: number, theirs: number): string {
   const [older, newer] = [Math.min(mine, theirs), Math.max(mine, theirs)];
-  return `the cluster was recovered and is in epoch ${newer}; a member of epoch ${older} was given up, and must join anew with an empty data directory`;
+  return `the cluster was recovered and is in epoch ${newer}; a member of epoch ${older} was given up, and must join anew with \`blixard join TOKEN --keep-disks\``;
 }
 
 class Peers implements RunningPeerTransport {
@@ -85,10 +87,12 @@ class Peers implements RunningPeerTransport {
         nodeId: self.id,
         address: self.address,
         incarnation: self.incarnation,
+        instance: self.instance ?? "",
         configurationIndex: options.configurationIndex?.() ?? 0,
         ...this.#program,
       }),
       checkHello: (hello) => this.#checkHello(hello),
+      instanceAt: options.instanceAt,
       report: (event) => this.#report(event),
     };
     this.service = { connect: (call) => this.#accept(call), pullSnapshot: (call) => this.#servePull(call) };
@@ -160,6 +164,10 @@ class Peers implements RunningPeerTransport {
       connected: links.filter((link) => link.connected).map((link) => link.peer),
       streams: links.reduce((sum, link) => sum + link.streams, 0),
     };
+  }
+
+  refusing(): readonly NodeId[] {
+    return [...this.#links.values()].filter((link) => link.isRefused).map((link) => link.peer);
   }
 
   close(): Promise<void> {

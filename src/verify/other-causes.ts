@@ -11,6 +11,7 @@ import type { Stop } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
+import type { Examined, Finding } from "./verdict.ts";
 import type { RunCheckOptions } from "./check-options.ts";
 
 const defaultBound = 64;
@@ -132,4 +133,33 @@ export function severalClusters(overview: Overview, group: string): TraceFault |
     what,
     "Check the traces of each cluster separately.",
   );
+}
+
+/**
+ * A machine that is rolled back loses the end of its trace, and goes on without a gap. The node that has received its
+ * messages in that time is then refused, although it is honest.
+ */
+export function rollbackAdvice(
+  { event: line, differences, nodes }: Finding & Examined,
+  read: () => Iterable<PlacedLine>,
+): { next?: string } {
+  const isUnsent = differences[0]?.values.some(
+    ({ expression, value }) => expression.startsWith("WasSent") && value === "FALSE",
+  );
+  if (isUnsent !== true || line === undefined || !("from" in line) || typeof line.from !== "string") return {};
+  const sender = line.from;
+  if (!hasRestarted(sender, read())) return {};
+  const nameOf = (id: string): string => nodes.find(({ node }) => node === id)?.name ?? id;
+  return {
+    next: `${nameOf(sender)} has started again. If its machine was rolled back to a snapshot or a backup, it has lost the line that sent this message, which is the likely cause. Then keep the data directory of ${nameOf(line.node)}: it may have the only copy of acknowledged writes.`,
+  };
+}
+
+function hasRestarted(node: string, lines: Iterable<PlacedLine>): boolean {
+  try {
+    for (const { line } of lines) if (line.node === node && line.incarnation > 1) return true;
+  } catch (error) {
+    if (!(error instanceof TraceFault)) throw error;
+  }
+  return false;
 }

@@ -6,6 +6,7 @@ import { TraceFault } from "../trace/fault.ts";
 import { isLongGivenUp, isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
+import { EpochOverlap, type Overlap, overlapAdvice } from "./epoch-overlap.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { type Stop, verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
@@ -14,7 +15,7 @@ import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
-import { MissingEnd, otherCause, overviewOf } from "./other-causes.ts";
+import { MissingEnd, otherCause, overviewOf, rollbackAdvice } from "./other-causes.ts";
 import { CutTraces, unknownNodes, withUnknown } from "./removed-lines.ts";
 import { ShardCheck } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
@@ -50,6 +51,7 @@ interface CheckParts {
   readonly late: LateLines;
   readonly cut: CutTraces;
   readonly shards: ShardCheck;
+  readonly epochs: EpochOverlap;
   readonly lost: ReadonlySet<string>;
 }
 
@@ -84,15 +86,17 @@ export async function checkRun(
       named.size === 0 ? all : withoutRest(all, nodes, named);
     const shards = new ShardCheck(options, examination);
     const waited = shards.oldest;
-    const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, {
+    const common: CheckParts = {
       options,
       examination,
       names: new SharedNames(nodes, continuation?.members),
       late: new LateLines(continuation?.nodes),
       cut,
       shards,
+      epochs: new EpochOverlap(),
       lost: named,
-    });
+    };
+    const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, common);
     if (ofShards !== undefined) return ofShards;
     if (rejection !== undefined) {
       const readAgain = (): Iterable<PlacedLine> => checked(open(() => {}).lines);
@@ -100,7 +104,7 @@ export async function checkRun(
         run.damage?.() ??
         absence(rejection.verdict, readAgain, examination, servers) ??
         (await otherCause(rejection.stop, overviewOf(readAgain()), options, constants));
-      if (fault === undefined) return rejection.verdict;
+      if (fault === undefined) return { ...rejection.verdict, ...rollbackAdvice(rejection.verdict, readAgain) };
       if (!(fault instanceof MissingEnd) || continuation === undefined || examination.steps === 0)
         return faultVerdict(fault, examination);
       // The copies of the traces have different ages. The next check continues at this line.
@@ -112,14 +116,23 @@ export async function checkRun(
     const isDue = isComplete && rejection === undefined && examination.steps > 0;
     const verdict = isDue ? await shards.settle(named) : undefined;
     if (verdict !== undefined) return verdict;
-    shards.warnOfRest();
-    const removed = cut.fault(finish());
-    if (removed !== undefined) return undecidedVerdict(removed, examination);
+    return concluded(common, finish);
   } catch (error) {
     if (error instanceof TraceFault) return faultVerdict(error, examination);
     throw error;
   }
-  return { kind: "accepted", ...examination.summary() };
+}
+
+/** Returns the verdict for a run of which every line is allowed. `finish` makes the checkpoint. */
+function concluded({ examination, shards, epochs, cut }: CheckParts, finish: () => ReadonlySet<string>): Verdict {
+  shards.warnOfRest();
+  const overlap = epochs.find();
+  if (overlap !== undefined) return overlapVerdict(overlap, examination);
+  examination.warnings.push(...epochs.warnings);
+  const removed = cut.fault(finish());
+  return removed === undefined
+    ? { kind: "accepted", ...examination.summary() }
+    : undecidedVerdict(removed, examination);
 }
 
 function waitingText({ nodes, file, line }: MissingEnd, known: readonly TracedNode[]): string {
@@ -182,6 +195,7 @@ async function checkLines(
   try {
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
       const placed = next.value;
+      if (isSelected(placed.line.group, options.group) || placed.line.event === "Header") common.epochs.add(placed);
       if (continuation?.wasChecked(placed.line) === true) {
         continuation.add(placed);
         continue;
@@ -311,6 +325,11 @@ async function pause({ options, examination }: CheckParts): Promise<void> {
 /** Returns the verdict for a trace that cannot be read. */
 export function faultVerdict(fault: TraceFault, examination: Examination): RejectedVerdict {
   return { kind: "rejected", code: fault.code as RejectedVerdict["code"], ...findingOf(fault, examination) };
+}
+
+function overlapVerdict({ placed: { file, number, line }, what }: Overlap, examination: Examination): RejectedVerdict {
+  const finding = findingOf(new TraceFault("TRACE_INVALID", file, number, what, overlapAdvice), examination);
+  return { kind: "rejected", code: "INVARIANT_VIOLATED", ...finding, event: line, law: "OneEpochAtATime", context: [] };
 }
 
 /** Returns the verdict for a run of which a part was removed unchecked. No single line is the reason. */

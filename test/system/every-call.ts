@@ -324,11 +324,12 @@ async function vmCalls({ row, name, client: { vm } }: Round): Promise<void> {
   });
 }
 
-async function volumeCalls({ row, name, client: { vm } }: Round): Promise<void> {
+async function volumeCalls({ row, name, node, client: { vm } }: Round): Promise<void> {
   const { uuid = "" } = (await vm.get({ name })).vm ?? {};
   await row("Vm.GrowDisk", () => vm.growDisk({ ...newId(), name, diskMib: 2 }));
   await row("Vm.SalvageDisk", () => vm.salvageDisk({ name }));
   await row("Vm.AcknowledgeDamage", () => vm.acknowledgeDamage({ ...newId(), name }));
+  await row("Vm.ImportVolume", () => refused(vm.importVolume({ ...newId(), vm: name, node: node.id }), "NOT_FOUND"));
   await row("Vm.ExtendDisk", () => vm.extendDisk({ name, uuid }));
   await row("Vm.LinkCopy", () => refused(vm.linkCopy({ step: "check", uuid, link: "none" }), "NOT_FOUND"));
   await row("Vm.ChangeSnapshot", () => all(vm.changeSnapshot({ name, snapshot: "first", action: "create" })));

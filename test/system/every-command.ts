@@ -262,6 +262,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   [`apply ${clusterFile(directory)}`, 1, "NOT_IMPLEMENTED"],
   ["volume forget web n1", 1, "NOT_IMPLEMENTED"],
   ["volume acknowledge web", 1, "NOT_IMPLEMENTED"],
+  ["volume import web n1", 1, "NOT_IMPLEMENTED"],
   ["vm resize web --disk 20", 1, "NOT_IMPLEMENTED"],
   ["volume create web data --size 1", 1, "NOT_IMPLEMENTED"],
   ...["attach", "detach", "delete"].map((verb) => [`volume ${verb} web data`, 1, "NOT_IMPLEMENTED"] as const),
@@ -300,6 +301,7 @@ function refusals(cluster: Cluster, directory: string): readonly (readonly [stri
       ? unknownToFormer(directory)
       : [
           "volume forget web n1",
+          "volume import web n1",
           "volume create nothing data --size 1",
           ...["attach", "detach", "delete"].map((verb) => `volume ${verb} nothing data`),
           "vm vnc nothing",

@@ -112,9 +112,10 @@ step("a member of the former epoch is refused with the reason, and changes nothi
     90_000,
     "both sides say that the epochs differ",
   );
-  // On a busy machine, the command may time out slightly before its daemon does.
-  expect([4, 5]).toContain((await n1!.cli(["kv", "put", "/late", "x", "--timeout", "2s"])).status);
-  expect(await n1!.json(["cluster", "status"])).toMatchObject({ epoch: 1, group: { leaderId: null } });
+  const status = () => n1!.ask((client) => client.cluster.nodeStatus({ evenIfRetired: true }));
+  await eventually(async () => (await status()).retired, 90_000, "the former member has retired");
+  expectRefusal(await n1!.cli(["kv", "put", "/late", "x"]), 6, "WRONG_EPOCH", /recovered without n1/);
+  expect(await status()).toMatchObject({ epoch: 1, groups: [] });
   const { stdout } = succeeded(await n3!.cli(["cluster", "status", "--consistent"]));
   expect(stdout).not.toContain(n1!.id);
   expect((await n3!.groupStatus()).term).toBe(before.term);

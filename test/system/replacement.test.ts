@@ -92,7 +92,7 @@ test("two of three voters are replaced under load, also if the leader is killed 
   await Promise.all(rest.map((node) => node.kill9()));
   for (const node of [leader, going]) {
     node.launch();
-    await expectEnds(node, /removed from the cluster[^]*empty --data-dir[^]*REMOVED/);
+    await expectEnds(node, /removed from the cluster[^]*join TOKEN --keep-disks[^]*REMOVED/);
   }
 }, 900_000);
 

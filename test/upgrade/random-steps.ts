@@ -1,5 +1,6 @@
 /** Random entries of all kinds. They refer to objects in the state, so that most of them have an effect. */
 
+import type { FormerCommand } from "../../src/machine/model/former-record.ts";
 import type {
   AccessCommand,
   AddressReport,
@@ -37,6 +38,7 @@ type LaterCommand =
   | UserCommand
   | ViolationCommand
   | AddressReport
+  | FormerCommand
   | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" | "volume-damage" | "volume-acknowledge" }>;
 type CommandKind = Exclude<
   Command["kind"],

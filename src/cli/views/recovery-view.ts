@@ -1,60 +1,63 @@
 /** Output of the recovery from a lost quorum. */
 
 import { counted } from "../../base/counted.ts";
-import { connectCommand } from "../../transport/admin-socket.ts";
 import { UserError } from "../../base/errors.ts";
-import { hungDaemonMs, machineSilenceMs } from "../../base/time-limits.ts";
-import type { Evidence, Founded, Merged, ShardSource } from "../../node/host/offline.ts";
+import type { Evidence, Founded, Merged, OtherMember, ShardSource } from "../../node/host/offline.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { renderFields, renderTable } from "./table.ts";
-
-/** Whether another member answers at its address. */
-export interface OtherMember {
-  readonly name: string;
-  readonly address: string;
-  readonly role: string;
-  readonly answers: boolean;
-}
-
-/** Asks every other member of the configuration. An answer of another node or another cluster does not count. */
-export async function askOthers({ members, nodeId, clusterId }: Evidence): Promise<readonly OtherMember[]> {
-  const others = members.filter(({ id }) => id !== nodeId);
-  return Promise.all(
-    others.map(async ({ id, name, address, role }) => {
-      // A member that is only busy must be found: with it, the recovery could split the cluster.
-      const client = connectCommand(address, { timeoutMs: hungDaemonMs, acceptMs: machineSilenceMs });
-      try {
-        const answer = await client.cluster.identify({});
-        return { name, address, role, answers: answer.nodeId === id && answer.clusterId === clusterId };
-      } catch {
-        return { name, address, role, answers: false };
-      } finally {
-        client.close();
-      }
-    }),
-  );
-}
+import { type Cell, renderFields, renderTable } from "./table.ts";
 
 /**
- * Throws if this node and the voters that answer are a quorum. The cluster then needs no recovery; starting this daemon
- * is enough.
+ * Throws if this node and the voters that live are a quorum. The cluster then needs no recovery; starting this daemon
+ * is enough. A voter that could not be asked counts as living, unless it is among `assumedLost`.
  */
-export function requireLostQuorum(evidence: Evidence, others: readonly OtherMember[]): void {
+export function requireLostQuorum(
+  evidence: Evidence,
+  others: readonly OtherMember[],
+  assumedLost: readonly string[] = [],
+): void {
   const { members, name, isSharded, isUnfinished } = evidence;
+  const stranger = assumedLost.find((lost) => others.every((other) => other.name !== lost));
+  if (stranger !== undefined)
+    throw new UserError("NOT_FOUND", `--assume-lost names ${stranger}, which is no other member`, {
+      next: `Nothing was changed. The other members are ${others.map((other) => other.name).join(", ")}.`,
+    });
   // No daemon starts on the directory of an interrupted recovery.
   if (isUnfinished) return;
   const voters = members.filter(({ role }) => role === "voter").length;
-  const up = others.filter(({ role, answers }) => role === "voter" && answers).map((other) => other.name);
-  if (up.length + 1 <= voters / 2) return;
-  const answering = up.length === 0 ? "" : `${up.join(", ")} ${up.length === 1 ? "answers" : "answer"}, and `;
-  throw new UserError(
-    "WRONG_STATE",
-    `the quorum is not lost: ${answering}with ${name} there are ${up.length + 1} of ${voters} voters`,
-    {
-      next: `Start the daemon of this node instead. Nothing was changed.${isSharded ? " Recover a shard with --group." : ""}`,
-    },
-  );
+  const namesIn = (wanted: OtherMember["state"]): readonly string[] =>
+    others.filter(({ role, state }) => role === "voter" && state === wanted).map((other) => other.name);
+  const up = namesIn("answers");
+  const unasked = namesIn("unasked").filter((other) => !assumedLost.includes(other));
+  // A learner is no part of a quorum, and a retired node starts no more.
+  const own = evidence.isVoting ? 1 : 0;
+  if (up.length + unasked.length + own <= voters / 2) return;
+  if (up.length + own <= voters / 2) throw mayHaveQuorum(unasked);
+  const answering = up.length === 0 ? [] : [`${up.join(", ")} ${up.length === 1 ? "answers" : "answer"}`];
+  const count = `${own === 0 ? "these are" : `with ${name} there are`} ${up.length + own} of ${voters} voters`;
+  const next = own === 0 ? "Run `blixard cluster health` on one of them." : "Start the daemon of this node instead.";
+  throw new UserError("WRONG_STATE", `the quorum is not lost: ${[...answering, count].join(", and ")}`, {
+    next: `${next} Nothing was changed.${isSharded ? " Recover a shard with --group." : ""}`,
+  });
+}
+
+function mayHaveQuorum(unasked: readonly string[]): UserError {
+  const flags = unasked.map((name) => `--assume-lost ${name}`).join(" ");
+  const message = `the quorum may not be lost: this node could not ask ${unasked.join(", ")}, where a program listens`;
+  return new UserError("WRONG_STATE", message, {
+    next: `Nothing was changed. Look at these machines, and stop their daemons. If no daemon of this cluster runs there, add ${flags}.`,
+  });
+}
+
+function stateCell({ state, reason }: OtherMember): Cell {
+  if (state === "silent") return "does not answer";
+  const texts = {
+    answers: "answers",
+    unasked: `could not ask: ${reason}`,
+    retired: "answers, but takes no part in the cluster",
+    recovered: "answers, and is in a later epoch: the cluster was recovered there",
+  };
+  return { text: texts[state], tone: "warning" };
 }
 
 /** Compares several data directories. */
@@ -130,7 +133,7 @@ export function evidenceText(
       { heading: "OTHER MEMBER", cell: (other) => other.name },
       { heading: "ROLE", cell: ({ role }) => role },
       { heading: "ADDRESS", cell: ({ address }) => address },
-      { heading: "NOW", cell: ({ answers }) => (answers ? { text: "answers", tone: "warning" } : "does not answer") },
+      { heading: "NOW", cell: stateCell },
     ],
     others,
     paint,
@@ -138,7 +141,10 @@ export function evidenceText(
   const meaning = [
     `Recovery makes ${name} the only member, in a new epoch. Writes after index ${lastIndex} that only`,
     "the other members have are lost; this node cannot know how many there are. The others can return only as new nodes,",
-    "with new data directories. Make sure that they stay off: several of them could continue as a separate cluster.",
+    "with `blixard join TOKEN --keep-disks`. Stop their daemons: several of them could continue as a separate cluster.",
+    ...(one.isOld
+      ? [`${name} was rolled back or copied, so its disks are old. Prefer the directory of another node.`]
+      : []),
   ];
   return [fields, members, ...shardsText(one, shards, paint), meaning.join("\n")].join("\n\n");
 }
@@ -192,7 +198,7 @@ function mergedNotes({ shards, keys, raisedLimitMib, sources = [] }: Merged): re
 
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
-  const { name, clusterId, epoch, index, term, dataDir, bound, formerWorkers, merged } = done;
+  const { name, clusterId, epoch, index, term, dataDir, bound, disks, formerWorkers, merged } = done;
   // With shards, the index continues above those of all groups.
   const unlisted = `VMs that were bound or moved after index ${merged?.metaIndex ?? index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
   return {
@@ -201,9 +207,13 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
     notes: [
       `start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`,
       ...(merged === undefined ? [] : mergedNotes(merged)),
+      ...disks.map(
+        ({ worker, vms }) =>
+          `the former ${worker} has the disks of ${vms.join(", ")}: if it has survived, run \`blixard join TOKEN --keep-disks\` there to keep them`,
+      ),
       ...bound.map(
         ({ worker, vms }) =>
-          `the former ${worker} may still run ${vms.join(", ")}: turn it off or run \`blixard node end-vms\` there, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\`. The drain moves VMs without a disk; one with a disk then needs \`blixard vm start NAME --accept-data-loss\`, and starts from its latest older copy or with an empty disk`,
+          `the former ${worker} may still run ${vms.join(", ")}: let it join with --keep-disks, which ends them. If it is lost, turn it off, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\`. The drain moves VMs without a disk; \`blixard vm status NAME\` says how one with a disk goes on`,
       ),
       ...(formerWorkers.length === 0 ? [] : [unlisted]),
     ],

@@ -12,6 +12,7 @@ import {
   healthBy,
   isBusy,
   isShard,
+  nameIn,
   type PeerState,
   type ShardHealth,
   shardAdvice,
@@ -61,9 +62,20 @@ export function clusterHealth(
     .map((one) => one.health)
     .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), ofTraces);
   return {
-    answer: healthAnswer({ health, groups, shards, nodes, peers, checks, warnings }, asked),
+    answer: healthAnswer(
+      { health, groups, shards, nodes, peers, checks, warnings: [...warnings, ...duplicateWarnings(nodes)] },
+      asked,
+    ),
     exit: exits[health],
   };
+}
+
+function duplicateWarnings(nodes: readonly ReachedNode[]): readonly string[] {
+  const duplicated = new Set(nodes.flatMap(({ status }) => status?.duplicatedIds ?? []));
+  return [...duplicated].map(
+    (id) =>
+      `a second daemon has claimed to be ${nameIn(nodes, id)} in the last hour, and was refused. It has a copy of the data directory, with the keys of the node: find that machine, and turn it off`,
+  );
 }
 
 function groupHealth(group: GroupStatus, { nodes, wantedVoters }: ClusterSurvey): GroupHealth {

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { isUnspecified } from "../../base/loopback-address.ts";
-import type { MachineCheck } from "../../node/host/machine-check.ts";
+import type { MachineCheck, StoredNode } from "../../node/host/machine-check.ts";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { thisProgram } from "../../system/program-command.ts";
 import { homeDirectory } from "../../system/user-account.ts";
@@ -29,6 +29,8 @@ export interface WantedDaemon {
   readonly defaultHost: () => string | Promise<string>;
   readonly needsQemu: boolean;
   readonly check: MachineCheck;
+  /** Called before a stopped node starts. Returns true if the directory now belongs to no node. */
+  readonly prepare?: (stored: StoredNode) => Promise<boolean>;
   readonly timeoutMs: number;
 }
 
@@ -69,7 +71,7 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
 async function runningDaemons(): Promise<readonly { readonly at: string; readonly status: NodeStatusResponse }[]> {
   const ask = async (at: string) => {
     const daemon = connectCommand(at, { timeoutMs: defaultRequestMs });
-    return { at, status: await daemon.cluster.nodeStatus({}).finally(() => daemon.close()) };
+    return { at, status: await daemon.cluster.nodeStatus({ evenIfRetired: true }).finally(() => daemon.close()) };
   };
   const answers = await Promise.allSettled(localDaemons().map(ask));
   return answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
@@ -131,7 +133,8 @@ async function settingsFor(wanted: WantedDaemon, { dataDir, file }: Place) {
   const filed = existsSync(file) ? placeIn(file) : {};
   const stored = await wanted.check.storedNode(dataDir);
   const name = wanted.name ?? stored?.name ?? filed.id ?? wanted.defaultName;
-  if (stored !== null && stored.name !== name)
+  const isSetAside = stored !== null && (await wanted.prepare?.(stored)) === true;
+  if (stored !== null && stored.name !== name && !isSetAside)
     throw new UserError("DATA_DIR_FOREIGN", `${dataDir} belongs to node ${stored.name}, not to ${name}`, {
       next: `Use the name ${stored.name}, or another --data-dir.`,
     });

@@ -1,12 +1,16 @@
 /** `init` and `join`: from a machine without a daemon to a member that runs VMs. Each step is skipped if it is done. */
 
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { titleOf } from "../../base/workload-name.ts";
+import type { StoredNode } from "../../node/host/machine-check.ts";
+import type { JoinRequest } from "../../node/host/standing.ts";
 import { type Invitation, invitationIn } from "../../transport/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
 import { clockProblem } from "../session/clock-difference.ts";
 import { DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
 import type { MachineSetup } from "../views/setup-view.ts";
 import { webWarnings } from "../views/web-view.ts";
+import { broughtNotes, joinCluster } from "./cluster-join.ts";
 import { nodeNameOf, ownHostTowards, reachableHost } from "./machine-choices.ts";
 import { type MachineDaemon, type WantedDaemon, ensureDaemon } from "./machine-daemon.ts";
 import { changeWeb, settledWeb } from "./web-change.ts";
@@ -37,27 +41,65 @@ export async function initMachine(options: SetupOptions, wantsWeb: boolean): Pro
   });
 }
 
-export async function joinMachine(token: string, isWitness: boolean, options: SetupOptions): Promise<MachineSetup> {
+export interface JoinChoices {
+  readonly isWitness: boolean;
+  readonly keepDisks: boolean;
+}
+
+export async function joinMachine(token: string, choices: JoinChoices, options: SetupOptions): Promise<MachineSetup> {
+  const { isWitness, keepDisks } = choices;
   const invitation = requireInvitation(token, options.name);
   const { name } = invitation;
+  const request = { seeds: invitation.addresses, token, keepDisks };
   let seed: ReturnType<typeof reachableSeed> | undefined;
   const findSeed = () => (seed ??= reachableSeed(invitation));
   const defaults = { name, defaultName: name, defaultHost: async () => (await findSeed()).ownHost };
-  return withDaemon({ ...options, ...defaults }, async (daemon, before) => {
-    const members = before.groups[0]?.members ?? [];
-    if (members.some(({ id }) => id === before.nodeId)) {
-      if (!members.some(({ address }) => invitation.addresses.includes(address))) throw inOtherCluster(before);
-      return { entered: null, ...(await ensureWorker(daemon, before, !isWitness)) };
+  const prepare = (stored: StoredNode) => prepareDirectory(stored, request, options);
+  return withDaemon({ ...options, ...defaults, prepare }, async (daemon, before) => {
+    let { nodeId } = before;
+    const isMember = await isMemberAlready(before, request, options);
+    if (!isMember) {
+      const joined = await joinCluster(daemon, { seedAddress: (await findSeed()).address, token, keepDisks });
+      const problem = clockProblem(joined.seedName, joined.seedAheadMs);
+      if (problem !== null) options.notify(`warning: ${problem}; correct the clock that is wrong`);
+      nodeId = joined.nodeId;
     }
-    const seedAddress = (await findSeed()).address;
-    const { seedName, seedAheadMs } = await daemon.once(
-      (asked, call) => asked.cluster.joinCluster({ seedAddress, token }, call),
-      defaultWaitMs,
-    );
-    const problem = clockProblem(seedName, seedAheadMs);
-    if (problem !== null) options.notify(`warning: ${problem}; correct the clock that is wrong`);
-    return { entered: "joined", ...(await ensureWorker(daemon, before, !isWitness)) };
+    const worker = await ensureWorker(daemon, { nodeId }, !isWitness);
+    if (keepDisks) for (const note of await broughtNotes(daemon, nodeId)) options.notify(note);
+    return { entered: isMember ? null : "joined", ...worker };
   });
+}
+
+/** A former member must not start: several of them would form a second cluster. Returns whether it was set aside. */
+async function prepareDirectory(
+  node: StoredNode,
+  request: JoinRequest,
+  { check, notify }: SetupOptions,
+): Promise<boolean> {
+  if (node.clusterId === "") return false;
+  const standing = await check.standingOf(node, request);
+  if (standing === "unknown") throw check.seedIsSilent(request.seeds);
+  if (standing === "member") return false;
+  notify(`node ${node.name} becomes a new node; its VMs are shut down if they still run`);
+  for (const { name, how } of await check.setFormerNodeAside(node.dataDir)) notify(`${titleOf(name)} ended: ${how}`);
+  return true;
+}
+
+async function isMemberAlready(
+  status: NodeStatusResponse,
+  request: JoinRequest,
+  { check }: SetupOptions,
+): Promise<boolean> {
+  if (status.clusterId === "") return false;
+  const { retired } = status;
+  const cause = retired && new UserError("WRONG_STATE", retired.message, { next: retired.next });
+  const node = { ...status, epoch: status.epoch || 1, retired: cause };
+  const standing = await check.standingOf(node, request);
+  const members = status.groups[0]?.members ?? [];
+  // The members in an old token may be off, while the cluster works.
+  if (standing === "unknown" && !members.some(({ address }) => request.seeds.includes(address)))
+    throw check.seedIsSilent(request.seeds);
+  return standing !== "former" && members.some(({ id }) => id === status.nodeId);
 }
 
 function unlessDone(error: unknown): false {
@@ -94,23 +136,17 @@ async function reachableSeed({
   });
 }
 
-function inOtherCluster({ name, clusterId, dataDir }: NodeStatusResponse): UserError {
-  return new UserError("ALREADY_EXISTS", `this machine is node ${name} of another cluster, ${clusterId}`, {
-    next: `If you do not need that cluster, run \`blixard node stop\`, move ${dataDir} aside, and join again.`,
-  });
-}
-
 type Steps = Pick<MachineSetup, "entered" | "worker" | "isRegistered">;
 
 async function withDaemon(
-  options: SetupOptions & Pick<WantedDaemon, "defaultName" | "defaultHost">,
+  options: SetupOptions & Pick<WantedDaemon, "defaultName" | "defaultHost" | "prepare">,
   work: (daemon: DaemonSession, before: NodeStatusResponse) => Promise<Steps>,
 ): Promise<MachineSetup> {
   const { timeoutMs, notify } = options;
   const started: MachineDaemon = await ensureDaemon({ ...options, timeoutMs: timeoutMs ?? defaultWaitMs });
   for (const warning of started.warnings) notify(`warning: ${warning}`);
   const daemon = new DaemonSession({ address: started.at, timeoutMs: timeoutMs ?? null, notify: () => {} });
-  const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({}, call));
+  const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());
     // The machine is set up, whatever happens to its console.
@@ -127,7 +163,7 @@ async function withDaemon(
 /** A worker that exists keeps its sizes and labels. */
 async function ensureWorker(
   daemon: DaemonSession,
-  { nodeId }: NodeStatusResponse,
+  { nodeId }: Pick<NodeStatusResponse, "nodeId">,
   isWanted: boolean,
 ): Promise<{ readonly worker: WorkerView | null; readonly isRegistered: boolean }> {
   const { workers } = await daemon.read(

@@ -1,5 +1,6 @@
 /** Compares what the members of a group report, to find those that answer but do not follow its leader (row M10). */
 
+import { strandedAdvice } from "../../base/errors.ts";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { GroupStatus } from "../../transport/messages.generated.ts";
 import { nameIn } from "../views/shard-health.ts";
@@ -33,6 +34,9 @@ export function contactProblem(node: ReachedNode, group: GroupStatus, nodes: rea
   const limitMs = Math.max(machineSilenceMs, silentTimeouts * group.electionTimeoutMs);
   const leader = nameIn(nodes, group.leaderId);
   const heardMs = group.members.find(({ id }) => id === node.id)?.heardMs ?? 0;
+  const isUnknown = own.members.length > 0 && own.members.every(({ id }) => id !== group.leaderId);
+  if (isUnknown && own.leaderId === "" && (node.status?.uptimeSeconds ?? 0) * 1_000 > limitMs)
+    return `it does not follow ${leader}, which joined while it was off; if the link works, ${strandedAdvice}`;
   if (heardMs > limitMs) {
     const link = `the link between ${node.name} and the leader ${leader} fails`;
     return `${own.leaderId === "" ? "it has no leader: " : ""}${link}; ${leader} has heard nothing for ${seconds(heardMs)}`;

@@ -72,7 +72,7 @@ async function untilAnswering(
       // A daemon outside a cluster may have only its Unix socket, which did not exist when the session began.
       const daemon = connectCommand(session.address, { timeoutMs: options.timeoutMs ?? defaultRequestMs });
       const status = await daemon.cluster
-        .nodeStatus({}, options)
+        .nodeStatus({ evenIfRetired: true }, options)
         .catch(whenReached)
         .finally(() => daemon.close());
       if (status === null) return { done: false, state: `process ${child.pid} is starting` };
@@ -121,13 +121,11 @@ function errorAtEnd(text: string): { code?: string; message?: string } | null {
   }
 }
 
-function launched({ nodeId, name, address, pid, clusterId }: NodeStatusResponse, log: string): Answer {
+function launched({ nodeId, name, address, pid, clusterId, retired }: NodeStatusResponse, log: string): Answer {
+  const isNew = `it is in no cluster yet: \`blixard cluster init\` or \`blixard cluster join\` with --addr ${address}`;
   return {
     json: { nodeId, name, address, pid, clusterId: clusterId || null, log },
-    notes:
-      clusterId === ""
-        ? [`it is in no cluster yet: \`blixard cluster init\` or \`blixard cluster join\` with --addr ${address}`]
-        : [],
+    notes: retired === null ? (clusterId === "" ? [isNew] : []) : [`warning: ${retired.message}. ${retired.next}`],
     text: () => `node ${name} started: pid ${pid}, ${address}, log ${log}`,
   };
 }

@@ -9,9 +9,11 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/failure.ts";
 import { prepareStop } from "./safe-stop.ts";
 
+const ofAnyDaemon = { evenIfRetired: true };
+
 /** Resolves when the process has ended. On another machine, resolves when the daemon no longer answers. */
 export async function stopNode(daemon: DaemonSession, safely = false, forRestart = false): Promise<Answer> {
-  const { pid, name, nodeId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { pid, name, nodeId } = await daemon.read((asked, options) => asked.cluster.nodeStatus(ofAnyDaemon, options));
   if (safely) await prepareStop(daemon, nodeId);
   const stopping = await daemon
     .once((asked, options) => asked.cluster.stopNode({ announced: safely, forRestart }, options))
@@ -19,7 +21,9 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
   const answeredMs = realClock.now();
   const isLocal = isOwnAddress(parseAddress(daemon.address).host);
   await daemon.wait(async (asked, options) => {
-    const answers = await asked.cluster.nodeStatus({}, options).then((status) => status.pid === pid, ignoreStopping);
+    const answers = await asked.cluster
+      .nodeStatus(ofAnyDaemon, options)
+      .then((status) => status.pid === pid, ignoreStopping);
     if (answers === true || (isLocal && isAlive(pid))) return { done: false, state: `process ${pid} is ending` };
     return { done: true, value: null };
   }, `node ${name} to end`);

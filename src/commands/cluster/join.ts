@@ -1,11 +1,12 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { keepDisksFlag } from "../../cli/flags/keep-disks.ts";
 import { joined } from "../../cli/views/membership-view.ts";
+import { broughtNotes, joinCluster } from "../../cli/work/cluster-join.ts";
 import { regionWarnings } from "../../cli/work/region-warnings.ts";
 
 export default class ClusterJoin extends DaemonCommand {
-  static override summary = "Join a cluster with this daemon, which must be new.";
+  static override summary = "Join a cluster with this daemon, which must be new or a former member.";
   static override description =
     "The node joins as a learner and becomes a voter when it has caught up. With --learner it stays a learner. SEED is any member of the cluster.";
   static override examples = ["<%= config.bin %> cluster join 127.0.0.1:7100 --token TOKEN --addr 127.0.0.1:7101"];
@@ -20,6 +21,7 @@ export default class ClusterJoin extends DaemonCommand {
       description:
         "Stay a learner, which receives all entries and does not vote, until `cluster replace` or `cluster promote`.",
     }),
+    "keep-disks": keepDisksFlag,
     token: Flags.string({
       description: "The token from `cluster token`.",
       required: true,
@@ -30,11 +32,9 @@ export default class ClusterJoin extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterJoin);
-    const { token, learner: standby = false } = flags;
-    const answer = await this.daemon(flags).once(
-      (daemon, options) => daemon.cluster.joinCluster({ seedAddress: args.seed, token, standby }, options),
-      defaultWaitMs,
-    );
+    const { token, learner: standby = false, "keep-disks": keepDisks = false } = flags;
+    const answer = await joinCluster(this.daemon(flags), { seedAddress: args.seed, token, standby, keepDisks });
+    const disks = keepDisks ? await broughtNotes(this.daemon(flags), answer.nodeId) : [];
     const status = await this.daemon(flags)
       .once((daemon, options) => daemon.cluster.clusterStatus({}, options))
       .catch(() => null); // the node has joined all the same
@@ -45,6 +45,6 @@ export default class ClusterJoin extends DaemonCommand {
       members: status.group.members.filter(({ id }) => id !== answer.nodeId),
     };
     const warnings = regionWarnings(group).map((text) => `warning: ${text}`);
-    await this.print(flags, { ...shown, notes: [...(shown.notes ?? []), ...warnings] });
+    await this.print(flags, { ...shown, notes: [...(shown.notes ?? []), ...disks, ...warnings] });
   }
 }

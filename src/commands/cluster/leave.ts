@@ -5,7 +5,7 @@ import { leaveCluster } from "../../cli/work/leave.ts";
 export default class ClusterLeave extends DaemonCommand {
   static override summary = "Remove this daemon from its cluster.";
   static override description =
-    "To join again, the node needs an empty data directory and a new token. Asks for confirmation at a terminal, not in scripts.";
+    "To come back, the machine runs `blixard join TOKEN --keep-disks` with a new token. Asks for confirmation at a terminal, not in scripts.";
   static override examples = ["<%= config.bin %> cluster leave --addr 127.0.0.1:7102"];
 
   static override flags = { yes: yesFlag };

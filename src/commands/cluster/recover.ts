@@ -5,7 +5,7 @@ import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
 import { confirmByTyping, inCluster } from "../../cli/terminal/confirm.ts";
 import { writeLine } from "../../cli/terminal/output.ts";
 import { paintFor } from "../../cli/terminal/paint.ts";
-import { askOthers, compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/recovery-view.ts";
+import { compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/recovery-view.ts";
 import { shardRecovered, survivorsText } from "../../cli/views/shard-recovery-view.ts";
 import { beginShardRecovery, planShardRecovery, waitForShard } from "../../cli/work/shard-recovery.ts";
 import { UserError } from "../../base/errors.ts";
@@ -48,6 +48,12 @@ export default class ClusterRecover extends DaemonCommand {
       description: "Take a shard from a node that has left it, if no directory of a member is named.",
       exclusive: ["group"],
     }),
+    "assume-lost": Flags.string({
+      description: "Count this voter as lost, although a program at its address could not be asked. Can be repeated.",
+      multiple: true,
+      exclusive: ["group"],
+      helpValue: "NODE",
+    }),
     group: Flags.string({
       description: "Recover only this shard, through a running daemon.",
       exclusive: ["data-dir"],
@@ -84,10 +90,10 @@ export default class ClusterRecover extends DaemonCommand {
     const from = directories(flags["shards-from"]);
     const choice = { from, without: flags["without-shard"], acceptsOutdated: flags["accept-outdated"] };
     const shards = await offline.readShardSources(evidence, from);
-    const others = await askOthers(evidence);
+    const others = await offline.askOthers(evidence);
     if (!flags.json)
       await writeLine(`${evidenceText(evidence, others, shards, await paintFor(process.stdout, process.env))}\n`);
-    requireLostQuorum(evidence, others);
+    requireLostQuorum(evidence, others, flags["assume-lost"]);
     offline.requireShards(shards, choice);
     if (!flags.yes) await confirmByTyping(name, "The other members are given up for ever.");
     await this.print(flags, founded(await offline.recoverIn(dataDir, Date.now(), choice), "recovered", evidence));

@@ -2,9 +2,10 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
-import { accept, refuse, type Accepted, type Decision, type Refused } from "../model/decision.ts";
+import { accept, refuse, type Accepted, type Decision, type Refused, type Write } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
 import { bondProblem } from "./bond.ts";
+import { broughtSource } from "./brought-disk.ts";
 import { isExpired } from "./lease.ts";
 import { hasRun, mayHaveData } from "./local-volume.ts";
 import { isMigratingLive } from "./live-migration.ts";
@@ -13,7 +14,7 @@ import { decideAddition } from "./disk-addition.ts";
 import { decideAttachment, decideDeletion } from "./disk-attachment.ts";
 import { withLargerDisk } from "./disk-growth.ts";
 import { decideReplacement } from "./disk-replacement.ts";
-import type { VmRecord, VolumeState } from "../model/records.ts";
+import type { NodeId, VmRecord, VolumeState } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
@@ -111,7 +112,8 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
  * Gives up the volume of a VM. The leader then assigns the VM to another worker as if it had no volume. The volume is
  * kept on its worker.
  */
-function decideGiveUp(state: MachineState, { name, from }: Of<"volume-give-up">, index: number): Decision {
+function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index: number): Decision {
+  const { name, from, isBrought } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (!hasVolumeToGiveUp(state, vm)) return accept(answerFor(vm, false));
@@ -119,6 +121,7 @@ function decideGiveUp(state: MachineState, { name, from }: Of<"volume-give-up">,
   const bond = bondProblem(state, vm);
   if (bond !== null) return bond;
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
+  if (isBrought === true) return decideBrought(state, vm, from, index);
   const chosen = levelOf(state) < copyOrderLevel ? { copy: null } : chooseSource(state, vm, from);
   if ("accepted" in chosen) return chosen;
   const [worker, source] = [workerName(state, vm.owner), chosen.copy?.node];
@@ -131,6 +134,22 @@ function decideGiveUp(state: MachineState, { name, from }: Of<"volume-give-up">,
   const lost = copyInSync(state, vm);
   const excluded = lost === undefined ? [] : exclude(state, vm, lost, "it is given up with the disk", index);
   return accept(decision.value, ...decision.writes, recordVmEvent(state, vm, "disk-given-up", text), ...excluded);
+}
+
+/** The leader lets a VM go on with the disk that a successor of its worker has brought. No operator has chosen it. */
+function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefined, index: number): Decision {
+  const brought = broughtSource(state, vm);
+  const worker = workerName(state, from ?? vm.owner);
+  if (brought?.kind !== "found" || brought.node !== from)
+    return refuse("CONFLICT", "brought-disk-differs", vm.spec.name, worker);
+  const chosen = chooseSource(state, vm, from);
+  if ("accepted" in chosen) return chosen;
+  const { value, writes } = write({ ...vm, disk: "given-up", source: from }, index);
+  const text = phrase(brought.isCopy ? "copy-brought" : "disk-brought", worker);
+  const lost = copyInSync(state, vm);
+  const excluded = lost === undefined ? [] : exclude(state, vm, lost, "its worker has left the cluster", index);
+  const done: Write = { table: "former-disk", key: vm.uuid, record: null };
+  return accept(value, ...writes, recordVmEvent(state, vm, "disk-brought", text), ...excluded, done);
 }
 
 /** From level 7 on, an operator can also give up a copy in sync on a failed worker, and choose another copy again. */

@@ -9,6 +9,7 @@ import type { ErrorCode } from "../../base/errors.ts";
 import type { WebCommand } from "./web-record.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
 import type { DamageCommand, ReplaceCommand } from "./damage-record.ts";
+import type { FormerCommand } from "./former-record.ts";
 import type { AdminCommand } from "./drain-record.ts";
 import type { MaintenanceCommand } from "./round-record.ts";
 import type { CheckedTrace } from "./checkpoint-record.ts";
@@ -232,7 +233,7 @@ export type VolumeCommand =
       readonly failure: string | null;
     }
   /** Allows the VM to start without its volume, which is on a worker that does not answer. `from` names a copy. */
-  | { readonly kind: "volume-give-up"; readonly name: Name; readonly from?: NodeId }
+  | { readonly kind: "volume-give-up"; readonly name: Name; readonly from?: NodeId; readonly isBrought?: true }
   /** Creates another disk. */
   | { readonly kind: "volume-add"; readonly name: Name; readonly disk: NewDisk }
   /** Gives the guest a disk, or takes it away. Its content does not change. */
@@ -368,6 +369,7 @@ export type Command =
   | AddressReport
   | VolumeCommand
   | DamageCommand
+  | FormerCommand
   | TraceCommand
   | ViolationCommand
   | NotifyCommand

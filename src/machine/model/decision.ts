@@ -6,6 +6,7 @@
 import type { ErrorCode } from "../../base/errors.ts";
 import type { BatchItem, BatchRecord } from "./commands.ts";
 import type { AuthorityRecord, CredentialRecord } from "./credential-record.ts";
+import type { FormerDiskRecord, FormerWorkerRecord } from "./former-record.ts";
 import type { LoginRecord, WebRecord } from "./web-record.ts";
 import type { ImageRecord } from "./image-record.ts";
 import type { Phrase, Value } from "../texts/phrase.ts";
@@ -40,6 +41,8 @@ export type Write =
   | { readonly table: "worker"; readonly key: NodeId; readonly record: WorkerRecord | null }
   | { readonly table: "image"; readonly key: string; readonly record: ImageRecord | null }
   | { readonly table: "copy"; readonly key: string; readonly record: CopyRecord | null }
+  | { readonly table: "former-worker"; readonly key: NodeId; readonly record: FormerWorkerRecord }
+  | { readonly table: "former-disk"; readonly key: string; readonly record: FormerDiskRecord | null }
   | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }
   | { readonly table: "network"; readonly key: string; readonly record: NetworkRecord | null }
   | { readonly table: "credential"; readonly key: string; readonly record: CredentialRecord | null }
@@ -72,6 +75,8 @@ export type Write =
   | { readonly table: "mark"; readonly key: "treeLimitMib"; readonly record: number }
   /** 1: the permanent check of the traces is off. */
   | { readonly table: "mark"; readonly key: "checkOff"; readonly record: number }
+  /** The epoch that the last recovery has ended. */
+  | { readonly table: "mark"; readonly key: "lostEpoch"; readonly record: number }
   /** The level of the cluster; see `level.ts`. */
   | { readonly table: "mark"; readonly key: "level"; readonly record: number }
   /** An event that does not follow from the other rows. Made by `recordEvent`. */

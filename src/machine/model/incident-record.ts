@@ -42,6 +42,7 @@ const incidentKinds = [
   "backup-failed",
   "violation",
   "certificate-expires",
+  "node-duplicated",
 ] as const;
 export type IncidentKind = (typeof incidentKinds)[number];
 
@@ -69,6 +70,9 @@ export interface IncidentRecord extends Problem {
 export function incidentKey({ kind, about }: Pick<Problem, "kind" | "about">): string {
   return `${kind}/${about}`;
 }
+
+/** A second daemon of a node gives up at once, so its incident and its warning end after this time. */
+export const duplicateShownMs = 3_600_000;
 
 export const mostTargets = 16;
 /** Of one report. */

@@ -171,10 +171,18 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; and VMs can be protected from deletion",
-    commands: ["worker-leave", "volume-damage", "volume-acknowledge", "volume-replace"],
-    fields: ["volume-give-up.from", "vm-create.spec.protect"],
-    tables: [],
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; and VMs can be protected from deletion",
+    commands: [
+      "worker-leave",
+      "volume-damage",
+      "volume-acknowledge",
+      "volume-replace",
+      "former-disks",
+      "former-joined",
+      "former-dead",
+    ],
+    fields: ["volume-give-up.from", "volume-give-up.isBrought", "vm-create.spec.protect"],
+    tables: ["former-worker", "former-disk"],
     entryKinds: [],
   },
 };
@@ -321,3 +329,6 @@ export const copyOrderLevel = 7;
 
 /** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
 export const damageLevel = 7;
+
+/** From this level on, a former member can join with its disks (`former-record.ts`). */
+export const formerDiskLevel = 7;

@@ -3,6 +3,8 @@
 import { assert, present } from "../../base/assert.ts";
 import { advance, momentOf } from "./clock.ts";
 import { keepEvents } from "./events.ts";
+import { lostWorkerRows } from "./former-disks.ts";
+import { formerDiskLevel, levelOf } from "../model/level.ts";
 import { nodeSubject } from "../model/credential-record.ts";
 import { drainOf } from "../model/drain-record.ts";
 import { roundKey, runningRound } from "../model/round-record.ts";
@@ -81,6 +83,12 @@ export function applyLeader(
   ]);
 }
 
+/** The epoch that a recovery ends, and how far its log was certainly committed. */
+export interface LostEpoch {
+  readonly epoch: number;
+  readonly appliedIndex: number;
+}
+
 /** Applies the entry that recovers the cluster in a new `epoch`, with `after` as its only member. */
 export function applyRecovery(
   state: MachineState,
@@ -88,6 +96,7 @@ export function applyRecovery(
   epoch: number,
   before: readonly PlacedMember[],
   after: PlacedMember,
+  lost: LostEpoch = { epoch: 1, appliedIndex: 0 },
 ): readonly RowChange[] {
   const recovered: Happening = {
     kind: "cluster",
@@ -103,7 +112,16 @@ export function applyRecovery(
   const happened = [recovered, ...cancelled, ...memberEvents(before, [after])];
   const changes = changeState(state, entry, happened, leaving(before, [after]));
   const store = state as Store;
-  return [...changes, ...dropAssertions(store), ...setCopiesAside(store), ...cancelRound(store)];
+  const workers = recordLostWorkers(store, after.id, lost, entry.index - 1);
+  return [...changes, ...workers, ...dropAssertions(store), ...setCopiesAside(store), ...cancelRound(store)];
+}
+
+function recordLostWorkers(store: Store, founder: NodeId, lost: LostEpoch, lastIndex: number): readonly RowChange[] {
+  if (levelOf(store) < formerDiskLevel) return [];
+  const changes: RowChange[] = [];
+  for (const write of lostWorkerRows(store, founder, lost.epoch, { lastIndex, appliedIndex: lost.appliedIndex }))
+    carryOut(store, write, changes);
+  return changes;
 }
 
 /** The recovered state may lack steps of the round, so a command would run again. Its drains end with it. */

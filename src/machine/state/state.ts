@@ -10,6 +10,7 @@ import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import { eventCodec, settleEvents } from "./events.ts";
 import { hashRow, hexLanes, type Lanes } from "../tables/hash.ts";
 import { kvCodec, LeafRow } from "../tables/kv-row.ts";
+import type { FormerDiskRecord, FormerWorkerRecord } from "../model/former-record.ts";
 import type { ImageRecord } from "../model/image-record.ts";
 import { lastLevel, levelOf } from "../model/level.ts";
 import { rowsOfTable, type PackedRows } from "../tables/packed-texts.ts";
@@ -52,6 +53,7 @@ export type Mark =
   | "eventFloor"
   | "turn"
   | "level"
+  | "lostEpoch"
   | "network"
   | "voters"
   | "votersHeld";
@@ -65,6 +67,9 @@ export interface MachineState {
   readonly workers: ReadableTable<WorkerRecord>;
   readonly leases: ReadableTable<LeaseRecord>;
   readonly former: ReadableTable<FormerRecord>;
+  /** By the id of the former node, and by the uuid of the VM; see `former-record.ts`. */
+  readonly formerWorkers: ReadableTable<FormerWorkerRecord>;
+  readonly formerDisks: ReadableTable<FormerDiskRecord>;
   /** By name of the VM. */
   readonly reservations: ReadableTable<ReservationRecord>;
   readonly tokens: ReadableTable<TokenRecord>;
@@ -163,6 +168,8 @@ export interface Store extends MachineState {
   readonly workers: Table<WorkerRecord>;
   readonly leases: Table<LeaseRecord>;
   readonly former: Table<FormerRecord>;
+  readonly formerWorkers: Table<FormerWorkerRecord>;
+  readonly formerDisks: Table<FormerDiskRecord>;
   readonly reservations: Table<ReservationRecord>;
   readonly tokens: Table<TokenRecord>;
   readonly images: Table<ImageRecord>;
@@ -335,6 +342,8 @@ function emptyStore(): Store {
     workers: new Table("worker", json<WorkerRecord>(), sum),
     leases: new Table("lease", json<LeaseRecord>(), sum),
     former: new Table("former", json<FormerRecord>(), sum),
+    formerWorkers: new Table("former-worker", json<FormerWorkerRecord>(), sum),
+    formerDisks: new Table("former-disk", json<FormerDiskRecord>(), sum),
     reservations: new Table("reservation", json<ReservationRecord>(), sum),
     tokens: new Table("token", json<TokenRecord>(), sum),
     images: new Table("image", json<ImageRecord>(), sum),
@@ -364,6 +373,14 @@ function emptyStore(): Store {
     sessions: new Map(),
     singleUse: new Map(),
     userSessions: new Map(),
+    ...emptyViews(),
+    lastIndex: 0,
+    sum,
+  };
+}
+
+function emptyViews() {
+  return {
     usage: new Map(),
     projectUsage: new Map(),
     needingAction: new Map(),
@@ -381,9 +398,7 @@ function emptyStore(): Store {
     queued: new Set(),
     unconfirmed: new Set(),
     vmUuids: new Map(),
-    lastIndex: 0,
-    sum,
-  };
+  } satisfies Partial<Store>;
 }
 
 function loadRow(

@@ -101,7 +101,7 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
 const plainTables = {
   ...({ worker: "workers", image: "images", network: "networks", project: "projects", token: "tokens" } as const),
   ...({ credential: "credentials", authority: "authorities", checkpoint: "checkpoints", lease: "leases" } as const),
-  ...({ web: "web", login: "logins" } as const),
+  ...({ web: "web", login: "logins", "former-worker": "formerWorkers", "former-disk": "formerDisks" } as const),
   ...({ schedule: "schedules", backup: "backups", cluster: "cluster", mark: "marks", layout: "layout" } as const),
   ...({ shard: "shards", share: "share", batch: "batches", outcome: "outcomes", lock: "locks" } as const),
   ...({ acknowledgement: "acknowledgements", round: "rounds", target: "targets", incident: "incidents" } as const),

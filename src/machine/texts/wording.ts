@@ -25,6 +25,7 @@ import { backupWordings } from "./backup-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import { copyGuardWordings } from "./copy-guard-wording.ts";
 import { damageWordings } from "./damage-wording.ts";
+import { formerWordings } from "./former-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { notifyWordings } from "./notify-wording.ts";
 import { projectWordings } from "./project-wording.ts";
@@ -39,6 +40,7 @@ const wordings = {
   ...volumeWordings,
   ...copyGuardWordings,
   ...damageWordings,
+  ...formerWordings,
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,

@@ -88,6 +88,7 @@ import { canShare } from "../../vm/shared-file.ts";
 import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
 import { connectBoth } from "../../vm/qemu/disk-mirror.ts";
 import {
+  clearRunDirectory,
   isUp,
   listRunDirectories,
   makeRunDirectory,
@@ -290,6 +291,8 @@ export interface RunDirectories {
   readonly isolation: (dir: RunDir) => string | null;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
+  /** Ends the server of a second copy, and deletes all that describes earlier runs. The VM must have ended. */
+  readonly forgetRuns: (dir: RunDir) => Promise<void>;
   /** Prepares the disks of a VM for its start. Throws if they are damaged. */
   readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
 }
@@ -315,6 +318,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     isFree: hasNoDeadline,
     isolation: readIsolation,
     removeIncoming: () => removeIncomingVolumes(parent).then(() => undoReplacements(parent)),
+    forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
     requireVolume,
   };
 }
@@ -405,6 +409,8 @@ export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts
 export { parseDescription, requireWholeSnapshot } from "../../vm/snapshot-description.ts";
 export { local } from "../../transport/caller.ts";
 export { vmViewBytes } from "../../transport/message-size.ts";
+export { refusingHandlers } from "../../transport/refusing-handlers.ts";
+export { temporaryKeys } from "../../transport/tls/node-keys.ts";
 export { servePages } from "../../transport/pages.ts";
 export { insecure } from "../../transport/credentials.ts";
 export {

@@ -21,21 +21,31 @@ export async function endVmsIn(dataDir: string, options: StopOptions): Promise<r
       next: "Name the --data-dir that the daemon was started with.",
     });
   const lock = await lockDirectory(dataDir);
-  try {
-    const ended = await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
-    await endNetworks(dataDir);
-    return ended;
-  } finally {
-    await lock.release();
-  }
+  return endLocalVms(dataDir, options).finally(() => lock.release());
+}
+
+/** The same for a caller that has the directory. */
+export async function endLocalVms(dataDir: string, options: StopOptions): Promise<readonly EndedVm[]> {
+  const ended = await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
+  await endNetworks(dataDir);
+  return ended;
 }
 
 /** Ends the processes without a deadline at once. The caller has the directory, and has detached from its VMs. */
-export async function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
+export function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
+  return killVms(dataDir, true);
+}
+
+/** The same for the processes with a deadline, which may be minutes away. */
+export function endLeasedVms(dataDir: string): Promise<readonly EndedVm[]> {
+  return killVms(dataDir, false);
+}
+
+async function killVms(dataDir: string, areFree: boolean): Promise<readonly EndedVm[]> {
   const runs = openRunDirectories({ dataDir });
-  const free: RunDir[] = [];
-  for (const dir of await runs.list()) if (await runs.isFree(dir)) free.push(dir);
-  return free.length === 0 ? [] : endVms(dataDir, free, { graceMs: 0, force: true });
+  const dirs: RunDir[] = [];
+  for (const dir of await runs.list()) if ((await runs.isFree(dir)) === areFree) dirs.push(dir);
+  return dirs.length === 0 ? [] : endVms(dataDir, dirs, { graceMs: 0, force: true });
 }
 
 async function endVms(dataDir: string, dirs: readonly RunDir[], options: StopOptions): Promise<readonly EndedVm[]> {

@@ -9,14 +9,14 @@ import type { StoredGroup, StoredIdentity } from "../../storage/storage.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
 import type { DialNode } from "./concrete.ts";
 import type { OwnIdentity } from "./own-identity.ts";
+import { joinWithDisks } from "./retirement.ts";
 
 const answerMs = 20_000;
 
 /** Explains why a removed node does not start, and what the operator can do. */
 export function removedError({ nodeId, name, clusterId, removedAt }: StoredIdentity): UserError {
   const message = `node ${name} was removed from the cluster ${clusterId ?? ""} by its configuration ${removedAt}; its id is not used again`;
-  const next =
-    "To use this machine again, start the node with an empty --data-dir, make a token with `blixard cluster token`, and join.";
+  const next = `To use this machine again with its disks, ${joinWithDisks}.`;
   return new UserError("REMOVED", message, { node: nodeId, next });
 }
 

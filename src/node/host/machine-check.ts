@@ -3,18 +3,22 @@
 import { UserError } from "../../base/errors.ts";
 import { holdsDatabase, missingSoftware } from "./concrete.ts";
 import { readRecoveryState, withStorage } from "./offline.ts";
+import { retirementError } from "./retirement.ts";
+import { finishSettingAside, setFormerNodeAside } from "./set-aside.ts";
+import { type JoiningNode, seedIsSilent, standingOf } from "./standing.ts";
 
-export interface StoredNode {
-  readonly name: string;
+/** `clusterId` is empty if the node is in none. */
+export interface StoredNode extends JoiningNode {
   /** The address at which the cluster looks for the node; null if it is in none. */
   readonly address: string | null;
 }
 
-export const machineCheck = { missingSoftware, storedNode };
+export const machineCheck = { missingSoftware, storedNode, standingOf, setFormerNodeAside, seedIsSilent };
 export type MachineCheck = typeof machineCheck;
 
 /** Returns the node of a data directory on which no daemon runs; null if there is none. */
 async function storedNode(dataDir: string): Promise<StoredNode | null> {
+  await finishSettingAside(dataDir);
   if (!(await holdsDatabase(dataDir))) return null;
   return withStorage(dataDir, async (storage) => {
     const identity = await storage.identity();
@@ -25,6 +29,14 @@ async function storedNode(dataDir: string): Promise<StoredNode | null> {
       throw error;
     });
     const recorded = stored?.recoverable.members.find(({ id }) => id === nodeId)?.address;
-    return { name, address: addressChanges.find(({ id }) => id === nodeId)?.to ?? recorded ?? null };
+    return {
+      name,
+      nodeId,
+      dataDir,
+      clusterId: identity.clusterId ?? "",
+      epoch: identity.epoch ?? 1,
+      retired: identity.retired === undefined ? null : retirementError(identity, identity.retired),
+      address: addressChanges.find(({ id }) => id === nodeId)?.to ?? recorded ?? null,
+    };
   });
 }

@@ -3,6 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { getUser, listAuthorities } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
 import { isMember, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
@@ -15,20 +16,41 @@ import { identifyCertificate, local } from "./concrete.ts";
 import { LoggedKeys } from "./logged-keys.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
 
-export function nodeSecurity(self: NodeId, keys: NodeKeys, clusterId: () => string, replica: Replica): TlsSecurity {
+/** The keys of voters that joined while this node was off, as a member whose key it knows has named them. */
+export type IntroducedKeys = Map<NodeId, readonly string[]>;
+
+/** Returns the keys that a state has. */
+export function keysIn(machine: () => MachineState, keys: NodeKeys): Omit<KnownKeys, "clusterId" | "isCurrent"> {
+  return {
+    keysOf: (node) => machine().credentials.get(nodeSubject(node))?.keys,
+    userOf: (name) => userIn(machine(), name),
+    isFormer: (node) => machine().former.has(node),
+    get authorities() {
+      return [...keys.authorities, ...listAuthorities(machine()).map(({ certificate }) => parsed(certificate))];
+    },
+  };
+}
+
+export function nodeSecurity(
+  self: NodeId,
+  keys: NodeKeys,
+  clusterId: () => string,
+  replica: Replica,
+  introduced: IntroducedKeys = new Map(),
+): TlsSecurity {
   const logged = new LoggedKeys(replica);
+  const applied = keysIn(() => replica.machine, keys);
   const known: KnownKeys = {
+    ...applied,
     get clusterId() {
       return clusterId();
     },
     get isCurrent() {
       return replica.machine.credentials.size > 0 && replica.raft.leader !== null;
     },
-    keysOf: (node) => replica.machine.credentials.get(nodeSubject(node))?.keys ?? logged.keysOf(node),
-    userOf: (name) => userIn(replica, name),
-    isFormer: (node) => replica.machine.former.has(node),
+    keysOf: (node) => applied.keysOf(node) ?? logged.keysOf(node) ?? introduced.get(node),
     get authorities() {
-      return [...keys.authorities, ...listAuthorities(replica.machine).map(({ certificate }) => parsed(certificate))];
+      return applied.authorities;
     },
   };
   return {
@@ -48,7 +70,7 @@ export function nodeSecurity(self: NodeId, keys: NodeKeys, clusterId: () => stri
   };
 }
 
-function userIn({ machine }: Replica, name: string): KnownUser | undefined {
+function userIn(machine: MachineState, name: string): KnownUser | undefined {
   const found = getUser(machine, name);
   return found === undefined ? undefined : { keys: found.keys, role: found.user.role, number: found.user.number };
 }
@@ -56,7 +78,7 @@ function userIn({ machine }: Replica, name: string): KnownUser | undefined {
 function isRevoked(replica: Replica, caller: Caller): boolean {
   if (caller.kind === "node") return replica.machine.former.has(caller.id);
   if (caller.kind !== "user") return false;
-  const user = userIn(replica, caller.name);
+  const user = userIn(replica.machine, caller.name);
   return user?.number !== caller.number || user.role !== caller.role;
 }
 

@@ -6,7 +6,9 @@ import { UserError } from "../../base/errors.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
-import { listWorkers } from "../../machine/state/query.ts";
+import { mayHaveData } from "../../machine/decisions/local-volume.ts";
+import { listVms, listWorkers } from "../../machine/state/query.ts";
+import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
@@ -21,8 +23,10 @@ import { formatOf, holdsDatabase, openKeys, openStorageIn, openTrace } from "./c
 import { loadGroup } from "./load-group.ts";
 import { findShards, groupEvidence, requireShards, storedLogs } from "./offline-shards.ts";
 import type { FoundShards, GroupEvidence, NodeDirectory, ShardLosses, ShardSource } from "./offline-shards.ts";
+import { askMember, type OtherMember } from "./other-members.ts";
+import { storedSecurity } from "./stored-security.ts";
 
-export { requireShards, type ShardSource };
+export { type OtherMember, requireShards, type ShardSource };
 
 /** Contents of a data directory, so that an operator can choose the best one for a recovery. */
 export interface Evidence {
@@ -51,6 +55,10 @@ export interface Evidence {
   readonly isSharded: boolean;
   /** A recovery of this directory was interrupted. */
   readonly isUnfinished: boolean;
+  /** The node has learned that it was rolled back, or that it is a copy. */
+  readonly isOld: boolean;
+  /** The node would vote if it was started. */
+  readonly isVoting: boolean;
 }
 
 /** Result of a recovery or a restore. */
@@ -62,10 +70,12 @@ export interface Founded {
   readonly epoch: number;
   readonly index: number;
   readonly term: number;
-  /** The VMs that may still run on former members, which never learn of the recovery. */
+  /** The VMs that may still run on former members, because no lease ends them. */
   readonly bound: readonly { readonly worker: string; readonly vms: readonly string[] }[];
   /** The names of all other workers. Entries that were lost may have bound more VMs to them. */
   readonly formerWorkers: readonly string[];
+  /** The VMs that have their disks on former members. */
+  readonly disks: readonly { readonly worker: string; readonly vms: readonly string[] }[];
   /** Only if the cluster had shards. */
   readonly merged?: Merged;
 }
@@ -95,6 +105,16 @@ export async function readEvidence(dataDir: string): Promise<Evidence> {
   return withStorage(dataDir, async (storage) => {
     return evidenceOf(await readRecoveryState(dataDir, storage));
   });
+}
+
+/** Asks every other member of the configuration, with the key of this node. */
+export async function askOthers({ dataDir, nodeId, clusterId, epoch }: Evidence): Promise<readonly OtherMember[]> {
+  const { recoverable } = await withStorage(dataDir, (storage) => readRecoveryState(dataDir, storage));
+  const keys = await openKeys(dataDir, nodeId).catch(() => null);
+  const security = keys?.own == null ? null : storedSecurity(clusterId, keys, recoverable.machine);
+  const others = recoverable.members.filter(({ id }) => id !== nodeId);
+  const hasKey = (member: string): boolean => recoverable.machine.credentials.has(nodeSubject(member));
+  return Promise.all(others.map((member) => askMember(member, { clusterId, epoch, security, hasKey })));
 }
 
 /** Returns where a recovery would take each shard from. It changes nothing. */
@@ -240,8 +260,8 @@ async function found(
   nowMs: number,
 ): Promise<Founded> {
   const { group } = recoverable;
-  const foundation = foundCluster(recoverable, self, epoch, nowMs);
-  const { unfinished: _, formerEpoch: __, ...known } = before;
+  const foundation = foundCluster(recoverable, self, epoch, nowMs, epochOfData(before));
+  const { unfinished: _, formerEpoch: __, retired: ___, ...known } = before;
   const identity: StoredIdentity = { ...known, epoch, incarnation: before.incarnation + 1 };
   await storage.setIdentity({ ...identity, unfinished: true, formerEpoch: epochOfData(before) });
   const trace = openTrace({ dataDir, traceRotateBytes }, identity);
@@ -258,10 +278,17 @@ async function found(
   const { index, term } = applied;
   const former = listWorkers(machine)
     .filter(({ worker }) => worker.node !== nodeId)
-    .map(({ worker }) => ({ worker: worker.name, vms: boundTo(machine, worker.node) }));
-  const bound = former.filter(({ vms }) => vms.length > 0);
-  const formerWorkers = former.map(({ worker }) => worker).sort();
-  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers };
+    .map(({ worker }) => worker);
+  const byWorker = (vmsOf: (node: string) => readonly string[]): Founded["bound"] =>
+    former.map(({ name: worker, node }) => ({ worker, vms: vmsOf(node) })).filter(({ vms }) => vms.length > 0);
+  const bound = byWorker((node) => boundTo(machine, node));
+  const disks = byWorker((node) =>
+    listVms(machine, node)
+      .filter(mayHaveData)
+      .map(({ spec }) => spec.name),
+  );
+  const formerWorkers = former.map((worker) => worker.name).sort();
+  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
 }
 
 async function stage(storage: Storage, group: string, token: string, rows: Iterable<Row>): Promise<void> {
@@ -324,7 +351,7 @@ interface MemberDirectory extends NodeDirectory {
   readonly identity: StoredIdentity;
 }
 
-interface OwnDirectory extends MemberDirectory {
+export interface OwnDirectory extends MemberDirectory {
   readonly recoverable: RecoveryState;
 }
 
@@ -386,11 +413,19 @@ function evidenceOf(own: OwnDirectory): Evidence {
     groups: groupEvidence(machine, own),
     isSharded: machine.layout.size > 0,
     isUnfinished: unfinished,
+    isVoting: identity.retired === undefined && members.some(({ id, role }) => id === nodeId && role === "voter"),
+    isOld: identity.retired?.cause === "rolled-back" || identity.retired?.cause === "duplicate",
   };
   return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, ...rest };
 }
 
-/** Returns the best directory for a recovery: its log would win an election among these (Raft paper, 5.4.1). */
+/**
+ * Returns the best directory for a recovery: its log would win an election among these (Raft paper, 5.4.1). One that
+ * was rolled back comes last, because the recovered cluster would take its old disks for the present ones.
+ */
 export function bestOf(all: readonly Evidence[]): Evidence | undefined {
-  return [...all].sort((one, other) => other.lastTerm - one.lastTerm || other.lastIndex - one.lastIndex)[0];
+  return [...all].sort(
+    (one, other) =>
+      Number(one.isOld) - Number(other.isOld) || other.lastTerm - one.lastTerm || other.lastIndex - one.lastIndex,
+  )[0];
 }

@@ -326,7 +326,7 @@ export class Certificates {
       await this.#execute({ kind: "credential-set", subject: nodeSubject(node), publicKey: hash });
     else if (known?.includes(hash) !== true)
       throw new UserError("CONFLICT", `node ${node} is known with another key`, {
-        next: "Start it with an empty data directory, and join again.",
+        next: "Restore its `tls` directory. Or remove it, and let it join again, both with --keep-disks.",
       });
     const issuer = this.#issuer();
     const uri = uriOf(identity.clusterId, { kind: "node", id: node });

@@ -8,7 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import type { Command } from "../../machine/model/commands.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { Member } from "../../raft/configuration.ts";
-import { formatInvitation, invitationIn, malformedToken } from "../../transport/invitation.ts";
+import { formatInvitation, partsOf } from "../../transport/invitation.ts";
 
 /**
  * Creates a token for a node called `name`, and the command that registers it. `pin` is null if the cluster has no
@@ -28,25 +28,6 @@ export function newToken(
     token: [tokenId, secret, ...rest].join("."),
     command: { kind: "token-create", tokenId, sha256: sha256(secret), name: parseName(name, "node name"), ttlMs },
   };
-}
-
-interface TokenParts {
-  readonly tokenId: string;
-  readonly secret: string;
-  readonly pin: string | null;
-}
-
-/** Throws `UserError INVALID_ARGUMENT` if the token is malformed. */
-function partsOf(token: string): TokenParts {
-  invitationIn(token);
-  const [tokenId = "", secret = "", pin] = token.split(".");
-  if (pin !== undefined && !/^[\w-]{43}$/.test(pin)) throw malformedToken();
-  return { tokenId, secret, pin: pin === undefined ? null : Buffer.from(pin, "base64url").toString("hex") };
-}
-
-/** Returns the pin of a token. Null if the cluster that made it has no authority. */
-export function pinOf(token: string): string | null {
-  return partsOf(token).pin;
 }
 
 /**

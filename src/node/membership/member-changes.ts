@@ -15,7 +15,7 @@ import { committedConfiguration, configurationInForce } from "../../raft/state.t
 import type { PlacedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { refuseOccupied } from "./occupied-worker.ts";
+import { refuseOccupied, requireFailed } from "./occupied-worker.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { hasEnoughVoters, setVoters } from "./voter-keeping.ts";
@@ -88,8 +88,11 @@ export class MemberChanges {
     });
   }
 
-  /** Removes a member by id or name. Throws if the member still has VMs, or a guard objects. */
-  async remove(node: string, timeoutMs: number): Promise<Changed & { readonly id: NodeId }> {
+  /**
+   * Removes a member by id or name. Throws if the member still has VMs, or a guard objects. With `keepsDisks`, the
+   * record of a failed worker stays while it has VMs, which wait until its machine brings their disks back.
+   */
+  async remove(node: string, timeoutMs: number, keepsDisks = false): Promise<Changed & { readonly id: NodeId }> {
     const { requests, replica, clock, resolve } = this.#options;
     const deadline = clock() + timeoutMs;
     await requests.linearize(timeoutMs);
@@ -101,11 +104,12 @@ export class MemberChanges {
         next: "Let another node join first.",
       });
     }
-    refuseOccupied(replica.machine, { id, name });
+    if (keepsDisks) requireFailed(replica.machine, { id, name });
+    else refuseOccupied(replica.machine, { id, name });
     await this.#guardQuorum({ kind: "remove", id }, deadline);
-    await this.#guardCopies([id], deadline);
+    if (!keepsDisks) await this.#guardCopies([id], deadline);
     await leaveShards(this.#options, [{ id, name }], deadline);
-    if (getWorker(replica.machine, id) !== undefined) {
+    if (!keepsDisks && getWorker(replica.machine, id) !== undefined) {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }

@@ -23,8 +23,10 @@ import type { Init } from "../../transport/wire.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial } from "../host/concrete.ts";
 import type { Certificates } from "./certificates.ts";
-import { newToken, pinOf, useOfToken } from "./join-token.ts";
+import { pinOf } from "../../transport/invitation.ts";
+import { newToken, useOfToken } from "./join-token.ts";
 import type { Levels } from "./levels.ts";
+import type { IntroducedKeys } from "../host/node-security.ts";
 import type { Log } from "../host/log.ts";
 import { MemberChanges } from "./member-changes.ts";
 import type { Clock } from "../../shell/ports.ts";
@@ -61,6 +63,7 @@ export interface MembershipOptions {
   readonly fail: (error: unknown) => void;
   readonly keys: NodeKeys;
   readonly security: Security;
+  readonly introduced: IntroducedKeys;
   readonly certificates: Certificates;
   /** Opens the port of this node, if it waits for a cluster. `hasKeys`: the nodes of this cluster have keys. */
   readonly openPort: (hasKeys: boolean) => Promise<unknown>;
@@ -280,7 +283,7 @@ export class Membership {
     throw new UserError(
       "WRONG_EPOCH",
       `this node belongs to epoch ${epoch()} of the cluster, the seed to ${joinedEpoch}`,
-      { next: "Start this node with an empty data directory, and join again." },
+      { next: "Join again with --keep-disks." },
     );
   }
 
@@ -309,6 +312,7 @@ export class Membership {
     const placed = committedConfiguration(replica.raft).configuration;
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
+      requireUnusedPlace(placed, joiner);
       await this.#dialBack(joiner);
       await addMember(requests, joiner, timeoutMs);
       await requests.linearize(timeoutMs);
@@ -327,7 +331,11 @@ export class Membership {
     // log, so a fast local clock refuses no valid token.
     const refusal = validateCommand(replica.machine, command, 0);
     if (refusal !== undefined)
-      throw new UserError(refusal.code, refusal.message, { node: self.id, group: replica.raft.group });
+      throw new UserError(refusal.code, refusal.message, {
+        node: self.id,
+        group: replica.raft.group,
+        next: `The cluster refuses this token. Make another with \`blixard cluster token ${joiner.name}\` on a member, and join again.`,
+      });
     if (publicKey === undefined && signingPin(replica.machine) !== null)
       throw new UserError("CONFLICT", "a node joins this cluster by an encrypted connection only", {
         node: self.id,
@@ -391,6 +399,18 @@ export class Membership {
         this.#forgetting = false;
       });
   }
+}
+
+function requireUnusedPlace(configuration: Configuration, { name, address }: Member): void {
+  const other = members(configuration).find((member) => member.address === address || member.name === name);
+  if (other === undefined) return;
+  const message =
+    other.address === address
+      ? `the address ${address} belongs to ${other.name}`
+      : `the name ${name} belongs to ${other.id}`;
+  throw new UserError("CONFLICT", message, {
+    next: `If this machine replaces ${other.name}, run \`blixard cluster remove ${other.name}\` on a member, and join again. Otherwise give it a name and an address of its own.`,
+  });
 }
 
 function checkMember(joiner: Member): void {

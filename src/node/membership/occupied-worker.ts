@@ -26,6 +26,18 @@ export function refuseOccupied(
   });
 }
 
+/** Throws `WRONG_STATE` if the worker has a lease: a removal would end its VMs. */
+export function requireFailed(
+  machine: MachineState,
+  { id, name }: { readonly id: NodeId; readonly name: string },
+): void {
+  if (!machine.workers.has(id) || isExpired(machine, id)) return;
+  throw new UserError("WRONG_STATE", `--keep-disks is for a failed worker, and ${name} still has its lease`, {
+    node: id,
+    next: `If it works, move its VMs with \`blixard worker drain ${name}\`. Otherwise wait until \`blixard worker list\` shows that it has failed.`,
+  });
+}
+
 /** Throws `WRONG_STATE` if the worker stores snapshots of VMs that have left it. A failed worker can be removed. */
 export function refuseSnapshotLoss(
   machine: MachineState,

@@ -1,6 +1,6 @@
 /**
  * Finds out whether the cluster has removed this node, or given it another address, while it was off. The other nodes
- * refuse its messages, and its own log may not contain the change. So it asks them.
+ * refuse its messages, and its own log may not contain the change. So it asks them. It also learns of new voters.
  */
 
 import type { Configuration, Member } from "../../raft/configuration.ts";
@@ -82,7 +82,19 @@ export class RemovalCheck {
     const answer = await client.cluster.identify({ nodeId: this.#options.self.id });
     if (!this.#isOurs(answer.clusterId, answer.epoch)) return null;
     this.#checkAddress(answer);
+    this.#learnKeys(answer);
     return answer.removedIndex > 0 ? answer.removedIndex : null;
+  }
+
+  /**
+   * The leader may have joined while this node was off, with a certificate of an authority that is new as well. Then
+   * this node can accept it only on the word of a member whose key it has.
+   */
+  #learnKeys({ nodeId: member, voterKeys, configurationIndex }: IdentifyResponse): void {
+    const { replica, introduced, security } = this.#options;
+    if (configurationIndex <= configurationInForce(replica.raft).index) return;
+    if (security.kind !== "tls" || security.isPlain(member)) return;
+    for (const { nodeId, keys } of voterKeys) introduced.set(nodeId, keys);
   }
 
   #checkAddress({ memberAddress, configurationIndex }: IdentifyResponse): void {

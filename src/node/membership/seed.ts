@@ -7,7 +7,7 @@ import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { NoAnswer, dial, foreignCluster, foreignError, insecure, securityByPin } from "../host/concrete.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { pinOf } from "./join-token.ts";
+import { pinOf } from "../../transport/invitation.ts";
 import type { Security } from "../../transport/security.ts";
 
 const explainMs = 10_000;

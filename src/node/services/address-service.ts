@@ -1,6 +1,7 @@
 /** Answers the calls about the addresses of members. */
 
 import { UserError } from "../../base/errors.ts";
+import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { addressLevel } from "../../machine/model/level.ts";
 import { members } from "../../raft/configuration.ts";
 import { committedConfiguration } from "../../raft/state.ts";
@@ -21,15 +22,25 @@ export interface AddressParts extends ServiceParts {
   readonly isConnected: (node: string) => boolean;
 }
 
-/** Tells a node where the cluster looks for it. */
+/** Tells a node where the cluster looks for it, and which keys its voters have. */
 export function addressesFor(
   { replica, ownAddress }: AddressParts,
   node: string,
   { caller }: CallContext,
-): Pick<IdentifyResponse, "address" | "memberAddress" | "configurationIndex"> {
+): Pick<IdentifyResponse, "address" | "memberAddress" | "configurationIndex" | "voterKeys"> {
   const { configuration, index } = committedConfiguration(replica.raft);
   const member = caller.kind === "stranger" ? undefined : members(configuration).find(({ id }) => id === node);
-  return { address: ownAddress(), memberAddress: member?.address ?? "", configurationIndex: member ? index : 0 };
+  const voters = caller.kind === "node" ? [...configuration.voters, ...(configuration.outgoing ?? [])] : [];
+  const voterKeys = voters.flatMap(({ id }) => {
+    const keys = replica.machine.credentials.get(nodeSubject(id))?.keys;
+    return keys === undefined ? [] : [{ nodeId: id, keys: [...keys] }];
+  });
+  return {
+    address: ownAddress(),
+    memberAddress: member?.address ?? "",
+    configurationIndex: member ? index : 0,
+    voterKeys,
+  };
 }
 
 export async function readdress(

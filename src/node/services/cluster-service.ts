@@ -4,7 +4,7 @@ import { hasNoProcess } from "../../machine/decisions/vm-patch.ts";
 import { isBound } from "../../machine/model/bond.ts";
 import { listAcknowledgements } from "../../machine/state/acknowledgements.ts";
 import { listVms } from "../../machine/state/query.ts";
-import { UserError } from "../../base/errors.ts";
+import { strandedAdvice, UserError } from "../../base/errors.ts";
 import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type {
   CallerStatus,
@@ -19,16 +19,18 @@ import type { Init } from "../../transport/wire.ts";
 import { type DialNode, monotonicClock } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
 import type { Certificates } from "../membership/certificates.ts";
+import type { DuplicateCheck } from "../membership/duplicate-check.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { levelOf, treeLimitLevel, voterLevel } from "../../machine/model/level.ts";
+import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../machine/model/level.ts";
 import { isCheckOn, listCheckpoints, wantedVoters } from "../../machine/state/query.ts";
 import { recordAccess } from "./access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
 import { backUp } from "./backup-service.ts";
 import type { BackupParts } from "./backup-service.ts";
+import { joinCluster, type JoinParts } from "./join-service.ts";
 import { StopNotice } from "./stop-notice.ts";
 import type { TraceReading } from "./trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "./trace-service.ts";
@@ -52,7 +54,8 @@ import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "./shard-service.ts";
 import { isShardName, openedFor, preferInShard, transferInShard, wholeTreeOf } from "./shard-orders.ts";
 
-export interface ClusterServiceParts extends BackupParts, AddressParts {
+export interface ClusterServiceParts extends BackupParts, AddressParts, JoinParts {
+  readonly duplicateCheck: () => DuplicateCheck;
   readonly membership: () => Membership;
   readonly self: { readonly id: string; readonly name: string };
   readonly levels: Levels;
@@ -67,8 +70,6 @@ export interface ClusterServiceParts extends BackupParts, AddressParts {
   readonly leaseLeftMs: () => number | null;
   /** Gets the lease for a restart of this daemon, if it can. */
   readonly prepareRestart: () => Promise<void>;
-  /** Stops the daemon after the response has been sent. */
-  readonly stopSoon: (reason: string) => void;
 }
 
 type ClusterHandlers = Omit<
@@ -93,14 +94,20 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
   const { replica, self, clusterId, epoch } = parts;
   return {
     ...daemonItself(parts),
-    identify: ({ nodeId }, context) =>
-      Promise.resolve({
-        ...{ nodeId: self.id, name: self.name, clusterId: clusterId(), epoch: epoch() },
+    async identify(asked, context) {
+      parts.duplicateCheck().noteQuestion(asked, context.caller);
+      return {
+        nodeId: self.id,
+        name: self.name,
+        clusterId: clusterId(),
+        epoch: epoch(),
+        instance: parts.duplicateCheck().instance,
         program: parts.levels.program(),
-        removedIndex: replica.machine.former.get(nodeId)?.removedIndex ?? 0,
+        removedIndex: replica.machine.former.get(asked.nodeId)?.removedIndex ?? 0,
         timeMs: Date.now(),
-        ...addressesFor(parts, nodeId, context),
-      }),
+        ...addressesFor(parts, asked.nodeId, context),
+      };
+    },
     readdress: (asked, context) => readdress(parts, asked, context),
     async initialize(_request, context) {
       return { clusterId: await parts.membership().initialize(timeoutOf(context)), nodeId: self.id };
@@ -111,9 +118,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       const envelope = (command: Command): Envelope => hashedEnvelope(parts, asked, command, context);
       return parts.membership().createToken(envelope, asked.name, ttlMs, timeoutOf(context));
     },
-    async joinCluster({ seedAddress, token, standby }, context) {
-      return { ...(await parts.membership().join(seedAddress, token, standby, timeoutOf(context))), nodeId: self.id };
-    },
+    joinCluster: (asked, context) => joinCluster(parts, asked, context),
     async addMember({ nodeId: id, name, address, token, standby, program }, context) {
       const joiner = { id, name, address, ...(standby ? { standby: true as const } : {}) };
       const { caller } = context;
@@ -125,10 +130,11 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         configuration: Buffer.from(JSON.stringify(added.configuration)),
       };
     },
-    async removeMember({ node }, context) {
+    async removeMember({ node, keepDisks }, context) {
       requireCluster(parts);
+      if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
       await recordAccess(parts, context, "cluster-remove", node);
-      const { id, index } = await parts.membership().changes.remove(node, timeoutOf(context));
+      const { id, index } = await parts.membership().changes.remove(node, timeoutOf(context), keepDisks);
       return { nodeId: id, configurationIndex: index };
     },
     ...memberChanges(parts),
@@ -259,6 +265,7 @@ function daemonItself(
         use,
         caller: callerStatus(context),
         opened,
+        duplicatedIds: parts.duplicateCheck().duplicated,
       };
     },
     nodeSettings: () => Promise.resolve(parts.reload.settings),
@@ -293,13 +300,20 @@ function callerStatus({ caller }: CallContext): CallerStatus | null {
 }
 
 async function statusOfMember(
-  { dialNode }: ClusterServiceParts,
-  { nodeId: node, withUse }: Omit<NodeStatusRequest, "keys">,
+  { dialNode, self }: ClusterServiceParts,
+  { nodeId: node, withUse }: Pick<NodeStatusRequest, "nodeId" | "withUse">,
   context: CallContext,
 ): Promise<Init<NodeStatusResponse>> {
   const member = dialNode(node, timeoutOf(context), context.caller);
   if (member === null) throw new UserError("NOT_FOUND", `no member has the id ${node}`);
-  return member.cluster.nodeStatus({ withUse }).finally(() => member.close());
+  try {
+    return await member.cluster.nodeStatus({ withUse });
+  } catch (error) {
+    if (!(error instanceof UserError) || error.code !== "UNAUTHENTICATED") throw error;
+    throw new UserError("WRONG_STATE", `it does not trust ${self.name}; ${strandedAdvice}`);
+  } finally {
+    member.close();
+  }
 }
 
 function votersOf({

@@ -15,6 +15,7 @@ import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { KvmObstacle, RunDir, VmHandle } from "../../vm/driver.ts";
 import { apiTokenHandlers } from "./api-token-service.ts";
+import { importVolume } from "./volume-import.ts";
 import { clusterService } from "./cluster-service.ts";
 import { kvService } from "./kv-service.ts";
 import { failoverHandlers } from "./failover-service.ts";
@@ -23,6 +24,9 @@ import { imageService } from "./image-service.ts";
 import type { BuiltInImage, DialNode } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
 import type { Certificates } from "../membership/certificates.ts";
+import type { DuplicateCheck } from "../membership/duplicate-check.ts";
+import type { BroughtDisks } from "../worker/brought-disks.ts";
+import type { JoinParts } from "./join-service.ts";
 import type { Levels } from "../membership/levels.ts";
 import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
@@ -72,7 +76,9 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly nodeStatus: () => Init<NodeStatusResponse>;
   readonly machineUse: () => Promise<MachineUse>;
   readonly reload: Reload;
-  readonly stopSoon: (reason: string, exit?: number) => void;
+  readonly stopSoon: JoinParts["stopSoon"];
+  readonly duplicateCheck: () => DuplicateCheck;
+  readonly brought: BroughtDisks;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
@@ -133,7 +139,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },
     kv: kvService(parts),
-    vm: { ...vmService(vm), ...usage.vm },
+    vm: { ...vmService(vm), ...usage.vm, importVolume: (asked, context) => importVolume(vm, asked, context) },
     service: serviceService(vm),
     task: taskService(vm),
     worker: { ...workerService({ ...parts, resolveNode }), ...usage.worker },

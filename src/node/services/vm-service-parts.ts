@@ -9,6 +9,7 @@ import type { Init } from "../../transport/wire.ts";
 import type { RunDir, VmHandle } from "../../vm/driver.ts";
 import { kindOf, titleOf } from "../../base/workload-name.ts";
 import type { VmHere } from "../peers.ts";
+import type { BroughtDisks } from "../worker/brought-disks.ts";
 import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { LocalNetworks } from "../worker/local-networks.ts";
@@ -41,6 +42,7 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
+  readonly brought: Pick<BroughtDisks, "unknown" | "noteImported">;
   readonly copyKeeper: Pick<CopyKeeper, "serve">;
   /** Lets a VM of this worker go on with a damaged file. Returns a sentence about that, or "" if it is intact. */
   readonly salvage: (vm: VmRecord) => Promise<string>;

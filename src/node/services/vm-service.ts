@@ -218,7 +218,7 @@ async function deleteVm(
   return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
 }
 
-export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "usage"> {
+export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "usage" | "importVolume"> {
   const nameOf = (name: string): Name => parseWorkload("vm", name);
   const inputs = new ExecInputs();
   const consoleRecords = new ConsoleRecords(monotonicClock);

@@ -1,6 +1,7 @@
 /** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
 
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
+import { broughtSource } from "../../machine/decisions/brought-disk.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { volumeWait } from "../../machine/decisions/local-volume.ts";
 import { chooseSource, placeWithoutVolume } from "../../machine/decisions/data-loss.ts";
@@ -12,9 +13,12 @@ import { type DiskFault, hasVolume, wantsSecondCopy } from "../../machine/model/
 import { copyInSync, isAlive, listCopies, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
+import { formerWorkerAdvice } from "./brought-view.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
+  const brought = broughtSource(machine, vm)?.kind;
+  if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
   const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
@@ -50,8 +54,10 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
 
 function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
   const worker = workerName(machine, owner);
-  const back = machine.former.has(owner) ? "" : `start the daemon on ${worker}, which adopts it or starts it again. `;
-  return `${back}If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
+  const back = machine.former.has(owner)
+    ? `\`blixard join TOKEN --keep-disks\` on ${worker} ends it there, and keeps its disk`
+    : `start the daemon on ${worker}, which adopts it or starts it again`;
+  return `${back}. If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
 }
 
 function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
@@ -59,7 +65,7 @@ function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
   const { name } = vm.spec;
   const worker = workerName(machine, owner);
   const back = machine.former.has(owner)
-    ? `its data is in vms/${vm.uuid} of the data directory of ${worker}`
+    ? formerWorkerAdvice(machine, vm)
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
   const start = `\`blixard vm start ${name} --accept-data-loss\``;
   const source = chooseSource(machine, vm);

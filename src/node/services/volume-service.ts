@@ -21,6 +21,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import { disksOf, usedMib } from "../../machine/model/volume-layout.ts";
+import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
 import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "./service-parts.ts";
@@ -68,7 +69,10 @@ async function listVolumes(
       if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
     }
   }
-  const sorted = [...volumes, ...copies].sort((one, other) => compare(one.vm, other.vm));
+  const unknown = unknownDisks(machine).map(({ name, uuid, node, diskMib }) =>
+    view(name, uuid, node, diskMib, "unknown"),
+  );
+  const sorted = [...volumes, ...copies, ...unknown].sort((one, other) => compare(one.vm, other.vm));
   return { freshness, ...volumePage(sorted, after) };
 }
 

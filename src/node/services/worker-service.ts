@@ -1,5 +1,6 @@
 /** Handlers of the gRPC service `Worker`. */
 
+import { randomUUID } from "node:crypto";
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
 import { UserError } from "../../base/errors.ts";
@@ -25,12 +26,16 @@ import { isDeviceName } from "../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { bridgesHere } from "../host/concrete.ts";
 import { releaseBoundVms } from "./bound-vms.ts";
+import { awaitedWorker } from "./brought-view.ts";
+import { clientIdOf } from "../requests/client-id.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { balanceView, drainView, movePlanView, planned } from "./move-plans.ts";
 import { refuseDrainFromVolumes } from "./volume-refusals.ts";
 import { refuseOccupied, refuseSnapshotLoss } from "../membership/occupied-worker.ts";
 import { guardCopies } from "../membership/guarded-copies.ts";
 import { copyWarnings } from "./second-copy-view.ts";
 import type { VmHere } from "../peers.ts";
+import type { BroughtDisks } from "../worker/brought-disks.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
 import type { LocalQemu } from "../worker/local-qemu.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "./service-parts.ts";
@@ -54,6 +59,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
   readonly withoutKvm: KvmObstacle | null;
+  readonly brought: Pick<BroughtDisks, "report" | "formerWorker">;
   readonly qemu: Pick<LocalQemu, "describe">;
   readonly overlay: Pick<LocalOverlay, "describe" | "correct">;
 }
@@ -144,11 +150,15 @@ async function register(
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
   const { self, requests, replica, withoutKvm } = parts;
-  const { node, labels, clearLabels } = asked;
+  const { node, clearLabels } = asked;
   requireCluster(parts);
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
+  // A second copy or a move would overwrite a file that the cluster does not know.
+  await parts.brought.report();
+  const isLabelled = asked.labels.length > 0 || clearLabels || replica.machine.workers.has(self.id);
+  const labels = isLabelled ? asked.labels : (parts.brought.formerWorker?.labels ?? []);
   const hasQemu = parts.drivers().includes("qemu");
   const [qemu, overlay] = hasQemu ? await Promise.all([parts.qemu.describe(), parts.overlay.describe()]) : [];
   const bridges = (await bridgesHere()).filter((bridge) => isDeviceName(bridge) === null);
@@ -175,10 +185,11 @@ async function register(
  * An absent size stays as it is. Programs of 0.1.0 send zeros for the sizes of the machine. No worker has zero
  * processors or memory, so such a zero shows that a zero for the disk does not mean "no disk" either.
  */
-function sizesOf({ replica, self, dataDir }: WorkerServiceParts, asked: WorkerRegisterRequest) {
+function sizesOf({ replica, self, dataDir, brought }: WorkerServiceParts, asked: WorkerRegisterRequest) {
   const { cpus, memoryMib, diskMib, reset } = asked;
   const hasZeros = cpus === 0 || memoryMib === 0;
-  const has = (reset || hasZeros ? undefined : replica.machine.workers.get(self.id)) ?? machineHas(dataDir);
+  const before = replica.machine.workers.get(self.id) ?? brought.formerWorker;
+  const has = (reset || hasZeros ? undefined : before) ?? machineHas(dataDir);
   return {
     cpus: cpus || has.cpus,
     memoryMib: memoryMib || has.memoryMib,
@@ -213,9 +224,25 @@ async function drainDead(
   asked: WorkerAdminRequest,
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
-  const node = workerNamed(parts, asked.node);
   if (asked.admin !== "draining")
     throw new UserError("INVALID_ARGUMENT", "only a worker that is drained can be said to be off");
+  const former = awaitedWorker(parts.replica.machine, asked.node)?.node;
+  if (former === undefined) return drainDeadWorker(parts, workerNamed(parts, asked.node), asked, context);
+  // The record of a former worker without VMs is removed.
+  const isWorker = parts.replica.machine.workers.has(former);
+  const drained = isWorker ? await drainDeadWorker(parts, former, asked, context) : {};
+  const command: Command = { kind: "former-dead", former, ...(asked.releasesBound && { isConfirmed: true }) };
+  const client = clientIdOf(context.caller, randomUUID());
+  const { index } = await parts.requests.execute(oneTimeEnvelope(command, client), timeoutOf(context));
+  return { index, ...drained };
+}
+
+async function drainDeadWorker(
+  parts: WorkerServiceParts,
+  node: NodeId,
+  asked: WorkerAdminRequest,
+  context: CallContext,
+): Promise<Init<WorkerResponse>> {
   if (node === parts.self.id)
     throw new UserError("WRONG_STATE", "this machine answers, so it is not off", {
       next: "Without --dead its VMs are moved one by one.",

@@ -1,6 +1,6 @@
 /** Keys and certificates of this node, in memory and on disk. */
 
-import { X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
+import { X509Certificate, createPrivateKey, createPublicKey, randomUUID } from "node:crypto";
 import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
@@ -219,6 +219,12 @@ export class NodeKeys {
   #certified(pair: KeyPair): OwnKey {
     return ownKeyOf(pair, certifyOwnKey(uriOf("", { kind: "node", id: this.#node }), pair, Date.now()).toString());
   }
+}
+
+/** Returns a key that is stored nowhere, for a question that strangers may ask. */
+export function temporaryKeys(): TlsKeys {
+  const pair = createKeyPair();
+  return ownKeyOf(pair, certifyOwnKey(uriOf("", { kind: "node", id: randomUUID() }), pair, Date.now()).toString()).tls;
 }
 
 function ownKeyOf(pair: KeyPair, chain: string): OwnKey {

@@ -1,6 +1,7 @@
 /** Events and effects of the leader's duties for workers. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
+import type { ReturnCommand } from "../../machine/decisions/brought-disk.ts";
 import type { MigrationCommand } from "../../machine/decisions/migration.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -15,7 +16,8 @@ export interface ReplicaView {
   readonly machine: MachineState;
 }
 
-export type DutyCommand = MigrationCommand | Extract<Command, { kind: "lease-expire" | "vm-rollback" | "vm-reassign" }>;
+export type DutyCommand =
+  MigrationCommand | ReturnCommand | Extract<Command, { kind: "lease-expire" | "vm-rollback" | "vm-reassign" }>;
 
 /** A command that the leader submits. `request` is the id of a request that waits for the reply, or null. */
 export interface Submission {

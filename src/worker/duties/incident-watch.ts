@@ -2,7 +2,7 @@
 
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { isProtected } from "../../machine/decisions/takeover.ts";
-import { incidentKey, mostReported } from "../../machine/model/incident-record.ts";
+import { duplicateShownMs, incidentKey, mostReported } from "../../machine/model/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -72,7 +72,7 @@ function lacksCopy(machine: MachineState, vm: VmRecord): boolean {
 }
 
 /** Returns whether an incident goes on although its problem is not among those that would open one. */
-function lasts({ kind, about }: IncidentRecord, { machine, certificates }: Observation): boolean {
+function lasts({ kind, about, begun }: IncidentRecord, { machine, certificates, dateMs }: Observation): boolean {
   const vm = getVmByUuid(machine, about);
   switch (kind) {
     case "failover":
@@ -85,6 +85,8 @@ function lasts({ kind, about }: IncidentRecord, { machine, certificates }: Obser
     }
     case "certificate-expires":
       return certificates === null || certificates.some(({ of, expiresMs }) => of === about && expiresMs === null);
+    case "node-duplicated":
+      return dateMs - begun.timeMs < duplicateShownMs;
     case "worker-failed":
     case "disk-damaged":
     case "backup-failed":

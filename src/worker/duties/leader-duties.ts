@@ -11,6 +11,7 @@ import { validateCommand } from "../../machine/apply.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";
 import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
+import { pendingReturns } from "../../machine/decisions/brought-disk.ts";
 import { pendingMigrations } from "../../machine/decisions/migration.ts";
 import { Pace } from "./pace.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
@@ -112,7 +113,7 @@ export class LeaderDuties {
     ))
       effects.push(...this.#rollBack(lapse));
     for (const vm of this.#leases.moves(machine, nowMs, mustStay)) effects.push(this.#submit(reassignOf(vm)));
-    for (const command of pendingMigrations(machine, this.#turn++))
+    for (const command of [...pendingMigrations(machine, this.#turn++), ...pendingReturns(machine)])
       if (!isBusy(subjectOf(command)) && !this.#isStillRefused(command, machine, nowMs))
         effects.push(this.#submit(command));
     return effects;
@@ -226,7 +227,7 @@ function reassignOf({ spec, uuid, owner, generation }: VmRecord): DutyCommand {
 
 /** Returns the worker or VM of a command. Only one command for each is in progress at a time. */
 function subjectOf(command: DutyCommand): string {
-  return command.kind === "lease-expire" || command.kind === "worker-admin" ? command.node : command.name;
+  return "name" in command ? command.name : command.node;
 }
 
 function answer(request: number, value: DutyAnswer): DutyEffect {

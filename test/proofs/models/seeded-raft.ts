@@ -39,6 +39,7 @@ export interface Planted {
     | "Replicas"
     | "ReplicaMoves"
     | "LeaseTerms"
+    | "Recovery"
     | "Shards";
   readonly from: string;
   readonly to: string;

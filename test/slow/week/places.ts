@@ -71,6 +71,7 @@ export const omittedCommands: Readonly<Record<string, string>> = {
   init: "The week begins with the single steps. first-steps.test.ts and tutorial.test.ts begin with this command.",
   join: "It belongs to `init`.",
   "cluster:readdress": "first-steps.test.ts moves a cluster with a network and a second copy to another subnet.",
+  "volume:import": "It follows a recovery that has lost a VM, as in keep-disks.test.ts.",
   "vm:ssh": "No guest of the week has an SSH server. tutorial.test.ts uses it through a failover and a restore.",
   ...Object.fromEntries(
     ["add", "list", "remove", "test"].map((verb) => [`notify:${verb}`, "notifications.test.ts has the receivers."]),

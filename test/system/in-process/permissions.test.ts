@@ -60,6 +60,7 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [users]: "List Get Plan PlanMigrate ListVolumes",
     [operators]:
       "Create Start Stop Delete Pause Resume Restart Migrate AcknowledgeDamage ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",
+    [`node ${admins}`]: "ImportVolume",
   },
   Service: { [users]: "List Get Logs Plan", [operators]: "Stop Restart Remove Migrate", [admins]: "Start" },
   Task: { [users]: "List Get Logs", [operators]: "Cancel Remove", [admins]: "Submit" },

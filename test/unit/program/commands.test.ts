@@ -83,7 +83,7 @@ const promised = {
     "vnc",
     "wait",
   ],
-  volume: ["acknowledge", "attach", "create", "delete", "detach", "forget", "list"],
+  volume: ["acknowledge", "attach", "create", "delete", "detach", "forget", "import", "list"],
   worker: ["drain", "list", "register", "remove", "status", "top", "undrain"],
 };
 const promisedIds = [

@@ -130,6 +130,8 @@ export interface NodeOptions {
   readonly clusterId?: string;
   readonly epoch?: number;
   readonly incarnation?: number;
+  readonly instance?: string;
+  readonly instanceAt?: (peer: NodeId) => Promise<string | null>;
   readonly limits?: Partial<PeerLimits>;
   readonly handlers?: Partial<PeerHandlers>;
   readonly program?: ProgramLevels;
@@ -145,7 +147,8 @@ export async function startNode(id: NodeId, options: NodeOptions = {}): Promise<
   const gone: NodeId[] = [];
   const events: PeerEvent[] = [];
   const peers = startPeerTransport({
-    self: { id, address, incarnation: options.incarnation ?? 1 },
+    self: { id, address, incarnation: options.incarnation ?? 1, instance: options.instance ?? "" },
+    ...(options.instanceAt && { instanceAt: options.instanceAt }),
     clusterId: () => options.clusterId ?? clusterId,
     epoch: () => options.epoch ?? 1,
     ...(options.program === undefined ? {} : { program: () => options.program! }),

@@ -130,7 +130,7 @@ test("a node without a list of members answers over the stream that another node
 
 test("a peer of another epoch gets neither messages nor snapshots, whichever side connects", async () => {
   const reason =
-    "the cluster was recovered and is in epoch 7; a member of epoch 1 was given up, and must join anew with an empty data directory";
+    "the cluster was recovered and is in epoch 7; a member of epoch 1 was given up, and must join anew with `blixard join TOKEN --keep-disks`";
   for (const [dialler, dialled] of [
     [1, 7],
     [7, 1],

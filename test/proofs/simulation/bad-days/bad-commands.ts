@@ -41,7 +41,7 @@ const runsOnLiving = (day: BadDay): boolean => runs(day) && day.living.some(({ i
 const waitsForVictim = (day: BadDay): boolean => day.isAway && day.vm?.owner === day.victim.id;
 
 const remove: Row = {
-  give: ({ daemon, aim }) => daemon.cluster.removeMember({ node: aim.member.name }, context),
+  give: ({ daemon, aim }) => daemon.cluster.removeMember({ node: aim.member.name, keepDisks: false }, context),
   means: isGone,
 };
 
@@ -206,7 +206,16 @@ export const withoutRow: Readonly<Record<string, string>> = {
   ),
   ...because("it is for a quorum that is lost already", "cluster:recover", "cluster:restore"),
   ...because("its purpose is to replace the data, and it keeps the former disk", "vm:restore", "snapshot:restore"),
-  ...because("it makes something new", "init", "cluster:init", "vm:create", "vm:clone", "vm:import", "volume:create"),
+  ...because(
+    "it makes something new",
+    "init",
+    "cluster:init",
+    "vm:create",
+    "vm:clone",
+    "vm:import",
+    "volume:create",
+    "volume:import",
+  ),
   ...because("it ends a warning, and changes no file", "volume:acknowledge"),
   ...because("it changes the same disk in all copies", "vm:resize", ...inTopic("volume", "attach detach delete")),
   ...because(

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { contactProblem } from "../../../../src/cli/work/member-contact.ts";
 import { clusterHealth } from "../../../../src/cli/work/cluster-health.ts";
 import { checkGoals } from "../../../../src/cli/work/cluster-wait.ts";
 import type { ReachedNode } from "../../../../src/cli/work/node-survey.ts";
@@ -185,6 +186,15 @@ describe("the health of a cluster", () => {
       expect(report({ leaderId: "" })).toEqual([1, "it has no leader, although n2 leads the others"]);
       // A learner keeps its leader, and so does a voter whose answers are lost.
       expect(report({}, 16_000)).toEqual([1, link]);
+    });
+
+    test("says what to do about a member that does not know the leader", () => {
+      const members = group().members.filter(({ id }) => id !== "n2");
+      const n1 = up("n1", { leaderId: "", members });
+      const stranded = { ...n1, status: { ...n1.status!, uptimeSeconds: 60 } };
+      expect(contactProblem(stranded, group({ ...timed, leaderId: "n2" }), [stranded, up("n2")])).toMatch(
+        /does not follow n2, which joined while it was off.*start a member that it knows.*--keep-disks/,
+      );
     });
 
     test("names a member that does not catch up, but not one that is a moment behind", () => {

@@ -1,7 +1,8 @@
 /** The forms of join tokens: with the pin of an authority, and without, as the first release makes them. */
 
 import { expect, test } from "vitest";
-import { newToken, pinOf, useOfToken } from "../../../../src/node/membership/join-token.ts";
+import { newToken, useOfToken } from "../../../../src/node/membership/join-token.ts";
+import { pinOf } from "../../../../src/transport/invitation.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 
 const joiner = { id: "n2", name: "two", address: "two:1" };

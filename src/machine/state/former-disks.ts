@@ -1,0 +1,54 @@
+/** Reads and begins the records of former workers and their disks (`model/former-record.ts`). */
+
+import type { Write } from "../model/decision.ts";
+import type { DiskView, FormerDiskRecord, FormerWorkerRecord } from "../model/former-record.ts";
+import type { NodeId, VmRecord } from "../model/records.ts";
+import { copyInSync, listVms, listWorkers } from "./query.ts";
+import type { MachineState } from "./state.ts";
+
+/** How far a log goes. Entries after `appliedIndex` may never have been committed. */
+export interface LogEnd {
+  readonly lastIndex: number;
+  readonly appliedIndex: number;
+}
+
+/** Returns what a log says about the disk of a VM. `state` has all entries of the log. */
+export function viewOf(state: MachineState, vm: VmRecord, { lastIndex, appliedIndex }: LogEnd): DiskView {
+  const copy = copyInSync(state, vm);
+  return {
+    owner: vm.owner,
+    lastIndex,
+    sureIndex: vm.changedIndex <= appliedIndex ? appliedIndex : 0,
+    ...(copy && { copy: { node: copy.node, sinceIndex: copy.sinceIndex } }),
+  };
+}
+
+/** The indexes of another epoch cannot be compared. Such a view proves nothing, and no other view disproves it. */
+export function ofOtherEpoch({ owner }: DiskView): DiskView {
+  return { owner, lastIndex: Number.MAX_SAFE_INTEGER, sureIndex: 0 };
+}
+
+export function listFormerWorkers({ formerWorkers }: MachineState): readonly FormerWorkerRecord[] {
+  return formerWorkers.keys().flatMap((node) => formerWorkers.get(node) ?? []);
+}
+
+/** Returns the record of a VM that has not been started elsewhere since its worker left the cluster. */
+export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecord | undefined {
+  const record = state.formerDisks.get(vm.uuid);
+  return record?.owner === vm.owner && vm.disk === "made" ? record : undefined;
+}
+
+/** Returns the rows with which a recovery gives up all workers but `founder`. `epoch` is the one that is lost. */
+export function lostWorkerRows(state: MachineState, founder: NodeId, epoch: number, end: LogEnd): readonly Write[] {
+  const workers = listWorkers(state)
+    .map(({ worker }) => worker)
+    .filter(({ node }) => node !== founder && !state.formerWorkers.has(node))
+    .map(({ node, name }): Write => ({ table: "former-worker", key: node, record: { node, name, isLost: true } }));
+  const waiting = listVms(state).filter(({ owner, disk }) => owner !== founder && disk === "made");
+  const disks = waiting.map((vm): Write => {
+    const earlier = formerDiskOf(state, vm)?.views.map(ofOtherEpoch) ?? [];
+    const views = [...earlier, viewOf(state, vm, end)];
+    return { table: "former-disk", key: vm.uuid, record: { owner: vm.owner, isRecovered: true, views, brought: [] } };
+  });
+  return [{ table: "mark", key: "lostEpoch", record: epoch }, ...workers, ...disks];
+}

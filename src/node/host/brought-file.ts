@@ -1,0 +1,59 @@
+/** `brought.json`: what the log of a former member says about the files that its successor has. */
+
+import { readFile, rename, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { UserError } from "../../base/errors.ts";
+import type { DiskView, FormerWorker } from "../../machine/model/former-record.ts";
+import type { ImageRecord } from "../../machine/model/image-record.ts";
+import type { VmSpec, WorkerRecord } from "../../machine/model/records.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+
+export interface BroughtVm {
+  /** The name of its directory in `vms`. */
+  readonly uuid: string;
+  readonly spec: VmSpec;
+  /** The last generation of the VM in the log. */
+  readonly generation: number;
+  /** The directory had this name. It was changed, because the file does not fit the VM that the cluster has. */
+  readonly formerUuid?: string;
+}
+
+export interface Brought {
+  readonly former: FormerWorker;
+  readonly clusterId: string;
+  readonly epoch: number;
+  /** The data directory may have been put back to an earlier time. */
+  readonly isOld: boolean;
+  /** Null if the former member was no worker. */
+  readonly worker: WorkerRecord | null;
+  readonly workers: readonly FormerWorker[];
+  /** Of all VMs with a disk, by uuid. */
+  readonly views: Readonly<Record<string, DiskView>>;
+  /** The VMs with a file here. After the report, only those that wait for `volume import`. */
+  readonly vms: readonly BroughtVm[];
+  readonly images: readonly ImageRecord[];
+  /** `files`: the cluster knows the disks and the images. `all`: it also knows the present `vms`. */
+  readonly reported?: "files" | "all";
+}
+
+export const broughtName = "brought.json";
+
+export async function readBrought(directory: string): Promise<Brought | null> {
+  const path = join(directory, broughtName);
+  try {
+    return JSON.parse(await readFile(path, "utf8")) as Brought;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+    throw new UserError("DISK_FAILED", `${path} cannot be read: ${(error as Error).message}`, {
+      next: "Restore the file. If you move it aside instead, the disks in `vms` stay, but no VM starts from them by itself.",
+    });
+  }
+}
+
+/** The file has the secrets of VMs. */
+export async function writeBrought(directory: string, brought: Brought): Promise<void> {
+  const path = join(directory, broughtName);
+  await writeFile(`${path}.new`, `${JSON.stringify(brought)}\n`, { mode: 0o600, flush: true });
+  await rename(`${path}.new`, path);
+  await syncDirectory(dirname(path));
+}

@@ -1,0 +1,83 @@
+/**
+ * Finds a second daemon that runs with a copy of a data directory. The daemon that answers at the recorded address is
+ * the node. Members refuse the other one (`transport/duplicate-guard.ts`), and it retires when it has asked there.
+ */
+
+import { randomUUID } from "node:crypto";
+import { isOwnAddress } from "../../base/loopback-address.ts";
+import { ownCommitMs } from "../../base/time-limits.ts";
+import { duplicateShownMs } from "../../machine/model/incident-record.ts";
+import { formerDiskLevel, levelOf } from "../../machine/model/level.ts";
+import type { NodeId } from "../../raft/message.ts";
+import { parseAddress } from "../../transport/address.ts";
+import type { Caller } from "../../transport/caller.ts";
+import type { IdentifyRequest } from "../../transport/messages.generated.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import { memberName, type PastParts } from "./past-parts.ts";
+
+const answerMs = 10_000;
+const askAgainMs = 1_000;
+
+export class DuplicateCheck {
+  /** Tells this daemon apart from any other of the same node. */
+  readonly instance = randomUUID();
+  readonly #parts: PastParts;
+  /** When a second daemon of each node was last seen. */
+  readonly #seenMs = new Map<NodeId, number>();
+  #hasAsked = false;
+  #isAsking = false;
+
+  constructor(parts: PastParts) {
+    this.#parts = parts;
+  }
+
+  /** The nodes of which a second daemon was seen lately. */
+  get duplicated(): readonly NodeId[] {
+    const nowMs = this.#parts.clock();
+    return [...this.#seenMs].filter(([, seenMs]) => nowMs - seenMs < duplicateShownMs).map(([node]) => node);
+  }
+
+  /** Must be called periodically. Asks at the start, and while members refuse this node. The start does not wait. */
+  maintain(): void {
+    const { self, addresses, transport } = this.#parts;
+    if (this.#isAsking || (this.#hasAsked && transport().refusing().length === 0)) return;
+    this.#hasAsked = true;
+    const address = addresses.members().find(({ id }) => id === self)?.address;
+    if (address === undefined || isOwnAddress(parseAddress(address).host)) return;
+    this.#isAsking = true;
+    void this.instanceAt(self).then((instance) => {
+      if (instance !== null && instance !== this.instance) this.#parts.retire({ cause: "duplicate", address });
+      setTimeout(() => (this.#isAsking = false), askAgainMs).unref();
+    });
+  }
+
+  /** Returns the instance that answers at the recorded address of a member, or null if none says it. */
+  async instanceAt(node: NodeId): Promise<string | null> {
+    const { self, identity, dialNode } = this.#parts;
+    const client = dialNode(node, answerMs);
+    const answer = await client?.cluster.identify({ nodeId: self, instance: this.instance }).catch(() => null);
+    client?.close();
+    const isNode = answer?.nodeId === node && answer.epoch === identity.epoch && !answer.isRetired;
+    return isNode && answer.instance !== "" ? answer.instance : null;
+  }
+
+  /** Called when somebody asks who this daemon is. Only a copy has the key of this node. */
+  noteQuestion({ instance }: IdentifyRequest, caller: Caller): void {
+    const { self } = this.#parts;
+    if (caller.kind === "node" && caller.id === self && instance !== "" && instance !== this.instance)
+      this.noteDuplicate(self, "");
+  }
+
+  /** `from` is the address of its connection, if that is known. */
+  noteDuplicate(node: NodeId, from: string): void {
+    const { replica, requests, clock, log } = this.#parts;
+    const subject = memberName(this.#parts, node);
+    this.#seenMs.set(node, clock());
+    log.error("a second daemon runs with a copy of the data directory of a node", { member: subject, from });
+    if (replica.machine.targets.size === 0 || levelOf(replica.machine) < formerDiskLevel) return;
+    const begun = [{ kind: "node-duplicated", about: node, subject, detail: from && `from ${from}` } as const];
+    requests
+      .execute(oneTimeEnvelope({ kind: "notify-report", begun }), ownCommitMs)
+      .catch((error: unknown) => log.warn("the incident was not recorded", { error: String(error) }));
+  }
+}

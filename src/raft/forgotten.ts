@@ -1,0 +1,31 @@
+/**
+ * Finds a member that has lost entries which it had acknowledged, as after a rollback of its machine. Raft assumes
+ * that this never happens.
+ *
+ * A refused AppendEntries proves nothing: it may be late, and its hint walks back whole terms. So the leader sends
+ * what the member has acknowledged in this term, and the member compares that with its log. The question is later than
+ * the acknowledgement by construction, and only the leader of a later term removes entries.
+ */
+
+import type { NodeId } from "./message.ts";
+import type { RaftState } from "./state.ts";
+
+export interface Acknowledged {
+  /** The term of the leader. */
+  readonly term: number;
+  readonly index: number;
+  /** Null if the leader has trimmed this entry. */
+  readonly entryTerm: number | null;
+}
+
+/** Returns null unless this node leads, and the member has acknowledged entries in this term. */
+export function acknowledgedBy({ role, progress, currentTerm, log }: RaftState, member: NodeId): Acknowledged | null {
+  const index = role === "Leader" ? (progress.get(member)?.matchIndex ?? 0) : 0;
+  if (index === 0) return null;
+  return { term: currentTerm, index, entryTerm: index > log.startIndex ? (log.termAt(index) ?? null) : null };
+}
+
+export function hasForgotten({ currentTerm, log }: RaftState, { term, index, entryTerm }: Acknowledged): boolean {
+  if (currentTerm !== term) return currentTerm < term;
+  return index > log.lastIndex || (entryTerm !== null && index > log.startIndex && log.termAt(index) !== entryTerm);
+}
