@@ -40,7 +40,7 @@ import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
 import { requestHashes } from "./tables/request-hash.ts";
 import { isDeviceName, isFoundAddresses } from "./model/vm-network.ts";
-import { isDiskName, isNewDisks } from "./model/vm-disks.ts";
+import { isDiskName, isNewDisks, isRevivedDisks } from "./model/vm-disks.ts";
 import { hasVolume } from "./model/volume-record.ts";
 import { batchLimit } from "./decisions/tree.ts";
 import {
@@ -136,6 +136,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
         ...{ cpus: isCount(1, cpuLimit), memoryMib: isCount(1, mibLimit), diskMib: isCount(1, mibLimit) },
         ...{ labels: isLabels("key"), restart: isShape(restartShape), eject: isTrue, disk: isDiskName },
         ...{ settings: isShape(patchShape), volumes: isNewDisks },
+        revived: isRevivedDisks,
       },
     ),
   ],

@@ -10906,6 +10906,7 @@ export interface SnapshotView {
   readonly description: string;
   readonly deletedDisks: readonly string[];
   readonly newerDisks: readonly string[];
+  readonly restoredNames: readonly string[];
 }
 
 export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): void {
@@ -10918,6 +10919,7 @@ export function writeSnapshotView(writer: Writer, message: Init<SnapshotView>): 
   if (message.description) writer.string(58, message.description);
   for (const item of message.deletedDisks ?? []) writer.string(66, item);
   for (const item of message.newerDisks ?? []) writer.string(74, item);
+  for (const item of message.restoredNames ?? []) writer.string(82, item);
 }
 
 export function readSnapshotView(reader: Reader, end: number): SnapshotView {
@@ -10930,6 +10932,7 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
   let description: string = "";
   let deletedDisks: string[] | undefined;
   let newerDisks: string[] | undefined;
+  let restoredNames: string[] | undefined;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -10960,12 +10963,15 @@ export function readSnapshotView(reader: Reader, end: number): SnapshotView {
       case 74:
         (newerDisks ??= []).push(reader.string("newer_disks"));
         break;
+      case 82:
+        (restoredNames ??= []).push(reader.string("restored_names"));
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, description, deletedDisks: deletedDisks ?? none, newerDisks: newerDisks ?? none };
+  return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, description, deletedDisks: deletedDisks ?? none, newerDisks: newerDisks ?? none, restoredNames: restoredNames ?? none };
 }
 
 export interface LocalSnapshotRequest {

@@ -10,15 +10,17 @@ import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { holdStillVolume } from "./held-volume.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
-import { placeVolume } from "./volume-integrity.ts";
+import { placeVolume, removeVolume } from "./volume-integrity.ts";
 import {
   copyForVolume,
   describeSnapshot,
   listSnapshots,
   otherNamesOfVolume,
+  removeSnapshot,
   snapshotFolder,
   snapshotPath,
 } from "./volume-snapshots.ts";
+import { freeAt, sparedBytes } from "./volume-transfer.ts";
 
 const asideFile = "set-aside.json";
 
@@ -44,6 +46,21 @@ export async function setVolumeAside(dir: RunDir, index: number, layout: Volume)
   const name = await keepVolume(dir, `passed-over-${index}`, layout);
   await writeJson(dir, asideFile, { index });
   return name;
+}
+
+/**
+ * Deletes the copy and the snapshots that are the same file, if all their names begin with `prefix`, and if `usedBytes`
+ * fit afterwards. Returns these snapshots, or null if nothing is deleted.
+ */
+export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: number): Promise<readonly string[] | null> {
+  const file = await lstat(volumePath(dir)).catch(() => undefined);
+  const names = await otherNamesOfVolume(dir);
+  if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;
+  if ((await freeAt(dir.path)) + file.blocks * 512 < usedBytes + sparedBytes) return null;
+  // The copy goes last, so that another call completes the work of an interrupted one.
+  for (const name of names) await removeSnapshot(dir, name);
+  await removeVolume(dir);
+  return names;
 }
 
 /** Gives the volume a file of its own before a guest writes it, because a snapshot must not change. */

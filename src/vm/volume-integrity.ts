@@ -7,7 +7,8 @@
  */
 
 import { constants } from "node:fs";
-import { open, rename, stat } from "node:fs/promises";
+import { open, rename, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
@@ -103,6 +104,14 @@ export async function acceptVolume(dir: RunDir): Promise<void> {
   const file = await open(volumePath(dir), "a", 0o600);
   const { size } = await file.stat().finally(() => file.close());
   await writeJson(dir, recordFile, { bytes: size }, "durable");
+}
+
+/** Deletes the record first, so that the file never counts as missing. */
+export async function removeVolume(dir: RunDir): Promise<void> {
+  for (const path of [join(dir.path, recordFile), volumePath(dir)]) {
+    await rm(path, { force: true });
+    await syncDirectory(dir.path);
+  }
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */

@@ -1,11 +1,22 @@
 /** What an operator sees of a damaged disk, and can do about it (row D2). */
 
-import { rmSync, statSync, truncateSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
-import { createMarkedVm, damages, diskOf, goodFiles, importMarkedImage, isGood, mib, waits } from "./marked-disk.ts";
+import {
+  createMarkedVm,
+  damages,
+  diskOf,
+  goodFiles,
+  importMarkedImage,
+  isGood,
+  mib,
+  waits,
+  writeAt,
+} from "./marked-disk.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
@@ -43,7 +54,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a damaged disk", () => {
     const { stderr } = await give("vm start db", ...waits);
     expect(stderr).toMatch(/to 10 MiB\. It has the snapshots monday: .* backup .* --accept-data-loss` starts/s);
     expect(statSync(on("n1", uuid)).size).toBe(10 * mib);
-    expect(await health()).toMatch(/VM db has a damaged disk; .* on n1: the disk .* is truncated/);
+    expect(await health()).toMatch(/a disk of VM db was found damaged; .* on n1: the disk .* is truncated/);
 
     const started = await cluster.node("n2").cli(["vm", "start", "db", "--accept-data-loss", ...waits]);
     expect(succeeded(started).stderr).toMatch(/starts with zeros .* snapshot damaged-/);
@@ -67,7 +78,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a damaged disk", () => {
     await must("vm kill db", ...waits);
     forgetSize();
     damages.cut(on("n1", uuid));
-    expect((await must("vm start db", ...waits)).vm).toMatchObject({ ownerName: "n2", observed: "running" });
+    expect(succeeded(await give("vm start db", ...waits)).stderr).toMatch(/was found damaged; .* on n1: .* truncated/);
+    expect(await cluster.vm("db")).toMatchObject({ ownerName: "n2", observed: "running" });
     await inSync();
     expect(goodFiles(cluster, uuid)).toEqual([on("n1", uuid), on("n2", uuid)]);
     expect(await snapshots()).toEqual([expect.stringMatching(/^damaged-/)]);
@@ -107,4 +119,42 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a damaged disk", () => {
     expect((await must("volume acknowledge db")).damages).toMatchObject([{ kind: "differs", worker: "n1" }]);
     expect(await health()).not.toContain("damaged");
   });
+
+  test.skipIf(process.getuid?.() !== 0)(
+    "without room for both versions, the copy is filled only after the acknowledgement (needs root)",
+    async () => {
+      const small = join(cluster.node("n2").dataDir, "vms");
+      mkdirSync(small, { recursive: true });
+      execFileSync("mount", ["-t", "tmpfs", "-o", "size=128m,mode=700", "tmpfs", small]);
+      try {
+        const uuid = await createMarkedVm(cluster, "db");
+        await must("vm kill db", ...waits);
+        writeAt(on("n1", uuid), mib, "x".repeat(4 * mib));
+        await must("vm set db --replicas 2");
+        await must("vm start db", ...waits);
+        await inSync();
+        // A worker leaves 64 MiB free.
+        const { bavail, bsize } = statfsSync(small);
+        writeFileSync(join(small, "filler"), Buffer.alloc(bavail * bsize - 66 * mib, 1));
+        damages.changed(on("n1", uuid));
+
+        const refusal = /no room for both versions.* `blixard volume acknowledge db`/;
+        const isRefused = async (): Promise<boolean> => refusal.test((await give("vm status db")).stdout);
+        await until(isRefused, "the status says why the copy is not filled");
+        await cluster.node("n2").restart();
+        await cluster.workersAreHealthy();
+        await until(isRefused, "the restarted worker refuses, too");
+        expect(goodFiles(cluster, uuid)).toEqual([on("n2", uuid), expect.stringMatching(/\/scrub-.*\.raw$/)]);
+        expect(await health()).toMatch(/acknowledge db`, which lets a worker without room delete the other version/);
+
+        await must("volume acknowledge db");
+        await inSync();
+        expect([goodFiles(cluster, uuid), await snapshots()]).toEqual([[], []]);
+        expect(await health()).not.toContain("damaged");
+        await cluster.reset();
+      } finally {
+        execFileSync("umount", ["--lazy", small]);
+      }
+    },
+  );
 });

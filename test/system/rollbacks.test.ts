@@ -72,8 +72,14 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a stopped VM", () => {
 
     const { stderr } = succeeded(await give("snapshot restore db safe --yes"));
     expect(stderr).toMatch(/disk books was deleted .* comes back.*disk cache is newer .* keeps its content/s);
+    expect(stderr).toMatch(/disk logs was deleted .* comes back as logs-restored.*disk logs is newer/s);
     await startAndKill();
-    expect(await contents()).toEqual({ books: "ledger", cache: "warm", logs: "monday" });
+    const restored = { books: "ledger", cache: "warm", logs: "friday", "logs-restored": "monday" };
+    expect(await contents()).toEqual(restored);
+    // A disk that has come back is the disk of the snapshot.
+    for (const disk of ["books", "logs-restored"]) await write(disk, "spoiled");
+    expect(succeeded(await give("snapshot restore db safe --yes")).stderr).not.toContain("comes back");
+    expect(await contents()).toEqual(restored);
     await must("vm clone db old --snapshot safe");
     expect(await contents("old")).toEqual({ books: "ledger", logs: "monday" });
   });

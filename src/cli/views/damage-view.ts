@@ -6,15 +6,19 @@ export function damageText({ worker, detail, timeMs }: DiskDamage): string {
   return `${new Date(timeMs).toISOString()} on ${worker}: ${detail}`;
 }
 
+/** The cluster may have repaired the file since. */
+export function damageWarning(one: DiskDamage): string {
+  const effect = one.kind === "differs" ? ", which lets a worker without room delete the other version" : "";
+  const next = `Check its data and that worker, then run \`blixard volume acknowledge ${one.vm}\`${effect}`;
+  return `a disk of VM ${one.vm} was found damaged; ${damageText(one)}. ${next}`;
+}
+
 /** Returns the warnings of `cluster health`. */
 export function damageWarnings(damaged: DamagedDisks | null | undefined): readonly string[] {
   const { count = 0, first = [] } = damaged ?? {};
   const more = count - new Set(first.map(({ vm }) => vm)).size;
   return [
-    ...first.map(
-      (one) =>
-        `VM ${one.vm} has a damaged disk; ${damageText(one)}. Check its data and that worker, then run \`blixard volume acknowledge ${one.vm}\``,
-    ),
-    ...(more > 0 ? [`${more} more of the VMs have a damaged disk; see \`blixard events --kind vm\``] : []),
+    ...first.map(damageWarning),
+    ...(more > 0 ? [`${more} more of the VMs had a damaged disk; see \`blixard events --kind vm\``] : []),
   ];
 }

@@ -33,9 +33,12 @@ export function snapshotList(response: SnapshotListResponse, choice: Choice = {}
 }
 
 /** Says what a rollback to this snapshot does to the disks that were deleted or added since. */
-export function rollbackNotes({ deletedDisks, newerDisks }: SnapshotView): readonly string[] {
+export function rollbackNotes({ deletedDisks, restoredNames, newerDisks }: SnapshotView): readonly string[] {
   return [
-    ...deletedDisks.map((disk) => `disk ${disk} was deleted after the snapshot, and comes back`),
+    ...deletedDisks.map((disk, index) => {
+      const name = restoredNames[index] ?? disk;
+      return `disk ${disk} was deleted after the snapshot, and comes back${name === disk ? "" : ` as ${name}`}`;
+    }),
     ...newerDisks.map((disk) => `disk ${disk} is newer than the snapshot, and keeps its content`),
   ];
 }

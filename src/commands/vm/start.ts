@@ -3,8 +3,10 @@ import { UserError } from "../../base/errors.ts";
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import type { DaemonSession } from "../../cli/session/daemon-session.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { damageWarning } from "../../cli/views/damage-view.ts";
+import { detailsIn, vmChanged } from "../../cli/views/vm-view.ts";
 import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import type { DiskDamage } from "../../transport/messages.generated.ts";
 
 /** Daemons that support this level know the field `from`. */
 const firstLevelWithChoice = 7;
@@ -38,14 +40,13 @@ export default class VmStart extends DaemonCommand {
     );
     // The operator must also learn the source if the wait fails.
     if (changed.dataNote !== "") this.notify(changed.dataNote);
-    await this.print(
-      flags,
-      vmChanged(
-        name,
-        flags.wait ? "started" : "is to start",
-        flags.wait ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed) : changed,
-      ),
-    );
+    const result = flags.wait
+      ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed)
+      : changed;
+    // A VM whose file is damaged starts from its second copy.
+    const details = result.vm === null ? null : detailsIn<{ damages?: readonly DiskDamage[] }>(result.vm);
+    for (const damage of details?.damages ?? []) this.notify(damageWarning(damage));
+    await this.print(flags, vmChanged(name, flags.wait ? "started" : "is to start", result));
   }
 }
 

@@ -3,10 +3,10 @@
 import { type DamageCommand, type DamageReport, hasDamage, keptDamages } from "../model/damage-record.ts";
 import { accept, type Decision, refuse, type Write } from "../model/decision.ts";
 import type { Moment } from "../model/moment.ts";
-import type { VmRecord } from "../model/records.ts";
+import type { NodeId, VmRecord } from "../model/records.ts";
 import { copyKey, holdsData } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
-import { listCopies, workerName } from "../state/query.ts";
+import { getVmByUuid, listCopies, secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -39,5 +39,21 @@ function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
   const { damages, ...record } = vm;
   if (damages === undefined) return accept(answerFor(vm, false));
   const event = recordVmEvent(state, vm, "damage-acknowledged", "");
-  return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record }, event);
+  const givesUp = damages.every(({ kind }) => kind === "differs");
+  const write = { table: "vm", key: vm.spec.name, record } as const;
+  return accept(answerFor(record, true), write, event, ...markedCopy(state, vm.uuid, givesUp));
+}
+
+/** After any other damage, the copy that is behind may have the best data. */
+function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readonly Write[] {
+  const copy = secondCopyOf(state, uuid);
+  if (copy?.state !== "behind") return [];
+  const { isGivenUp: _, ...kept } = copy;
+  return [{ table: "copy", key: copyKey(uuid, copy.node), record: givesUp ? { ...kept, isGivenUp: true } : kept }];
+}
+
+/** Returns whether `node` may delete its copy, and the snapshot that a scrub has made of it, to get room for a resync. */
+export function isGivenUp(state: MachineState, uuid: string, node: NodeId): boolean {
+  const copy = secondCopyOf(state, uuid);
+  return copy?.node === node && copy.isGivenUp === true && getVmByUuid(state, uuid)?.damages === undefined;
 }

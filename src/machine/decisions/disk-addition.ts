@@ -3,7 +3,8 @@
 import type { VolumeCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import type { VmDisk, VmRecord, VmSpec } from "../model/records.ts";
-import { type NewDisk, withNewDisk } from "../model/vm-disks.ts";
+import { disksOnlyIn } from "../model/snapshot-layout.ts";
+import { type NewDisk, type RevivedDisk, withNewDisk } from "../model/vm-disks.ts";
 import { diskLimit, disksOf, rootDisk } from "../model/volume-layout.ts";
 import { hasVolume } from "../model/volume-record.ts";
 import { recordVmEvent } from "../state/events.ts";
@@ -71,6 +72,22 @@ export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly Ne
     record = larger;
   }
   return record;
+}
+
+/** A forgotten revival loses no data: the next rollback takes the disk for a newer one. */
+const keptRevivals = 64;
+
+/** Records which of the disks that were added to `before` continue deleted ones. */
+export function withRevivals(before: VmRecord, vm: VmRecord, revived: readonly RevivedDisk[]): VmRecord | Refused {
+  if (revived.length === 0) return vm;
+  const added = disksOnlyIn(vm.spec, before.spec);
+  const revivals = [...(vm.revivals ?? [])];
+  for (const { name, originMib } of revived) {
+    const disk = added.find((one) => one.name === name);
+    if (disk === undefined) return refuse("CONFLICT", "disk-not-revived", vm.spec.name, name);
+    revivals.push({ offsetMib: disk.offsetMib, originMib });
+  }
+  return { ...vm, revivals: revivals.slice(-keptRevivals) };
 }
 
 function specWithDisk(state: MachineState, vm: VmRecord, wanted: NewDisk): VmSpec | Refused {

@@ -57,7 +57,7 @@ export function exclude(
 
 function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
   const text = phrase("copy-in-sync", workerName(state, copy.node));
-  const { keptIndex: _, ...filled } = copy;
+  const { keptIndex: _, isGivenUp: __, ...filled } = copy;
   return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 

@@ -15,7 +15,7 @@ import { findImage } from "./image.ts";
 import { freeOn, lacking } from "./placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "./disk-growth.ts";
-import { withDisks, withLargerVolume } from "./disk-addition.ts";
+import { withDisks, withLargerVolume, withRevivals } from "./disk-addition.ts";
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { levelOf, patchLevel } from "../model/level.ts";
 import { hasVolume } from "../model/volume-record.ts";
@@ -42,7 +42,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const problem = imageProblem(state, changed) ?? roomProblem(state, vm, changed);
   if (problem !== null) return problem;
   const fitted = withWantedDisks(state, changed, command);
-  const enlarged = "accepted" in fitted ? fitted : withPcParts(state, vm, fitted);
+  const revived = "accepted" in fitted ? fitted : withRevivals(vm, fitted, command.revived ?? []);
+  const enlarged = "accepted" in revived ? revived : withPcParts(state, vm, revived);
   if ("accepted" in enlarged) return enlarged;
   const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);

@@ -4,7 +4,7 @@
  */
 
 import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
-import type { NewDisk } from "./vm-disks.ts";
+import type { NewDisk, RevivedDisk } from "./vm-disks.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import type { WebCommand } from "./web-record.ts";
 import type { CredentialCommand, UserCommand } from "./credential-record.ts";
@@ -163,6 +163,8 @@ export interface VmSettings extends Partial<Pick<VmSpec, "cpus" | "memoryMib" | 
   readonly settings?: SpecPatch;
   /** Disks that the guest should have, with their sizes. They are added, enlarged or attached; others stay. */
   readonly volumes?: readonly NewDisk[];
+  /** Those of `volumes` that a rollback creates again. */
+  readonly revived?: readonly RevivedDisk[];
 }
 
 /** Reports a new result of a VM's health check by its owner. It changes nothing that the specification tracks. */

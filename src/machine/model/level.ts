@@ -181,7 +181,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "former-joined",
       "former-dead",
     ],
-    fields: ["volume-give-up.from", "volume-give-up.isBrought", "vm-create.spec.protect"],
+    fields: ["volume-give-up.from", "volume-give-up.isBrought", "vm-create.spec.protect", "vm-set.revived"],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
   },
@@ -329,6 +329,9 @@ export const copyOrderLevel = 7;
 
 /** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
 export const damageLevel = 7;
+
+/** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
+export const revivalLevel = 7;
 
 /** From this level on, a former member can join with its disks (`former-record.ts`). */
 export const formerDiskLevel = 7;

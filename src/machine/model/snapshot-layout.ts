@@ -1,15 +1,52 @@
 /**
- * What a rollback does to a VM whose disks have changed since the snapshot. Disks are matched by name. A deleted disk
- * is created again, and a newer disk keeps its content.
+ * What a rollback does to a VM whose disks have changed since the snapshot. A deleted disk is created again, and a
+ * newer disk keeps its content. `withPresentNames` finds out which disks are the same; the rest goes by their names.
  */
 
-import type { VmDisk } from "./records.ts";
+import type { VmDisk, VmRecord } from "./records.ts";
 import type { NewDisk } from "./vm-disks.ts";
 import { disksOf, type Range, type Volume } from "./volume-layout.ts";
+
+/** virtio-blk has 20 bytes for a serial number. */
+const longestName = 20;
 
 /** Returns only the fields of a specification that describe its disks. */
 export function layoutOf({ diskMib, disks, nvram }: Volume): Volume {
   return { diskMib, ...(disks && { disks }), ...(nvram && { nvram }) };
+}
+
+type DiskHistory = Pick<VmRecord, "revivals"> & { readonly spec: Volume };
+
+/** Identifies a disk of the VM or of one of its snapshots, also after it has grown or has come back. */
+export function originOf({ revivals = [] }: DiskHistory, disk: VmDisk): number {
+  const firstMib = firstOffsetOf(disk);
+  return revivals.find(({ offsetMib }) => offsetMib === firstMib)?.originMib ?? firstMib;
+}
+
+/**
+ * Returns the disks of a snapshot with the names that they have in the VM. A deleted disk gets another name if a newer
+ * disk has its own.
+ */
+export function withPresentNames(vm: DiskHistory, saved: Volume): Volume {
+  const present = disksOf(vm.spec);
+  const taken = new Set([...present, ...disksOf(saved)].map(({ name }) => name));
+  const nameOf = (disk: VmDisk): string => {
+    // The first disk cannot be deleted.
+    const same = present.find((one) => (disk.port === 0 ? one.port === 0 : originOf(vm, one) === originOf(vm, disk)));
+    if (same !== undefined || diskNamed(vm.spec, disk.name) === undefined) return same?.name ?? disk.name;
+    const name = freeName(disk.name, taken);
+    taken.add(name);
+    return name;
+  };
+  return { ...saved, disks: disksOf(saved).map((disk) => ({ ...disk, name: nameOf(disk) })) };
+}
+
+function freeName(name: string, taken: ReadonlySet<string>): string {
+  for (let number = 1; ; number += 1) {
+    const suffix = `-restored${number === 1 ? "" : number}`;
+    const other = name.slice(0, longestName - suffix.length) + suffix;
+    if (!taken.has(other)) return other;
+  }
 }
 
 /** Returns the disks of `one` whose names `other` lacks. */

@@ -11,6 +11,12 @@ import type { FormerRange, VmDisk, VmSpec } from "./records.ts";
 
 export type NewDisk = Pick<VmDisk, "name" | "diskMib">;
 
+/** A new disk that continues a deleted one, which was created at `originMib`. */
+export interface RevivedDisk {
+  readonly name: string;
+  readonly originMib: number;
+}
+
 /** The guest has another disk with this name, for its first boot. */
 const seedDisk = "seed";
 /** virtio-blk has 20 bytes for a serial number. */
@@ -24,6 +30,8 @@ export const isDiskName: Check = (value) =>
 const mibLimit = 2 ** 40;
 const newDiskShape = { name: isDiskName, diskMib: isCount(1, mibLimit) };
 export const isNewDisks: Check = isListOf(isShape(shape(newDiskShape)), diskLimit);
+const revivedShape = shape({ name: isDiskName, originMib: isCount(0, mibLimit) });
+export const isRevivedDisks: Check = isListOf(isShape(revivedShape), diskLimit);
 const formerShape = shape({ offsetMib: isCount(0, mibLimit), diskMib: isCount(1, mibLimit), untilMib: isCount(1) });
 export const isVmDisks: Check = isListOf(
   isShape(

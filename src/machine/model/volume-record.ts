@@ -28,6 +28,8 @@ export interface CopyRecord {
   readonly syncedIndex?: number;
   /** Set if the VM has gone on with a damaged file at this entry. The copy becomes a snapshot before it is replaced. */
   readonly keptIndex?: number;
+  /** An operator has acknowledged that a scrub found this copy different. Without room, its resync may delete it. */
+  readonly isGivenUp?: true;
 }
 
 /** `empty`: it was never complete. `behind`: the volume of an earlier time. `in-sync`: it lacks nothing flushed. */

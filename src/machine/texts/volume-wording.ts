@@ -29,6 +29,8 @@ export const volumeWordings = {
     `the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and worker ${worker} has ${freeMib} MiB left`,
   "copy-without-room": (vm: string, worker: string, freeMib: number, neededMib: number) =>
     `the second copy of the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and its worker ${worker} has ${freeMib} MiB left; offer more with \`blixard worker register\` there, or drain that worker, so that another one gets the copy`,
+  "disk-not-revived": (vm: string, disk: string) =>
+    `${titleOf(vm)} got another disk ${disk} meanwhile, so nothing was rolled back. Repeat the command`,
   "disk-grown": (diskMib: number) => `its disk has ${diskMib} MiB`,
   "worker-lost": (worker: string) => `worker ${worker} does not answer`,
   "disk-given-up": (worker: string) => `it may start without its disk, which is kept on worker ${worker}`,

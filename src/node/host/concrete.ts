@@ -73,7 +73,7 @@ import {
   replaceVolume,
   undoReplacements,
 } from "../../vm/volume-snapshots.ts";
-import { keepVolume, separateVolume, setVolumeAside } from "../../vm/kept-volume.ts";
+import { giveUpVolume, keepVolume, separateVolume, setVolumeAside } from "../../vm/kept-volume.ts";
 import { arrangeDisks } from "../../vm/rollback-layout.ts";
 import {
   acceptVolume,
@@ -400,6 +400,7 @@ export const volumeFiles = {
   accept: acceptVolume,
   place: placeVolume,
   keep: keepVolume,
+  giveUp: giveUpVolume,
   separate: separateVolume,
   isWrittenSinceMark,
   removeEqualMark,

@@ -4,10 +4,10 @@ import { UserError } from "../../base/errors.ts";
 import { datedName } from "../../base/snapshot-name.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { levelOf, patchLevel } from "../../machine/model/level.ts";
+import { levelOf, patchLevel, revivalLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { disksOnlyIn, lackingDisks } from "../../machine/model/snapshot-layout.ts";
-import type { Volume } from "../../machine/model/volume-layout.ts";
+import { disksOnlyIn, lackingDisks, originOf, withPresentNames } from "../../machine/model/snapshot-layout.ts";
+import { disksOf, type Volume } from "../../machine/model/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { SnapshotProgress, SnapshotView } from "../../transport/messages.generated.ts";
@@ -21,20 +21,28 @@ import { timeoutOf } from "./service-parts.ts";
 import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 
-/** Returns the disks of a snapshot if a rollback can use them. A lower level cannot give a VM its former disks. */
-function savedLayout(machine: MachineState, { description }: VolumeSnapshot): Volume | undefined {
-  return levelOf(machine) < patchLevel ? undefined : description?.layout;
+/**
+ * Returns the disks of a snapshot, with their names after a rollback, if the rollback can use them. The lowest levels
+ * cannot give a VM its former disks, and others know a disk that has come back only by its name.
+ */
+function savedLayout(machine: MachineState, vm: VmRecord, { description }: VolumeSnapshot): Volume | undefined {
+  if (description === undefined || levelOf(machine) < patchLevel) return undefined;
+  return levelOf(machine) < revivalLevel ? description.layout : withPresentNames(vm, description.layout);
 }
 
 /** Returns the disks that a rollback creates again, and those that it leaves as they are. */
 export function rollbackEffects(
   machine: MachineState,
-  { spec }: VmRecord,
+  vm: VmRecord,
   snapshot: VolumeSnapshot,
-): Pick<SnapshotView, "deletedDisks" | "newerDisks"> {
-  const saved = savedLayout(machine, snapshot) ?? spec;
+): Pick<SnapshotView, "deletedDisks" | "restoredNames" | "newerDisks"> {
+  const { spec } = vm;
+  const saved = savedLayout(machine, vm, snapshot) ?? spec;
+  const deleted = disksOnlyIn(saved, spec);
+  const original = disksOf(snapshot.description?.layout ?? spec);
   return {
-    deletedDisks: disksOnlyIn(saved, spec).map(({ name }) => name),
+    deletedDisks: deleted.map((disk) => original.find(({ offsetMib }) => offsetMib === disk.offsetMib)?.name ?? ""),
+    restoredNames: deleted.map(({ name }) => name),
     newerDisks: disksOnlyIn(spec, saved).map(({ name }) => name),
   };
 }
@@ -52,9 +60,10 @@ export async function rollBack(
     });
   const snapshot = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
   requireWholeSnapshot(snapshot);
-  const saved = savedLayout(parts.replica.machine, snapshot);
+  const present = unchangedVm(parts, vm);
+  const saved = savedLayout(parts.replica.machine, present, snapshot);
   const former = datedName("before");
-  const incomplete = await parts.snapshots.revert(unchangedVm(parts, vm), {
+  const incomplete = await parts.snapshots.revert(present, {
     snapshot,
     saved,
     former,
@@ -68,12 +77,15 @@ export async function rollBack(
 }
 
 /** Gives the VM the disks of the snapshot that it lacks. They are empty until the rollback is complete. */
-async function addDisks(parts: VmServiceParts, { spec }: VmRecord, saved: Volume, context: CallContext): Promise<void> {
-  const { name } = spec;
-  const volumes = lackingDisks(spec, saved);
-  const detached = disksOnlyIn(saved, spec).filter(({ isDetached }) => isDetached === true);
+async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, context: CallContext): Promise<void> {
+  const { name } = vm.spec;
+  const volumes = lackingDisks(vm.spec, saved);
+  const deleted = disksOnlyIn(saved, vm.spec);
+  const detached = deleted.filter(({ isDetached }) => isDetached === true);
+  const revived = deleted.map((disk) => ({ name: disk.name, originMib: originOf(vm, disk) }));
+  const origins = levelOf(parts.replica.machine) < revivalLevel ? {} : { revived };
   const commands: readonly Command[] = [
-    ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes } as const]),
+    ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes, ...origins } as const]),
     ...detached.map((disk) => ({ kind: "volume-attach", name, disk: disk.name, isAttached: false }) as const),
   ];
   for (const command of commands) await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));

@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { isGivenUp } from "../../machine/decisions/damage.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -80,14 +81,35 @@ export class CopyKeeper {
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
-      if (step === "fill") return server.fill(fetch).then(() => ({}));
+      if (step === "fill") return this.#withRoom(request, () => server.fill(fetch)).then(() => ({}));
       const compare = request.isNew ? fetch : undefined;
-      const target = await server.start({ link, base, compare, bytes, usedBytes, ...copyPlace }, over);
+      const order = { link, base, compare, bytes, usedBytes, ...copyPlace };
+      const target = await this.#withRoom(request, () => server.start(order, over));
       const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";
       this.#options.log.info("a second copy is being filled", { uuid, from });
       return { link, ...target };
     });
     return whileAdvancing(done, async () => pieces + (await server.duplicatedBytes()), stalled);
+  }
+
+  /** A fill writes a new file. The version that a scrub has kept gives way to it only after an acknowledgement. */
+  async #withRoom<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
+    const { machine, self, runs } = this.#options;
+    try {
+      return await fill();
+    } catch (error) {
+      if (!(error instanceof UserError && error.code === "DISK_FULL")) throw error;
+      const vm = getVmByUuid(machine(), uuid);
+      if (vm?.damages?.every(({ kind }) => kind === "differs") === true)
+        throw new UserError("DISK_FULL", `${runs.of(uuid).path} has no room for both versions of the disk`, {
+          next: `Make room. Or compare the versions, and run \`blixard volume acknowledge ${vm.spec.name}\`, which gives up that of the copy.`,
+        });
+      if (!isGivenUp(machine(), uuid, self)) throw error;
+      // An incomplete file takes room, too.
+      await runs.copyServer(runs.of(uuid)).end();
+      if (!(await this.#vms.disks.giveUp(uuid, usedBytes))) throw error;
+      return fill();
+    }
   }
 
   async #hashes({ uuid, link, places }: LinkCopyRequest): Promise<Uint8Array> {

@@ -97,9 +97,10 @@ export class CopyLinks {
     const peer = dialNode(to, hangMs);
     if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
-    const fill = (): Promise<unknown> => longStep(peer, { step: "fill", uuid, owner, since }, signal);
     try {
       await this.#vms.disks.requireIntact(uuid);
+      const usedBytes = (await stat(runs.volumeOf(runs.of(uuid)))).blocks * 512;
+      const fill = (): Promise<unknown> => longStep(peer, { step: "fill", uuid, owner, since, usedBytes }, signal);
       await runs.markEqual(runs.of(uuid), since, fill);
     } finally {
       peer.close();

@@ -143,6 +143,16 @@ export class DiskChecks {
     return name;
   }
 
+  /** Deletes the copy here, and the snapshot that a scrub has made of it, if that gives room for `usedBytes`. */
+  async giveUp(uuid: string, usedBytes: number): Promise<boolean> {
+    const { runs, log } = this.#options;
+    const snapshots = await volumeFiles.giveUp(runs.of(uuid), "scrub-", usedBytes);
+    if (snapshots === null) return false;
+    log.warn("an acknowledged version of a disk is deleted for lack of room", { uuid, snapshots: snapshots.join() });
+    this.#users.onSnapshot(uuid);
+    return true;
+  }
+
   /** Resolves when the log has the damage. Below level 7, only the log of the daemon gets it. */
   async report(uuid: string, damage: Damage, keepsCopies = false): Promise<void> {
     const { machine, self: node, requests, log } = this.#options;

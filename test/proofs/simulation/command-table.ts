@@ -135,7 +135,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
   ...row(byCluster, "volume-damage", "volume-replace", "former-disks", "former-joined"),
   ...row("it concerns only the workers of a former epoch", "former-dead"),
-  ...row("it changes only the list of damage", "volume-acknowledge"),
+  ...row("it changes only the list of damage, and a mark of a copy", "volume-acknowledge"),
   ...row(byCluster, "worker-report", "return-give-up", "worker-shutdown", "maintenance-step", "maintenance-fail"),
   ...row("it changes no VM; the drains that follow are those of worker-admin", "maintenance-begin", "maintenance-stop"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),

@@ -1,6 +1,7 @@
 /** Damage stays in the state until it is acknowledged, and a protected VM cannot be deleted (row D2). */
 
 import { expect, test } from "vitest";
+import { isGivenUp } from "../../../../src/machine/decisions/damage.ts";
 import { passedOverAt } from "../../../../src/machine/decisions/data-loss.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
 import { CopyStory, db, uuid } from "./copy-story.ts";
@@ -43,6 +44,22 @@ test("after a start with a damaged file, a copy must be kept until it is filled,
   story.include();
   story.exclude();
   expect(passedOverAt(story.log.state, uuid, "n2")).toBe(0);
+});
+
+test("only the acknowledgement of a scrub gives a copy up, until it is filled or more damage is found", () => {
+  const story = new CopyStory(7);
+  const acknowledged = (kind: string): boolean => {
+    story.log.accept(found("", { damage: { kind, detail: `it is ${kind}` } }));
+    expect(isGivenUp(story.log.state, uuid, "n2")).toBe(false);
+    story.log.accept({ kind: "volume-acknowledge", name: db });
+    return isGivenUp(story.log.state, uuid, "n2");
+  };
+  expect(acknowledged("differs"), "a copy in sync").toBe(false);
+  story.exclude();
+  expect(["truncated", "differs", "truncated", "differs"].map(acknowledged)).toEqual([false, true, false, true]);
+  story.include();
+  story.exclude();
+  expect(isGivenUp(story.log.state, uuid, "n2")).toBe(false);
 });
 
 test("the state refuses to delete a protected VM and its disks, and knows the setting from level 7 on", () => {
