@@ -62,7 +62,7 @@ export class BadDayRound {
   async #play(): Promise<void> {
     const { command, aim, returns } = this.#cell;
     this.#options.log(`BAD DAY: ${titleOf(this.#cell)}`);
-    await this.#cluster.form(3, { flags: daemonFlags, under: ["setsid"] });
+    await this.#cluster.form(3, { flags: [...daemonFlags, "--maintenance-run"], under: ["setsid"] });
     await this.#prepare();
     const victim = this.#node(this.#role.victim);
     await this.#strike(victim);
@@ -173,6 +173,10 @@ export class BadDayRound {
     const vm = await this.#vm();
     if (/^cluster (remove|leave|replace)/.test(line)) return member === undefined;
     if (line.startsWith("cluster promote")) return member?.role === "voter";
+    if (line.startsWith("cluster maintain"))
+      return /"state": ?"(done|failed)"/.test(
+        (await this.#living[0]!.cli(["cluster", "maintain", "--status", "--json"])).stdout,
+      );
     if (line.startsWith("worker remove")) return worker === undefined;
     if (line.startsWith("worker drain"))
       return worker.admin === "drained" ? worker.vms === 0 : worker.staying.length > 0;
@@ -228,6 +232,8 @@ export class BadDayRound {
     const completed = line
       .replace("--dead", "--dead --assert off --yes")
       .replace(/^cluster replace \S+/, "$& --with n4")
+      // The daemons share this machine.
+      .replace("--reboot", "--run true --if-not-live restart --step-timeout 30s --detach --yes")
       .replace("worker register", "worker register --node");
     const words = [...completed.split(" "), "--timeout", "20s"];
     const outcome = await through.cli(words);

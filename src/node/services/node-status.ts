@@ -82,7 +82,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
   };
 }
 
-function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
+export function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
   return [...machine.secondCopies].flatMap(([uuid, nodeId]) => {
     const vm = getVmByUuid(machine, uuid);
     if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];

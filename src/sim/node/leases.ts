@@ -69,6 +69,10 @@ export class Leases {
     });
   }
 
+  get departures(): DepartureLoop {
+    return this.#departures;
+  }
+
   mayRun(): boolean {
     return this.#worker.mayRun();
   }

@@ -3,6 +3,7 @@
 import { UserError, withAdvice } from "../../../../src/base/errors.ts";
 import { isExpired } from "../../../../src/machine/decisions/lease.ts";
 import { placeBeside } from "../../../../src/machine/decisions/placement.ts";
+import { roundKey } from "../../../../src/machine/model/round-record.ts";
 import { holdsData } from "../../../../src/machine/model/volume-record.ts";
 import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
@@ -106,6 +107,8 @@ class Play {
       advice = await this.#give(command, aim);
     }
     if (advice === null) await this.#expect(`exit status 0 means what it says`, () => rows[command]!.means(day, aim));
+    const end = day.machine.rounds.get(roundKey)?.end;
+    if (end !== undefined) this.story.push(`the round: ${end.outcome} ${end.reason}`);
     if (!returns && day.vm !== undefined) await this.#follow(volumeAdvice(day.machine, day.vm));
     await this.#check(newest, couldFailOver);
   }

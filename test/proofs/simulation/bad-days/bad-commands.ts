@@ -1,6 +1,7 @@
 /** The rows of the table of bad days: the commands that change members, shards, workers, copies or the place of a VM. */
 
 import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
+import { runningRound } from "../../../../src/machine/model/round-record.ts";
 import { listCopies, listVms, secondCopyOf, wantedVoters } from "../../../../src/machine/state/query.ts";
 import { addMember } from "../../../../src/node/membership/add-member.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
@@ -135,6 +136,14 @@ export const rows: Readonly<Record<string, Row>> = {
     give: ({ daemon, aim }) => daemon.cluster.preferLeader({ node: aim.member.name, region: "", group: "" }, context),
     means: (day, aim) => day.isLost(aim) || leaderOf(day.world) === aim,
   },
+  "cluster maintain --only NODE --reboot": {
+    give({ daemon, request, aim }) {
+      const round = { run: "", reboot: true, only: [aim.member.name], ifNotLive: "restart", stepTimeoutMs: 8_000 };
+      return daemon.maintenance.startMaintenance({ request, ...round }, context);
+    },
+    // With --detach. A round that cannot go on ends, and says why.
+    means: ({ machine }) => machine.rounds.size > 0 && runningRound(machine) === undefined,
+  },
   "worker drain NODE": drain({ live: true }),
   "worker drain NODE --restart": drain({}),
   "worker drain NODE --dead": drain({ asserted: "ada: powered off" }),
@@ -200,10 +209,6 @@ const inTopic = (topic: string, verbs: string): string[] => verbs.split(" ").map
 export const withoutRow: Readonly<Record<string, string>> = {
   ...because("`shard-days.test.ts` plays it", "cluster:shards"),
   ...because("it gives commands that have rows", "apply", "join", "cluster:balance", "service:migrate"),
-  ...because(
-    "it drains a worker only after the safe stop has agreed; the simulator has no reboots",
-    "cluster:maintain",
-  ),
   ...because("it is for a quorum that is lost already", "cluster:recover", "cluster:restore"),
   ...because("its purpose is to replace the data, and it keeps the former disk", "vm:restore", "snapshot:restore"),
   ...because(

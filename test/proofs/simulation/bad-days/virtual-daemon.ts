@@ -8,6 +8,8 @@ import { MemberChanges } from "../../../../src/node/membership/member-changes.ts
 import { VoterKeeping } from "../../../../src/node/membership/voter-keeping.ts";
 import { Requests } from "../../../../src/node/requests/requests.ts";
 import { clusterService } from "../../../../src/node/services/cluster-service.ts";
+import { maintenanceHandlers } from "../../../../src/node/services/maintenance-service.ts";
+import { secondCopiesOf } from "../../../../src/node/services/node-status.ts";
 import { groupStatus } from "../../../../src/node/services/views.ts";
 import { vmService } from "../../../../src/node/services/vm-service.ts";
 import { workerService } from "../../../../src/node/services/worker-service.ts";
@@ -16,6 +18,7 @@ import { configurationInForce } from "../../../../src/raft/state.ts";
 import type { Attempt } from "../../../../src/shell/attempts.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import type { World } from "../../../../src/sim/world/world.ts";
+import { startRounds } from "./virtual-maintenance.ts";
 
 const maintainEveryMs = 100;
 const lookEveryMs = 10;
@@ -55,9 +58,8 @@ function startDaemon(node: SimulatedNode) {
   const dialNode = (to: string, timeoutMs: number) => ({
     cluster: {
       nodeStatus: async () =>
-        (await call(node, to, timeoutMs, (other, done) =>
-          done({ nodeId: to, groups: [groupStatus(other.replica!)] }),
-        )) ?? Promise.reject(new UserError("TIMEOUT", "no answer")),
+        (await call(node, to, timeoutMs, (other, done) => done(statusOf(other)))) ??
+        Promise.reject(new UserError("TIMEOUT", "no answer")),
     },
     close() {},
   });
@@ -80,9 +82,22 @@ function startDaemon(node: SimulatedNode) {
   return {
     requests,
     changes,
+    rounds: startRounds(node, common as never),
+    maintenance: maintenanceHandlers(parts as never),
     cluster: clusterService({ ...parts, self: node.member } as never),
     worker: workerService({ ...parts, self: node.member } as never),
     vm: vmService({ ...parts, self: node.id } as never),
+  };
+}
+
+function statusOf(node: SimulatedNode): object {
+  const replica = node.replica!;
+  return {
+    nodeId: node.id,
+    groups: [groupStatus(replica)],
+    secondCopies: secondCopiesOf(replica.machine, node.id),
+    stopping: daemonOf(node).rounds.isRebooting,
+    mayReboot: true,
   };
 }
 
