@@ -31,7 +31,7 @@ import type { Log } from "../host/log.ts";
 import { MemberChanges } from "./member-changes.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Requests } from "../requests/requests.ts";
-import { SeedCalls, dialSeed, explainSeed } from "./seed.ts";
+import { SeedCalls, dialSeed, explainSeed, joinerIsUnreachable } from "./seed.ts";
 import { RemovalCheck } from "./removal-check.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
@@ -278,7 +278,9 @@ export class Membership {
       );
     if (clusterId() === "") await setClusterId(joined, joinedEpoch);
     if (clusterId() !== joined)
-      throw new UserError("DATA_DIR_FOREIGN", `this node belongs to cluster ${clusterId()}, the seed to ${joined}`);
+      throw new UserError("DATA_DIR_FOREIGN", `this node belongs to cluster ${clusterId()}, the seed to ${joined}`, {
+        next: "If you do not need the former cluster, join with another --data-dir. Keep this one: it has its disks.",
+      });
     if (epoch() === joinedEpoch) return;
     throw new UserError(
       "WRONG_EPOCH",
@@ -308,7 +310,8 @@ export class Membership {
     checkMember(joiner);
     await requests.linearize(timeoutMs);
     const refusal = levels.refusalOf(most);
-    if (refusal !== null) throw new UserError("CONFLICT", refusal);
+    if (refusal !== null)
+      throw new UserError("CONFLICT", refusal, { next: "Upgrade the joining node, and join with the same token." });
     const placed = committedConfiguration(replica.raft).configuration;
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
@@ -361,6 +364,9 @@ export class Membership {
       throw new UserError("CONFLICT", `at ${joiner.address} answers node ${nodeId}, not ${joiner.id}`, {
         next: "Start the joining node with --advertise set to an address of its own.",
       });
+    } catch (error) {
+      const isUnreachable = error instanceof UserError && error.code === "UNREACHABLE";
+      throw isUnreachable ? joinerIsUnreachable(this.#options.self.name, error) : error;
     } finally {
       client.close();
     }

@@ -29,9 +29,19 @@ export async function dialSeed(
   return dial(address, timeoutMs, securityByPin((await keys.requireOwn()).tls, pin));
 }
 
+const noWayBack = "cannot connect to the joining node";
+
+/** The error of a member whose connection to the address of the joining node has failed. */
+export function joinerIsUnreachable(member: string, { message }: UserError): UserError {
+  return new UserError("UNREACHABLE", `${member} ${noWayBack}: ${message}`, {
+    next: "Open this TCP port on the joining machine, or start its node with --advertise set to an address that the members reach. Then join with the same token.",
+  });
+}
+
 /** Returns the error for people: a node that answers, but is in another cluster or in none, is not unreachable. */
 export async function explainSeed(address: string, error: unknown): Promise<unknown> {
   if (!(error instanceof UserError) || error.code !== "UNREACHABLE") return error;
+  if (error.message.includes(noWayBack)) return error;
   if (error instanceof NoAnswer) return tryAnotherSeed(error);
   const seed = dial(address, explainMs, insecure);
   const { clusterId } = await seed.cluster.identify({}).catch(() => ({ clusterId: null }));
