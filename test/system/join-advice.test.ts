@@ -37,7 +37,7 @@ test("a daemon joins after it has followed the advice about its seed, its token 
   await n2.stop();
   n2.launchOptions = { flags: ["--advertise", n1.address] };
   await n2.start();
-  await refuses(joinAt(n1.address, token), 6, "CONFLICT", /belongs to n1[^]*a name and an address of its own/);
+  await refuses(joinAt(n1.address, token), 6, "CONFLICT", /answers node[^]*--advertise set to an address of its own/);
   await n2.stop();
   n2.launchOptions = { flags: ["--advertise", n9.address] };
   await n2.start();

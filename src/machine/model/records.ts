@@ -276,7 +276,7 @@ export interface VmRecord {
   readonly source?: NodeId;
   /** Damage of its volume or of a copy that no operator has acknowledged, the oldest first. */
   readonly damages?: readonly DamageRecord[];
-  /** Disks that a rollback has created again: where each one was created then, and where first (`snapshot-layout.ts`). */
+  /** Disks that a rollback has created again: their new and their first offsets (`snapshot-layout.ts`). */
   readonly revivals?: readonly { readonly offsetMib: number; readonly originMib: number }[];
   /**
    * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.

@@ -315,8 +315,8 @@ export class Membership {
     const placed = committedConfiguration(replica.raft).configuration;
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
-      requireUnusedPlace(placed, joiner);
       await this.#dialBack(joiner);
+      requireUnusedPlace(placed, joiner);
       await addMember(requests, joiner, timeoutMs);
       await requests.linearize(timeoutMs);
     }
