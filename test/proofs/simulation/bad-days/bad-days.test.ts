@@ -30,6 +30,7 @@ const known: readonly (readonly [title: string, story: RegExp])[] = [
   ["the owner, whose copy is behind is long dead, and returns: vm start db --accept-data-loss --from spare", /done/],
   ["a voter has just died, and never returns: cluster maintain --only owner --reboot", /would have no quorum/],
   ["a learner is long dead, and never returns: cluster maintain --only holder --reboot", /the round: done/],
+  ["the owner of a stopped VM has just died, and returns: vm start db --accept-data-loss", /done/],
   ["the owner is frozen, and returns: volume forget db spare", /does not confirm/],
 ];
 

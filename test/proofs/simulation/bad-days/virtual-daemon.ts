@@ -61,6 +61,12 @@ function startDaemon(node: SimulatedNode) {
         (await call(node, to, timeoutMs, (other, done) => done(statusOf(other)))) ??
         Promise.reject(new UserError("TIMEOUT", "no answer")),
     },
+    // Simulated files are never damaged.
+    vm: {
+      salvageDisk: async () =>
+        (await call(node, to, timeoutMs, (_other, done) => done({ dataNote: "" }))) ??
+        Promise.reject(new UserError("UNREACHABLE", "no answer")),
+    },
     close() {},
   });
   const common = { replica, requests, dialNode, clock: requests.clock, log: { info() {}, debug() {} } };
@@ -76,6 +82,7 @@ function startDaemon(node: SimulatedNode) {
     resolveNode: (wanted: string) => resolve(wanted).id,
     health: () => ({ health: "healthy", silentMs: 0 }),
     askOwner: ({ owner, uuid }: { owner: string; uuid: string }) => askOwner(node, owner, uuid),
+    salvage: async () => "",
     localPid: () => 0,
     isGone: () => false,
   };
