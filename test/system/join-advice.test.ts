@@ -33,6 +33,8 @@ test("a daemon joins after it has followed the advice about its seed, its token 
   await n9.json(["cluster", "init"]);
   await refuses(joinAt(n9.address, token), 6, "CONFLICT", /not in the cluster that[^]*Give the address of a member/);
   await refuses(joinAt(n1.address, "abc"), 2, "INVALID_ARGUMENT", /malformed[^]*Copy all of it/);
+  const withoutPin = token.split(".").slice(0, 2).join(".");
+  await refuses(joinAt(n1.address, withoutPin), 6, "CONFLICT", /encrypted connection only[^]*Join with a new token/);
 
   await n2.stop();
   n2.launchOptions = { flags: ["--advertise", n1.address] };
@@ -56,6 +58,16 @@ test("a daemon joins after it has followed the advice about its seed, its token 
   const isMember = () => refuses(joinAt(n1.address, token), 6, "ALREADY_EXISTS", /already[^]*cluster status/);
   await eventually(() => isMember().then(() => true), 60_000, "n2 knows that it votes");
   await n2.json(["cluster", "status"]);
+
+  const n3 = await (await cluster.make("n3")).start();
+  const late = joinAt(n1.address, await tokenOf(n1, "n3"));
+  await n2.stop();
+  // Whichever of the daemons and the command notices the end of the time first gives the error.
+  const { status, stderr } = await n3.cli([...late, "--timeout", "3s"]);
+  expect([status === 0, stderr]).toEqual([false, expect.stringMatching(/\n +next +\S/)]);
+  await n2.start();
+  await eventually(() => n1.json(["kv", "put", "/quorum", "yes"]), 120_000, "the cluster has its quorum again");
+  await n3.json(late);
 });
 
 test("a machine joins after it has followed the advice about its token and its seed", async () => {

@@ -124,6 +124,18 @@ test("a restored directory keeps the level of the backup, and a backup of an unk
   expect(await readEvidence(target.dataDir)).toMatchObject({ clusterId: "c" });
 });
 
+test("a node that its log does not list as a member cannot recover the cluster, but a member can", async () => {
+  const [removed, member] = [await restored(), await restored()];
+  const { appliedIndex: index, lastTerm: term } = await readEvidence(removed.dataDir);
+  const { configuration } = backupOf(removed.log).head;
+  const storage = await openSqliteStorage({ directory: removed.dataDir });
+  await storage.load();
+  await storage.write([{ group: "meta", applied: { index, term, configuration, configurationIndex: index } }]);
+  await storage.close();
+  await expect(recoverIn(removed.dataDir, 6_000_000)).rejects.toThrow(/was not a member any more/);
+  expect(await recoverIn(member.dataDir, 6_000_000)).toMatchObject({ epoch: 6_000 });
+});
+
 test("the directory whose log would win an election is chosen", () => {
   const of = (dataDir: string, lastTerm: number, lastIndex: number) => ({ dataDir, lastTerm, lastIndex }) as Evidence;
   expect(bestOf([of("a", 3, 90), of("b", 4, 80), of("c", 4, 85)])?.dataDir).toBe("c");

@@ -25,3 +25,19 @@ test.each([0, 1, 4, 6, 7])("after %i steps", async (steps) => {
   expect([readdirSync(at("former")), readdirSync(at("former/id"))]).toEqual([["id"], moved]);
   expect(readdirSync(at(vm))).toEqual(["disk.raw", "snapshots"]);
 });
+
+test("a file that cannot be moved is named, and the change completes when that is corrected", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "blixard-set-aside-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const obstacle = join(dataDir, "former/id/mark");
+  mkdirSync(obstacle, { recursive: true });
+  writeFileSync(join(dataDir, "mark"), "");
+  writeFileSync(join(dataDir, "former/unfinished"), "id");
+  await expect(finishSettingAside(dataDir)).rejects.toMatchObject({
+    code: "DISK_FAILED",
+    message: expect.stringContaining(obstacle),
+  });
+  rmSync(obstacle, { recursive: true });
+  await finishSettingAside(dataDir);
+  expect([readdirSync(join(dataDir, "former")), readdirSync(join(dataDir, "former/id"))]).toEqual([["id"], ["mark"]]);
+});
