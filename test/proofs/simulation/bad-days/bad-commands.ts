@@ -221,7 +221,7 @@ export const withoutRow: Readonly<Record<string, string>> = {
     "volume:create",
     "volume:import",
   ),
-  ...because("it ends a warning, and changes no file", "volume:acknowledge"),
+  ...because("it gives up only the version that a scrub has kept, and says so", "volume:acknowledge"),
   ...because("it changes the same disk in all copies", "vm:resize", ...inTopic("volume", "attach detach delete")),
   ...because(
     "it changes no member, shard, worker or copy, and moves no VM",
