@@ -1,11 +1,13 @@
 /** Live drains, a balance and rounds of maintenance with real daemons (rows W12 to W14). No machine reboots here. */
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect } from "vitest";
+import { beforeAll, expect, onTestFinished } from "vitest";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
-import { expectRefusal, type Json, succeeded } from "./program.ts";
+import { expectRefusal, type Json, programFile, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
@@ -124,4 +126,26 @@ step("a machine that does not return ends the round, and --stop ends one, too", 
   succeeded(await maintain("--reboot", "--only", "n3", "--detach"));
   expect(await n1.json(["cluster", "maintain", "--stop"])).toMatchObject({ state: "stopped" });
   expectRefusal(await maintain("--stop"), 6, "WRONG_STATE", /no round of maintenance is in progress/);
+});
+
+step("a command that loses its daemon, or ends with its machine, says that the round goes on", async () => {
+  for (const node of [n2, n3]) await n1.json(["worker", "undrain", node.name]);
+  const blocked = `for i in $(seq 600); do [ -e ${file("end")} ] && break; sleep 0.2; done`;
+  const words = ["cluster", "maintain", "--run", blocked, "--only", "n2", "--addr", n1.address];
+  const command = spawn(process.execPath, [programFile, ...words], { stdio: ["ignore", "ignore", "pipe"] });
+  onTestFinished(() => void command.kill("SIGKILL"));
+  let said = "";
+  command.stderr.setEncoding("utf8").on("data", (text: string) => (said += text));
+  await eventually(() => said.includes("n2 (1 of 1), step run"), waitMs, "the command runs");
+  expect(said).toMatch(/loses its machine in a reboot, the round goes on; see `blixard cluster maintain --status`/);
+
+  await n1.kill9();
+  await eventually(() => said.includes("the round goes on without this command"), waitMs, "it misses its daemon");
+  command.kill("SIGTERM");
+  expect(await once(command, "close")).toEqual([null, "SIGTERM"]);
+  expect(said).toContain("SIGTERM ends this command, but the round goes on");
+
+  writeFileSync(file("end"), "");
+  await cluster.revive();
+  await eventually(async () => (await status()).state === "done", waitMs, "the round ends");
 });

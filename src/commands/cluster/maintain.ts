@@ -1,10 +1,11 @@
 import { Flags } from "@oclif/core";
 import { exitStatus, UserError } from "../../base/errors.ts";
+import { patchCommand } from "../../base/patch-command.ts";
 import { durationFlag, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { planAnswer, renderPlan, statusAnswer } from "../../cli/views/maintenance-view.ts";
-import { followRound } from "../../cli/work/maintenance-round.ts";
+import { followRound, roundGoesOn } from "../../cli/work/maintenance-round.ts";
 import { planMs } from "../../cli/work/worker-drain.ts";
 
 const weekMs = 7 * 86_400_000;
@@ -15,8 +16,8 @@ export default class ClusterMaintain extends DaemonCommand {
   static override description =
     "For each member in turn, the leader last: waits until the cluster keeps its quorum without it, moves its VMs away live, runs the command, reboots it, waits until it is back and all second copies are in sync, and moves its VMs back. The cluster does this by itself, so the round continues if this command ends. A command that fails, or a machine that does not return, ends the round. The settings of each node must allow --run (`maintenance-run`) and name the command for --reboot (`reboot-command`).";
   static override examples = [
-    "<%= config.bin %> cluster maintain --run 'apt-get -y upgrade' --reboot --dry-run",
-    "<%= config.bin %> cluster maintain --run 'apt-get -y upgrade' --reboot",
+    `<%= config.bin %> cluster maintain --run '${patchCommand}' --reboot --dry-run`,
+    `<%= config.bin %> cluster maintain --run '${patchCommand}' --reboot`,
     "<%= config.bin %> cluster maintain --reboot --only n2,n3 --if-not-live restart",
     "<%= config.bin %> cluster maintain --status",
   ];
@@ -75,6 +76,8 @@ export default class ClusterMaintain extends DaemonCommand {
       (asked, request, options) => asked.cluster.startMaintenance({ ...round, request }, options),
       { defaultMs: planMs },
     );
+    // The reboot of this machine may end the connection of the operator before the command can say anything.
+    if (!flags.detach) this.notify(`If this command ends, or loses its machine in a reboot, ${roundGoesOn}`);
     const status = flags.detach ? begun : await followRound(this.waitingDaemon(flags, weekMs), begun.round);
     await this.print(flags, statusAnswer(status));
     return exitStatus.ok;

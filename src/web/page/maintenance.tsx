@@ -1,6 +1,7 @@
 /** The page about rounds of maintenance. From here a round only reboots: a command needs the command line. */
 
 import { useState } from "preact/hooks";
+import { patchCommand } from "../../base/patch-command.ts";
 import type { RoundData, RoundPlan } from "../cluster-data.ts";
 import type { State } from "../page-data.ts";
 import { ClusterHead, flagWords, Opener, Read, Rows } from "./cluster-parts.tsx";
@@ -48,7 +49,7 @@ export function Maintenance() {
           The page starts no programs on the machines. Start such a round in a terminal, and follow it here:
         </p>
         <div class="note">
-          <Command words={["cluster", "maintain", "--run", "apt-get -y upgrade", "--reboot"]} />
+          <Command words={["cluster", "maintain", "--run", patchCommand, "--reboot"]} />
         </div>
       </section>
     </>
