@@ -301,3 +301,22 @@ test.skipIf(reason !== null)(
   },
   bootMs * 3,
 );
+
+test.skipIf(reason !== null)("a VM leaves the MTU of its bridges as it is, and its devices get the same", async () => {
+  const [n1] = cluster.nodes;
+  const mtus = { jumbo: 9_000, tunnel: 1_420 };
+  for (const [bridge, mtu] of Object.entries(mtus)) {
+    makeBridge(bridge);
+    ip("link", "add", `${bridge}-up`, "mtu", String(mtu), "master", bridge, "type", "veth");
+  }
+  await n1!.json(["worker", "register"]);
+  const networks = Object.keys(mtus).flatMap((bridge) => ["--network", `bridge=${bridge}`]);
+  await n1!.json(["vm", "create", "storage", "--node", "n1", "--memory", "96", ...networks]);
+  const mtusOf = (...which: readonly string[]): readonly number[] =>
+    JSON.parse(ip("-json", "link", "show", ...which)).map(({ mtu }: { mtu: number }) => mtu);
+  for (const [bridge, mtu] of Object.entries(mtus)) {
+    await eventually(() => mtusOf("master", bridge).length === 2, bootMs, `the VM is on ${bridge}`);
+    expect([...mtusOf("dev", bridge), ...mtusOf("master", bridge)]).toEqual([mtu, mtu, mtu]);
+  }
+  await n1!.json(["vm", "delete", "storage", "--wait"]);
+});

@@ -18,6 +18,8 @@ import { readJson, uuidOf, writeJson } from "../run-directory.ts";
 
 const devices = "/sys/class/net";
 const recordFile = "tap.json";
+/** Of a tap device: 65,535 bytes without the Ethernet header. */
+const largestMtu = 65_521;
 
 /**
  * Returns a possible name of a tap device of this VM. It has 15 characters, the longest possible name. Two daemons on
@@ -88,6 +90,9 @@ async function connect(name: string, { bridge = "", vlan, mac = "" }: Nic, uuid:
     // A bridge has the lowest address of its devices. With a high one, the address of the bridge does not change when a
     // VM starts or ends, and others keep their connections to this machine.
     await run("ip", "link", "set", "dev", name, "address", `fe${mac.slice(2)}`);
+    // A bridge also takes the lowest MTU of its devices, and drops frames that are too large for a device.
+    const mtu = Math.min(Number(await readSetting(`${devices}/${bridge}/mtu`)), largestMtu);
+    await run("ip", "link", "set", "dev", name, "mtu", String(mtu));
     await run("ip", "link", "set", "dev", name, "master", bridge);
     if (vlan !== undefined) {
       const usual = await readSetting(`${settings}/default_pvid`);
