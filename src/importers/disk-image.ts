@@ -1,9 +1,8 @@
 /** Turns the disk images that people have into raw disks: packed ones, and those of other programs for VMs. */
 
 import { spawn } from "node:child_process";
-import { createReadStream, createWriteStream, rmSync } from "node:fs";
-import { mkdtemp, open, readFile, rm, stat } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { createReadStream, createWriteStream } from "node:fs";
+import { open, readFile, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 
@@ -12,6 +11,7 @@ import type { DiskBoot } from "../machine/model/image-record.ts";
 import { bootCatalogOf, firmwareInCatalog, firmwareOf, headBytes, isIsoImage, unsafeReason } from "./disk-header.ts";
 import type { DiskFile } from "./disk-match.ts";
 import { type FileKind, kindOfFile } from "./image-files.ts";
+import { withScratch } from "./scratch-directory.ts";
 
 export interface RawDisk {
   readonly path: string;
@@ -74,24 +74,6 @@ export async function withRawData<T>(
 export async function examineFile(path: string): Promise<DiskFile> {
   const { head, bytes } = await headOf(path);
   return { head, bytes, kind: kindOfFile(head.subarray(0, kindBytes)) };
-}
-
-/** Calls `use` with a new directory for large files, which is deleted afterwards. */
-export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
-  const scratch = await mkdtemp(join(tmpdir(), "blixard-import-"));
-  const clean = (): void => rmSync(scratch, { recursive: true, force: true });
-  // The files may be large, so they must not stay after Ctrl-C. The second signal ends the process.
-  const stop = (signal: NodeJS.Signals): void => {
-    clean();
-    process.kill(process.pid, signal);
-  };
-  process.once("SIGINT", stop).once("SIGTERM", stop);
-  try {
-    return await use(scratch);
-  } finally {
-    process.off("SIGINT", stop).off("SIGTERM", stop);
-    clean();
-  }
 }
 
 /**

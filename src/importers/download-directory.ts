@@ -28,7 +28,7 @@ export function claimDownloadDirectory(url: URL): string {
   return own;
 }
 
-function isRunning(pid: number): boolean {
+export function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch {

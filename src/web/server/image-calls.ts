@@ -9,7 +9,7 @@ import { type CatalogueRow, catalogueRow, readCatalogue } from "../../cli/work/i
 import { importedImages } from "../../cli/work/imported-images.ts";
 import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";
 import { compareChecksum } from "../../importers/checksums.ts";
-import { withScratch } from "../../importers/disk-image.ts";
+import { withScratch } from "../../importers/scratch-directory.ts";
 import { type ImageSettings, type ImageSource, importDisk, importUrl } from "../../importers/disk-import.ts";
 // The HTTPS process may be unable to read its code after it has become another user.
 import "../../importers/http-request.ts";

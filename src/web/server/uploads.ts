@@ -1,12 +1,11 @@
 /** Receives a file from the browser in pieces, so that a broken request or the limit of a proxy costs only one. */
 
 import { appendFile, statfs } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { formatBytes } from "../../cli/flags/size.ts";
 import { shareDone } from "../../cli/terminal/progress.ts";
-import { withScratch } from "../../importers/disk-image.ts";
+import { scratchParent, withScratch } from "../../importers/scratch-directory.ts";
 import type { JobParts, Jobs } from "./jobs.ts";
 
 /** Appends the piece if the file ends at `offset`. Resolves to the size of the file. */
@@ -20,12 +19,12 @@ const spareBytes = 256 * 1024 * 1024;
 
 export async function requireRoom(file: string, bytes: number): Promise<void> {
   if (bytes === 0) throw new UserError("INVALID_ARGUMENT", `${file} is empty`, { next: "Choose another file." });
-  const { bavail, bsize } = await statfs(tmpdir());
+  const { bavail, bsize } = await statfs(scratchParent());
   const free = Math.max(0, bavail * bsize - spareBytes);
   if (bytes <= free) return;
   throw new UserError(
     "DISK_FULL",
-    `${file} has ${formatBytes(bytes)}, and ${tmpdir()} has room for ${formatBytes(free)}`,
+    `${file} has ${formatBytes(bytes)}, and ${scratchParent()} has room for ${formatBytes(free)}`,
     {
       next: "Upload it in a compressed form, or use `blixard image import` on your machine.",
     },

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../src/importers/disk-image.ts";
+import { scratchParent } from "../../../src/importers/scratch-directory.ts";
 import { bootDisk, bootIso } from "../../system/boot-disk.ts";
 import { missingProgram, skipWithout } from "../../optional-programs.ts";
 
@@ -137,11 +138,10 @@ describe("files that are refused, with the reason", () => {
 
   test("nothing remains of a conversion", async (context) => {
     skipWithout(context, "qemu-img");
-    const before = readdirSync(tmpdir()).filter((name) => name.startsWith("blixard-import-"));
+    const left = () => readdirSync(scratchParent()).filter((name) => name.startsWith(`blixard-import-${process.pid}-`));
     await expect(open("cut.gz")).rejects.toThrow();
     await open("base.qcow2");
-    const after = readdirSync(tmpdir()).filter((name) => name.startsWith("blixard-import-"));
-    expect(after.filter((name) => !before.includes(name))).toEqual([]);
+    expect(left()).toEqual([]);
   });
 });
 
