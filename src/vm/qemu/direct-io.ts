@@ -14,14 +14,27 @@ import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
 import { volumePath } from "../run-directory.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
+import { isOnSoftwareRaid } from "./software-raid.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
 const probeFile = "direct-io.probe";
 
-/** Returns whether the VM gets direct I/O, when QEMU can open its volume. `link-nodes.ts` explains second copies. */
-export async function prepareDirectIo(qemu: string, spec: VmSpec, dir: RunDir, waits: Waits): Promise<boolean> {
-  if (spec.diskMib === 0 || (spec.replicas ?? 1) > 1 || !(await supportsDirectIo(qemu, dir))) return false;
+/**
+ * Returns whether the VM gets direct I/O, when QEMU can open its volume. `link-nodes.ts` explains second copies.
+ * `blockDevices` lists the block devices by their numbers.
+ */
+export async function prepareDirectIo(
+  qemu: string,
+  spec: VmSpec,
+  dir: RunDir,
+  waits: Waits,
+  blockDevices = "/sys/dev/block",
+): Promise<boolean> {
+  if (spec.diskMib === 0 || (spec.replicas ?? 1) > 1) return false;
+  const { dev } = await stat(dir.path, { bigint: true });
+  if (await isOnSoftwareRaid(join(blockDevices, deviceNumbers(dev).join(":")))) return false;
+  if (!(await supportsDirectIo(qemu, dir))) return false;
   if (waits === false) await awaitFormerWrites(dir);
   return true;
 }
@@ -72,9 +85,14 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
 async function awaitFormerWrites(dir: RunDir): Promise<void> {
   const found = await stat(volumePath(dir), { bigint: true }).catch(() => null);
   if (found === null) return;
-  // See makedev(3) and proc_locks(5).
-  const numbers = [(found.dev >> 8n) & 0xfffn, (found.dev & 0xffn) | ((found.dev >> 12n) & 0xfff00n)];
+  // See proc_locks(5).
+  const numbers = deviceNumbers(found.dev);
   const file = ` ${numbers.map((it) => it.toString(16).padStart(2, "0")).join(":")}:${found.ino} `;
   for (const end = performance.now() + hangMs; performance.now() < end; await delay(50))
     if (!(await readFile("/proc/locks", "utf8").catch(() => "")).includes(file)) return;
+}
+
+/** Returns the major and the minor number; see makedev(3). */
+function deviceNumbers(dev: bigint): readonly bigint[] {
+  return [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
 }
