@@ -74,6 +74,11 @@ export function isIsoImage(head: Buffer): boolean {
   return head.toString("latin1", descriptors + 1, descriptors + 6) === "CD001";
 }
 
+/** Returns whether this is a UDF file system without an ISO 9660 part. Disks can have one, too. */
+export function isUdfImage(head: Buffer): boolean {
+  return head.toString("latin1", descriptors + 1, descriptors + 6) === "BEA01";
+}
+
 /** Returns the number of the sector with the boot catalogue of an ISO image; null if nothing can boot from it. */
 export function bootCatalogOf(head: Buffer): number | null {
   const mark = head.toString("latin1", bootRecord, bootRecord + 30);

@@ -8,7 +8,15 @@ import { pipeline } from "node:stream/promises";
 
 import { UserError } from "../base/errors.ts";
 import type { DiskBoot } from "../machine/model/image-record.ts";
-import { bootCatalogOf, firmwareInCatalog, firmwareOf, headBytes, isIsoImage, unsafeReason } from "./disk-header.ts";
+import {
+  bootCatalogOf,
+  firmwareInCatalog,
+  firmwareOf,
+  headBytes,
+  isIsoImage,
+  isUdfImage,
+  unsafeReason,
+} from "./disk-header.ts";
 import type { DiskFile } from "./disk-match.ts";
 import { type FileKind, kindOfFile } from "./image-files.ts";
 import { withScratch } from "./scratch-directory.ts";
@@ -18,6 +26,8 @@ export interface RawDisk {
   readonly boot: DiskBoot;
   /** Whether it is a CD or DVD. */
   readonly isIso: boolean;
+  /** False for a CD with only data, such as drivers. */
+  readonly isBootable: boolean;
 }
 
 /** The content of a file, unpacked and converted. */
@@ -38,7 +48,7 @@ export const machine = "pc-q35-7.2";
 
 /**
  * Calls `use` with a raw disk or an ISO image that has the content of this file. A converted disk exists only for this
- * call. Throws `INVALID_ARGUMENT` if the file has no boot loader. `signal` ends the conversion.
+ * call. Throws `INVALID_ARGUMENT` for a disk without a boot loader. `signal` ends the conversion.
  */
 export async function withRawDisk<T>(
   path: string,
@@ -46,9 +56,11 @@ export async function withRawDisk<T>(
   signal?: AbortSignal,
 ): Promise<T> {
   return withRawContent(path, signal, async ({ path: raw, head, kind }) => {
-    const isIso = isIsoImage(head);
-    const boot = isIso ? { firmware: await firmwareOfIso(path, raw, head), machine } : bootOf(path, head, kind);
-    return use({ path: raw, boot, isIso });
+    const isIso = isIsoImage(head) || (isUdfImage(head) && firmwareOf(head) === null);
+    if (!isIso) return use({ path: raw, boot: bootOf(path, head, kind), isIso, isBootable: true });
+    const firmware = await firmwareOfIso(raw, head);
+    // The manifest of every ISO image names a firmware. The drive of `--cdrom` ignores it.
+    return use({ path: raw, boot: { firmware: firmware ?? "bios", machine }, isIso, isBootable: firmware !== null });
   });
 }
 
@@ -141,19 +153,17 @@ function notDisk(path: string, kind: string | undefined): UserError {
 
 const sectorBytes = 2_048;
 
-async function firmwareOfIso(path: string, raw: string, head: Buffer): Promise<DiskBoot["firmware"]> {
+/** Returns null if nothing can boot from the image. */
+async function firmwareOfIso(raw: string, head: Buffer): Promise<DiskBoot["firmware"] | null> {
   const sector = bootCatalogOf(head);
+  if (sector === null) return null;
   const file = await open(raw, "r");
   try {
-    const { buffer } = await file.read(Buffer.alloc(sectorBytes), 0, sectorBytes, (sector ?? 0) * sectorBytes);
-    const firmware = sector === null ? null : firmwareInCatalog(buffer);
-    if (firmware !== null) return firmware;
+    const { buffer } = await file.read(Buffer.alloc(sectorBytes), 0, sectorBytes, sector * sectorBytes);
+    return firmwareInCatalog(buffer);
   } finally {
     await file.close();
   }
-  throw new UserError("INVALID_ARGUMENT", `${path} is an ISO image from which no VM can boot`, {
-    next: "Give the image of an installer or of a live system.",
-  });
 }
 
 async function headOf(path: string): Promise<{ readonly head: Buffer; readonly bytes: number }> {

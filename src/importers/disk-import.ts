@@ -35,22 +35,26 @@ export interface ImportWork {
   /** For the download. It is deleted after a success. Default: one in the user's cache. */
   readonly directory?: string;
   readonly guard?: AddressGuard;
+  /** Gets notes about the image. */
+  readonly notify?: (line: string) => void;
 }
 
 export function importDisk(
   daemon: DaemonSession,
   file: string,
   settings: ImageSettings,
-  { progress, signal = daemon.timeLimit() }: ImportWork = {},
+  { progress, signal = daemon.timeLimit(), notify }: ImportWork = {},
 ): Promise<ImageResponse> {
   return withRawDisk(
     file,
-    ({ path, boot, isIso }) =>
-      importImage(
-        daemon,
-        { original: file, ...settings, files: isIso ? { iso: path } : { disk: path }, boot },
-        progress,
-      ),
+    async ({ path, boot, isIso, isBootable }) => {
+      const files = isIso ? { iso: path } : { disk: path };
+      const added = await importImage(daemon, { original: file, ...settings, files, boot }, progress);
+      const { name } = settings;
+      if (!isBootable)
+        notify?.(`no VM can boot from ${name}, which has no boot record; insert it with --cdrom ${name}`);
+      return added;
+    },
     signal,
   );
 }

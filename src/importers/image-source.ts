@@ -62,14 +62,16 @@ export async function importSource(
   if (url !== undefined) {
     // An unreachable daemon is reported before the download.
     await daemon.read((asked, options) => asked.image.list({ onlyImported: true }, options));
-    return importUrl(daemon, { url, sha256, checksums, isUnchecked: flags["no-checksum"] ?? false }, settings);
+    return importUrl(daemon, { url, sha256, checksums, isUnchecked: flags["no-checksum"] ?? false }, settings, {
+      notify,
+    });
   }
   const signal = daemon.timeLimit();
   const list =
     checksums !== undefined && isUrl(checksums) ? await downloadText(parseUrl(checksums), signal) : undefined;
   await checkSums(files, { sha256, checksums, list, signal });
   const [kernel = "", initrd, disk] = files;
-  if (initrd === undefined) return importDisk(daemon, kernel, settings);
+  if (initrd === undefined) return importDisk(daemon, kernel, settings, { notify });
   for (const warning of await checkImageFiles(files)) notify(warning);
   return importImage(daemon, { ...settings, cmdline, files: { kernel, initrd, disk } });
 }

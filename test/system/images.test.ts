@@ -8,6 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { isoImage } from "../../src/vm/images/iso-image.ts";
 import { bootDisk, bootIso } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -192,6 +193,24 @@ test.skipIf(reason !== null)("a VM boots from an ISO image, which is removed whe
   await eventually(hasWritten("from the disk"), bootMs, "the disk boots");
   await n1.json(["vm", "delete", "box", "--wait"]);
 });
+
+test.skipIf(reason !== null)(
+  "an ISO image without a boot record is imported, and is the second CD of a VM",
+  async () => {
+    const [n1] = cluster.nodes as [TestNode];
+    const drivers = isoImage("drivers", [{ name: "viostor.inf", content: Buffer.from("[Version]") }]);
+    const { stderr } = succeeded(await n1.cli(["image", "import", write("drivers.iso", drivers), "--name", "drivers"]));
+    expect(stderr).toContain("no VM can boot from drivers, which has no boot record; insert it with --cdrom drivers");
+    await n1.json(["image", "import", write("windows.iso", bootIso("setup ")), "--name", "windows"]);
+    const cds = ["--image", "windows", "--cdrom", "drivers"];
+    await n1.json(["vm", "create", "win", ...cds, "--disk", "1", "--node", "n1", "--wait"]);
+    const { pid } = await cluster.vmWithPid("win");
+    expect(readFileSync(`/proc/${pid}/cmdline`, "utf8")).toContain(blobOf(n1, drivers));
+    await n1.json(["vm", "stop", "win", "--force", "--wait"]);
+  await n1.json(["vm", "delete", "win", "--wait"]);
+    for (const name of ["drivers", "windows"]) await n1.json(["image", "remove", name]);
+  },
+);
 
 test.skipIf(reason !== null)("a VM of libvirt comes with its disks, and boots", async () => {
   const [n1] = cluster.nodes as [TestNode];

@@ -11,7 +11,7 @@ import { UserError } from "../../base/errors.ts";
 export default class ImageImport extends DaemonCommand {
   static override summary = "Import an image for VMs: from the catalogue, from a URL, or from files.";
   static override description =
-    "An image is a disk, an installer, or a kernel with an initrd and an optional disk. This command downloads URLs and the images of `image list --catalogue`, through HTTPS_PROXY if that is set, and compares them with the published checksum. A disk image needs a boot loader, as cloud images have. It may be compressed (gzip, xz, Zstandard, bzip2), and raw, qcow2, VMDK, VHDX, VHD or VDI. From an ISO image, VMs boot until a system is installed on their disk. The content is stored on the node of --addr. Other workers fetch it from there when a VM needs it, or with `image pull`. An interrupted download or import resumes where it stopped.";
+    "An image is a disk, an installer, or a kernel with an initrd and an optional disk. This command downloads URLs and the images of `image list --catalogue`, through HTTPS_PROXY if that is set, and compares them with the published checksum. A disk image needs a boot loader, as cloud images have. It may be compressed (gzip, xz, Zstandard, bzip2), and raw, qcow2, VMDK, VHDX, VHD or VDI. From an ISO image, VMs boot until a system is installed on their disk. An ISO image without a boot record, such as a CD with drivers, is for --cdrom. The content is stored on the node of --addr. Other workers fetch it from there when a VM needs it, or with `image pull`. An interrupted download or import resumes where it stopped.";
   static override examples = [
     "<%= config.bin %> image import debian:13",
     "<%= config.bin %> image import https://images.example/shop.qcow2 --name shop",

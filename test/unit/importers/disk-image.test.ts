@@ -77,12 +77,15 @@ test("an ISO image is recognized with the firmware that can start it", async () 
   writeFileSync(at("uefi.iso"), iso);
   iso.fill(0, 17 * 2_048);
   writeFileSync(at("data.iso"), iso);
-  const bootOf = (name: string) => withRawDisk(at(name), async ({ boot, isIso }) => [boot.firmware, isIso]);
+  iso.fill(0).write("\x00BEA01\x01", 16 * 2_048, "latin1");
+  writeFileSync(at("udf.iso"), iso);
+  const bootOf = (name: string) =>
+    withRawDisk(at(name), async ({ boot, isIso, isBootable }) => [isBootable ? boot.firmware : null, isIso]);
   expect([await bootOf("bios.iso"), await bootOf("uefi.iso")]).toEqual([
     ["bios", true],
     ["uefi", true],
   ]);
-  await expect(bootOf("data.iso")).rejects.toThrow(/data\.iso is an ISO image from which no VM can boot/);
+  for (const name of ["data.iso", "udf.iso"]) expect(await bootOf(name)).toEqual([null, true]);
 });
 
 describe("files that are refused, with the reason", () => {
