@@ -27,12 +27,16 @@ export async function checkMachine({ listen, needsQemu, check }: Preflight): Pro
 }
 
 async function softwareWarnings(check: Preflight["check"]): Promise<readonly string[]> {
-  const { packages, withoutKvm } = await check.missingSoftware();
+  const { packages, kernelProblem, withoutKvm } = await check.missingSoftware();
   const install = `apt-get install -y --no-install-recommends ${packages.map(({ name }) => name).join(" ")}`;
   const lacks = `this machine lacks ${packages.map(({ name, purpose }) => `${name} (for ${purpose})`).join(", ")}`;
   if (packages.some(({ isRequired }) => isRequired))
     throw new UserError("DRIVER_UNAVAILABLE", `${lacks}; nothing was changed`, {
       next: `Run \`${install}\`, and repeat the command. For a machine without VMs, add --no-qemu.`,
+    });
+  if (kernelProblem !== null)
+    throw new UserError("DRIVER_UNAVAILABLE", `${kernelProblem.message} Nothing was changed.`, {
+      next: `For a machine without VMs, add --no-qemu. ${kernelProblem.place.next}`,
     });
   return [
     ...(packages.length === 0 ? [] : [`${lacks}. Run: ${install}`]),

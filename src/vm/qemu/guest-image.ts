@@ -1,11 +1,11 @@
 /**
- * The image that a VM boots. The built-in image `default` is created on the worker from three Debian packages: the
- * cloud kernel, its modules, and a static busybox. This module writes the initrd itself, so it needs neither a cpio
- * program nor a shell, and the result is always the same.
+ * The image that a VM boots. The built-in image `default` is created on the worker from a kernel, its modules,
+ * and a static busybox. This module writes the initrd itself, so it needs neither a cpio program nor a shell, and the
+ * result is always the same.
  */
 
 import { createHash, randomUUID } from "node:crypto";
-import { constants, existsSync, readFileSync } from "node:fs";
+import { constants, existsSync } from "node:fs";
 import { access, mkdir, open, readFile, readdir, rename } from "node:fs/promises";
 import { basename, join } from "node:path";
 
@@ -13,6 +13,7 @@ import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import { type CpioEntry, cpioArchive } from "./cpio-archive.ts";
 import { guestCommands, guestInit } from "./guest-init.ts";
+import { installAdvice, kernelAdvice, unpackedKernels } from "./install-advice.ts";
 import { findModule, moduleName, readModule, withDependencies } from "./kernel-modules.ts";
 
 /** An image of this worker, with absolute paths. */
@@ -47,23 +48,10 @@ export interface DiskImage extends ImageBase {
 export interface GuestParts {
   readonly bootDirectory?: string;
   readonly modulesDirectory?: string;
+  /** Where a kernel package was unpacked. Its kernel is used if none of the machine is suitable. */
+  readonly unpackedDirectory?: string;
   readonly busybox?: string;
 }
-
-/** Says how to install QEMU and all parts of the built-in image on the system that `osRelease` describes. */
-export function installAdvice(osRelease = readOsRelease()): string {
-  const line = (kernel: string): string =>
-    `apt-get install -y --no-install-recommends qemu-system-x86 ${kernel} busybox-static`;
-  const family = osRelease.match(/^ID(_LIKE)?=.*/gm)?.join(" ") ?? "";
-  if (/ubuntu|debian/.test(family)) return `Run: ${line(kernelPackage(osRelease))}`;
-  return "Install QEMU for x86, a kernel as /boot/vmlinuz-VERSION with its modules, and a static /bin/busybox.";
-}
-
-export function kernelPackage(osRelease = readOsRelease()): string {
-  return /^ID(_LIKE)?=.*ubuntu/m.test(osRelease) ? "linux-image-virtual" : "linux-image-cloud-amd64";
-}
-
-const readOsRelease = (): string => (existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : "");
 
 /** In loading order: each module comes after those that it depends on. */
 const modules = [
@@ -107,12 +95,17 @@ export async function defaultGuestImage(cacheDirectory: string, parts: GuestPart
   return { kernel: found.kernel, initrd, leastMemoryMib };
 }
 
-/** The parts of the built-in image on this worker. */
-interface FoundParts {
+interface FoundKernel {
   readonly kernel: string;
   readonly modulesRoot: string;
   /** Without the modules that are built into the kernel. */
   readonly modules: readonly string[];
+  /** What to do if a module is damaged. */
+  readonly repairAdvice: string;
+}
+
+/** The parts of the built-in image on this worker. */
+interface FoundParts extends FoundKernel {
   readonly busybox: string;
 }
 
@@ -121,25 +114,72 @@ interface FoundParts {
  * daemon calls this at its start, and most start no VM soon.
  */
 export async function findGuestParts(parts: GuestParts = {}): Promise<FoundParts> {
-  const kernel = await findKernel(parts.bootDirectory ?? "/boot");
-  const root = join(parts.modulesDirectory ?? "/lib/modules", basename(kernel).slice("vmlinuz-".length));
-  const builtIn = await readFile(join(root, "modules.builtin"), "utf8").catch(() => "");
+  return { ...(await findGuestKernel(parts)), busybox: await findBusybox(parts) };
+}
+
+export async function findBusybox({ busybox = "/bin/busybox" }: GuestParts = {}): Promise<string> {
+  if (await isDynamic(busybox)) throw missing(`${busybox} is not static`, busyboxAdvice());
+  return busybox;
+}
+
+const busyboxAdvice = (): string => installAdvice("busybox-static", "a static busybox as /bin/busybox");
+
+/** Returns the first kernel that has all modules. If there is none, throws the problem of the preferred one. */
+export async function findGuestKernel(parts: GuestParts = {}): Promise<FoundKernel> {
+  const { bootDirectory = "/boot", modulesDirectory = "/lib/modules", unpackedDirectory = unpackedKernels } = parts;
+  const installed = (await kernelsIn(bootDirectory)).map((kernel) => ({
+    kernel,
+    modulesRoot: join(modulesDirectory, versionOf(kernel)),
+    repairAdvice: `Install the modules of this kernel again (Debian: apt-get install --reinstall linux-image-${versionOf(kernel)}).`,
+  }));
+  const unpacked = (await kernelsIn(join(unpackedDirectory, "boot"))).map((kernel) => {
+    const below = join("lib/modules", versionOf(kernel));
+    // Newer packages have their modules below /usr.
+    const inUsr = join(unpackedDirectory, "usr", below);
+    return {
+      kernel,
+      modulesRoot: existsSync(inUsr) ? inUsr : join(unpackedDirectory, below),
+      repairAdvice: kernelAdvice(),
+    };
+  });
+  const problems: unknown[] = [];
+  for (const candidate of [...installed, ...unpacked]) {
+    try {
+      return { ...candidate, modules: await modulesOf(candidate) };
+    } catch (error) {
+      problems.push(error);
+    }
+  }
+  throw problems[0] ?? missing(`there is no kernel in ${bootDirectory}`, kernelAdvice());
+}
+
+const versionOf = (kernel: string): string => basename(kernel).slice("vmlinuz-".length);
+const isCloudKernel = (kernel: string): boolean => kernel.endsWith("-cloud-amd64");
+
+async function modulesOf({
+  kernel,
+  modulesRoot,
+  repairAdvice,
+}: Omit<FoundKernel, "modules">): Promise<readonly string[]> {
+  // Ubuntu installs kernels that only root can read.
+  if (!(await isReadable(kernel))) throw unreadable(kernel);
+  const builtIn = await readFile(join(modulesRoot, "modules.builtin"), "utf8").catch(() => "");
+  // The cloud kernel has all modules, so its installation is damaged. Another kernel may be built without one.
+  const advice = isCloudKernel(kernel) ? repairAdvice : kernelAdvice();
   const paths = [];
   for (const name of modules.filter((it) => !builtIn.includes(`kernel/${it}.ko`))) {
-    const path = findModule(root, name);
-    if (path === undefined) throw lacksModule(root, name);
+    const path = findModule(modulesRoot, name);
+    if (path === undefined) throw missing(`the kernel module ${name} is not in ${modulesRoot}`, advice);
     if (!(await isReadable(path))) throw unreadable(path);
     paths.push(path);
   }
-  const busybox = parts.busybox ?? "/bin/busybox";
-  if (await isDynamic(busybox)) throw missing(`${busybox} is not static`);
-  return { kernel, modulesRoot: root, modules: paths, busybox };
+  return paths;
 }
 
 /** True when a program is dynamically linked: then the name of its loader (PT_INTERP) follows its headers. */
 async function isDynamic(busybox: string): Promise<boolean> {
   const file = await open(busybox).catch(() => {
-    throw missing(`busybox cannot be read at ${busybox}`);
+    throw missing(`busybox cannot be read at ${busybox}`, busyboxAdvice());
   });
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(4096), 0, 4096, 0);
@@ -149,24 +189,32 @@ async function isDynamic(busybox: string): Promise<boolean> {
   }
 }
 
-/** Returns the newest readable cloud kernel; if there is none, the newest readable kernel. */
-export async function findKernel(bootDirectory: string): Promise<string> {
+/** Returns the newest kernel first. Cloud kernels precede the others, because they boot faster. */
+async function kernelsIn(bootDirectory: string): Promise<readonly string[]> {
   const files = await readdir(bootDirectory).catch(() => []);
-  const names = files
+  const kernels = files
     .filter((it) => it.startsWith("vmlinuz-"))
     .sort(byVersion)
-    .reverse();
-  const cloud = names.filter((it) => it.endsWith("-cloud-amd64"));
-  for (const name of [...cloud, ...names]) {
-    const path = join(bootDirectory, name);
-    if (await isReadable(path)) return path;
-  }
-  const [newest] = [...cloud, ...names].map((name) => join(bootDirectory, name)).filter(existsSync);
-  // Ubuntu installs kernels that only root can read.
-  throw newest === undefined ? missing(`there is no kernel in ${bootDirectory}`) : unreadable(newest);
+    .reverse()
+    .map((name) => join(bootDirectory, name))
+    .filter(existsSync);
+  return [...kernels.filter(isCloudKernel), ...kernels.filter((it) => !isCloudKernel(it))];
 }
 
-async function initrdEntries({ modulesRoot, modules: wanted, busybox }: FoundParts): Promise<readonly CpioEntry[]> {
+/** Returns the newest readable cloud kernel; if there is none, the newest readable kernel. */
+export async function findKernel(bootDirectory: string): Promise<string> {
+  const kernels = await kernelsIn(bootDirectory);
+  for (const path of kernels) if (await isReadable(path)) return path;
+  const [newest] = kernels;
+  throw newest === undefined ? missing(`there is no kernel in ${bootDirectory}`, kernelAdvice()) : unreadable(newest);
+}
+
+async function initrdEntries({
+  modulesRoot,
+  modules: wanted,
+  repairAdvice,
+  busybox,
+}: FoundParts): Promise<readonly CpioEntry[]> {
   const paths = await withDependencies(modulesRoot, wanted);
   const moduleFiles = await Promise.all(
     paths.map(async (path): Promise<CpioEntry> => ({
@@ -174,7 +222,7 @@ async function initrdEntries({ modulesRoot, modules: wanted, busybox }: FoundPar
       path: `lib/modules/${moduleName(path)}.ko`,
       executable: false,
       content: await readModule(path).catch((error: Error) => {
-        throw missing(`the kernel module ${path} cannot be read (${error.message})`, reinstallAdvice(modulesRoot));
+        throw missing(`the kernel module ${path} cannot be read (${error.message})`, repairAdvice);
       }),
     })),
   );
@@ -218,20 +266,10 @@ function byVersion(a: string, b: string): number {
   return a.localeCompare(b, "en", { numeric: true });
 }
 
-function missing(what: string, next = installAdvice()): UserError {
+function missing(what: string, next: string): UserError {
   return new UserError("DRIVER_UNAVAILABLE", `The built-in guest image cannot be made: ${what}.`, { next });
 }
 
 function unreadable(path: string): UserError {
   return missing(`the user of the daemon may not read ${path}`, `Run as root: chmod a+r ${path}`);
 }
-
-/** The cloud kernel has all modules, so its installation is damaged. Another kernel may be built without the module. */
-function lacksModule(root: string, name: string): UserError {
-  const what = `the kernel module ${name} is not in ${root}`;
-  if (root.endsWith("-cloud-amd64")) return missing(what, reinstallAdvice(root));
-  return missing(what, `Install a kernel that has this module, or the package with its modules. ${installAdvice()}`);
-}
-
-const reinstallAdvice = (root: string): string =>
-  `Install the modules of this kernel again (Debian: apt-get install --reinstall linux-image-${basename(root)}).`;

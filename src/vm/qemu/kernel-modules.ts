@@ -1,7 +1,7 @@
 /** Finds the modules of an installed kernel, and unpacks them. Needs no other program. */
 
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, readdir } from "node:fs/promises";
 import { basename, extname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 
@@ -27,10 +27,12 @@ export const moduleName = (path: string): string => basename(path).replace(/\.ko
 
 /**
  * Returns the files in loading order, each after the modules that it needs. These depend on the version and the
- * configuration of the kernel. Without `modules.dep`, the files are returned as they are.
+ * configuration of the kernel.
  */
 export async function withDependencies(root: string, paths: readonly string[]): Promise<readonly string[]> {
-  const lines = (await readFile(join(root, "modules.dep"), "utf8").catch(() => "")).split("\n");
+  const list = await readFile(join(root, "modules.dep"), "utf8").catch(() => null);
+  if (list === null) return withDeclaredDependencies(root, paths);
+  const lines = list.split("\n");
   const neededBy = (path: string): readonly string[] => {
     const start = `${path.slice(root.length + 1)}:`;
     const line = lines.find((it) => it.startsWith(start)) ?? "";
@@ -38,6 +40,30 @@ export async function withDependencies(root: string, paths: readonly string[]): 
     return (line.slice(start.length).match(/\S+/g) ?? []).map((it) => join(root, it)).reverse();
   };
   return [...new Set(paths.flatMap((path) => [...neededBy(path), path]))];
+}
+
+/** A package that was only unpacked has no `modules.dep`, but each module names the modules that it needs. */
+async function withDeclaredDependencies(root: string, paths: readonly string[]): Promise<readonly string[]> {
+  const keyOf = (name: string): string => moduleName(name).replaceAll("-", "_");
+  const files = (await readdir(root, { recursive: true })).filter((file) => /\.ko(\.\w+)?$/.test(file));
+  const byName = new Map(files.map((file) => [keyOf(file), join(root, file)]));
+  const seen = new Set<string>();
+  const ordered: string[] = [];
+  const add = async (path: string | undefined): Promise<void> => {
+    if (path === undefined || seen.has(path)) return;
+    seen.add(path);
+    // The caller reports a damaged module when it reads the file.
+    const content = await readModule(path).catch(() => Buffer.alloc(0));
+    const needed =
+      content
+        .toString("latin1")
+        .split("\0")
+        .find((text) => text.startsWith("depends=")) ?? "";
+    for (const name of needed.slice("depends=".length).split(",")) await add(byName.get(keyOf(name)));
+    ordered.push(path);
+  };
+  for (const path of paths) await add(path);
+  return ordered;
 }
 
 /** Returns the unpacked content of a module. Throws if the file cannot be read or is damaged. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
-import { findGuestParts, findKernel, kernelPackage } from "./guest-image.ts";
+import { findBusybox, findGuestKernel } from "./guest-image.ts";
 import { lackingPackages } from "./qemu-description.ts";
 
 export interface MissingPackage {
@@ -30,19 +30,20 @@ export async function missingSoftware() {
   const isThere = (program: string): boolean => toolPath.split(":").some((place) => existsSync(join(place, program)));
   const absent: readonly MissingPackage[] = programs.filter(({ program }) => !isThere(program));
   const firmware = lackingPackages().includes("ovmf") ? [{ name: "ovmf", purpose: "UEFI", isRequired: false }] : [];
-  return { packages: [...absent, ...firmware, ...(await missingGuestParts())], withoutKvm: await findKvmObstacle() };
+  const busybox = (await problemOf(findBusybox())) === null ? [] : [staticBusybox];
+  return {
+    packages: [...absent, ...firmware, ...busybox],
+    // No package is named for it: one that is installed would change what the machine boots.
+    kernelProblem: await problemOf(findGuestKernel()),
+    withoutKvm: await findKvmObstacle(),
+  };
 }
 
-async function missingGuestParts(): Promise<readonly MissingPackage[]> {
-  const problemOf = (finding: Promise<unknown>): Promise<string | null> =>
-    finding.then(
-      () => null,
-      (error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error as Error)),
-    );
-  const problem = await problemOf(findGuestParts());
-  if (problem === null) return [];
-  const lacksKernel = (await problemOf(findKernel("/boot"))) !== null || !problem.includes("busybox");
-  const lacksBusybox = problem.includes("busybox") || !existsSync("/bin/busybox");
-  const names = [...(lacksKernel ? [kernelPackage()] : []), ...(lacksBusybox ? ["busybox-static"] : [])];
-  return names.map((name) => ({ name, purpose: "the built-in guest", isRequired: true }));
+const staticBusybox: MissingPackage = { name: "busybox-static", purpose: "the built-in guest", isRequired: true };
+
+function problemOf(finding: Promise<unknown>): Promise<UserError | null> {
+  return finding.then(
+    () => null,
+    (error: unknown) => (error instanceof UserError ? error : Promise.reject(error as Error)),
+  );
 }

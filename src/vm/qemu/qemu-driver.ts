@@ -27,7 +27,8 @@ import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accele
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver, Waits } from "../driver.ts";
 import { GuestAgent } from "../guest-agent.ts";
-import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts, installAdvice } from "./guest-image.ts";
+import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts } from "./guest-image.ts";
+import { installAdvice } from "./install-advice.ts";
 import { describeGuest, guestWatch } from "./guest-watch.ts";
 import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
@@ -114,7 +115,8 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
     const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: hangMs });
     version = /version ([\d.]+)/.exec(stdout)?.[1] ?? "unknown";
   } catch {
-    return { available: false, reason: `${program(options)} cannot be run. ${installAdvice()}`, accel: "none" };
+    const advice = installAdvice("qemu-system-x86", "QEMU for x86");
+    return { available: false, reason: `${program(options)} cannot be run. ${advice}`, accel: "none" };
   }
   try {
     await findGuestParts(options.parts);

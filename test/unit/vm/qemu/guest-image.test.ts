@@ -1,4 +1,13 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
@@ -6,14 +15,9 @@ import { fc, test as property } from "@fast-check/vitest";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
 import { type CpioEntry, cpioArchive } from "../../../../src/vm/qemu/cpio-archive.ts";
-import {
-  defaultGuestImage,
-  findGuestParts,
-  findKernel,
-  type GuestParts,
-  installAdvice,
-} from "../../../../src/vm/qemu/guest-image.ts";
+import { defaultGuestImage, findGuestParts, findKernel, type GuestParts } from "../../../../src/vm/qemu/guest-image.ts";
 import { guestInit } from "../../../../src/vm/qemu/guest-init.ts";
+import { installAdvice, kernelAdvice } from "../../../../src/vm/qemu/install-advice.ts";
 
 /** Reads a newc archive like the kernel (init/initramfs.c). Returns path, mode and content of each record. */
 function readArchive(bytes: Buffer): { path: string; mode: number; content: Buffer }[] {
@@ -66,6 +70,7 @@ describe("the built-in guest image", () => {
     parts = {
       bootDirectory: join(root, "boot"),
       modulesDirectory: join(root, "modules"),
+      unpackedDirectory: join(root, "unpacked"),
       busybox: join(root, "busybox"),
     };
     mkdirSync(parts.bootDirectory);
@@ -172,10 +177,30 @@ describe("the built-in guest image", () => {
     expect(files.get("lib/modules/dimlib.ko")).toBe("dimlib");
   });
 
+  const kernelInUse = async (): Promise<string> => (await defaultGuestImage(join(root, "cache"), parts)).kernel;
+
+  test("takes the usual kernel of the machine if the preferred one lacks modules", async () => {
+    renameSync(inKernel(""), join(parts.modulesDirectory, "6.2.0-amd64"));
+    expect(await kernelInUse()).toBe(join(parts.bootDirectory, "vmlinuz-6.2.0-amd64"));
+  });
+
+  test.each(["lib", "usr/lib"])("takes an unpacked package with its modules in %s, and no modules.dep", async (lib) => {
+    put("kernel/lib/dim/dim-lib.ko", "\0depends=base\0");
+    put("kernel/lib/base.ko", "\0depends=\0");
+    put("kernel/drivers/net/virtio_net.ko", "\0license=GPL\0depends=virtio,dim_lib\0");
+    mkdirSync(join(parts.unpackedDirectory, lib), { recursive: true });
+    renameSync(parts.modulesDirectory, join(parts.unpackedDirectory, lib, "modules"));
+    renameSync(parts.bootDirectory, join(parts.unpackedDirectory, "boot"));
+    expect(await kernelInUse()).toBe(join(parts.unpackedDirectory, "boot/vmlinuz-6.1.0-10-cloud-amd64"));
+    expect((await filesOfImage()).get("lib/modules/order")).toContain("\nnet_failover\nbase\ndim-lib\nvirtio_net\n");
+  });
+
+  const busyboxAdvice = installAdvice("busybox-static", "a static busybox as /bin/busybox");
+
   test.each([
-    ["kernel", () => rmSync(parts.bootDirectory, { recursive: true }), installAdvice()],
-    ["busybox", () => rmSync(parts.busybox), installAdvice()],
-    ["static", () => writeFileSync(parts.busybox, "ELF /lib64/ld-linux-x86-64.so.2"), installAdvice()],
+    ["kernel", () => rmSync(parts.bootDirectory, { recursive: true }), kernelAdvice()],
+    ["busybox", () => rmSync(parts.busybox), busyboxAdvice],
+    ["static", () => writeFileSync(parts.busybox, "ELF /lib64/ld-linux-x86-64.so.2"), busyboxAdvice],
     [
       "drivers/acpi/button",
       () => rmSync(inKernel(button)),
@@ -200,13 +225,4 @@ describe("the built-in guest image", () => {
       place: { next: `Run as root: chmod a+r ${parts.bootDirectory}/vmlinuz-6.1.0-10-cloud-amd64` },
     });
   });
-});
-
-test.each([
-  ["ID=debian\n", /^Run: apt-get .* qemu-system-x86 linux-image-cloud-amd64 busybox-static$/],
-  ["ID=ubuntu\nID_LIKE=debian\n", /^Run: apt-get .* qemu-system-x86 linux-image-virtual busybox-static$/],
-  ['ID=linuxmint\nID_LIKE="ubuntu debian"\n', /linux-image-virtual/],
-  ["ID=fedora\n", /^Install QEMU/],
-])("the advice for %j names packages that this system has", (osRelease, advice) => {
-  expect(installAdvice(osRelease)).toMatch(advice);
 });
