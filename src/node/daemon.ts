@@ -155,7 +155,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
-  const { drivers, probes } = await probedDrivers(config, images, qemu);
+  const { drivers, probes } = await probedDrivers(config, images, qemu, log.for("qemu"));
   const runs = openRunDirectories(config);
   const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
@@ -299,10 +299,11 @@ function networksOf(node: LoadedNode, requests: Requests, log: Log) {
   };
 }
 
-async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu) {
+async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu, log: Log) {
   const drivers = await openDrivers(config, {
     ...{ images: images.guestImage.bind(images), cds: images.cdPath.bind(images) },
     ...{ models: qemu.modelFor.bind(qemu), extras: qemu.extrasFor.bind(qemu) },
+    warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
   });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
   return { drivers, probes: new Map(await Promise.all(probes)) };

@@ -154,6 +154,9 @@ async function withDaemon(
     const after = await status();
     const own = servers.filter(({ name }) => name === after.name);
     for (const warning of webWarnings({ servers: own })) notify(`warning: ${warning}`);
+    const runsVms = steps.worker?.drivers.includes("qemu") === true && after.dataDir !== "";
+    for (const { reason, next } of runsVms ? await options.check.pcObstacles(after.dataDir) : [])
+      notify(`warning: ${reason}. ${next}`);
     return { ...started, ...steps, status: after };
   } finally {
     daemon.close();

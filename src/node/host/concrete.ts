@@ -206,7 +206,7 @@ export function openTrace(
 /** Creates the VM drivers. */
 export async function openDrivers(
   config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
-  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras">,
+  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn">,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
@@ -229,7 +229,7 @@ export { NoAnswer } from "../../transport/client.ts";
 export { knock } from "../../transport/knock.ts";
 export { lockDirectory } from "../../storage/disk/directory.ts";
 export { connectOnBridge } from "../../vm/qemu/bridge-port.ts";
-export { missingSoftware } from "../../vm/qemu/missing-software.ts";
+export { missingSoftware, pcObstacles } from "../../vm/qemu/missing-software.ts";
 export { qemuDescriber } from "../../vm/qemu/qemu-driver.ts";
 
 function imagesOf({ dataDir }: Pick<DaemonConfig, "dataDir">): string {

@@ -1,7 +1,7 @@
 /** What `blixard init` and `blixard join` find out about a machine before they start its daemon. */
 
 import { UserError } from "../../base/errors.ts";
-import { holdsDatabase, missingSoftware } from "./concrete.ts";
+import { holdsDatabase, missingSoftware, pcObstacles } from "./concrete.ts";
 import { readRecoveryState, withStorage } from "./offline.ts";
 import { retirementError } from "./retirement.ts";
 import { finishSettingAside, setFormerNodeAside } from "./set-aside.ts";
@@ -13,7 +13,7 @@ export interface StoredNode extends JoiningNode {
   readonly address: string | null;
 }
 
-export const machineCheck = { missingSoftware, storedNode, standingOf, setFormerNodeAside, seedIsSilent };
+export const machineCheck = { missingSoftware, pcObstacles, storedNode, standingOf, setFormerNodeAside, seedIsSilent };
 export type MachineCheck = typeof machineCheck;
 
 /** Returns the node of a data directory on which no daemon runs; null if there is none. */

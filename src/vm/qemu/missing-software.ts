@@ -1,13 +1,16 @@
 /** Finds out which packages a machine lacks to run VMs. */
 
 import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
 import { findBusybox, findGuestKernel } from "./guest-image.ts";
+import { appArmorObstacle, certificateObstacle, type PcObstacle } from "./pc-obstacles.ts";
 import { lackingPackages } from "./qemu-description.ts";
+import { findSwtpm } from "./tpm.ts";
 
 export interface MissingPackage {
   /** Its name in Debian and Ubuntu. */
@@ -46,4 +49,22 @@ function problemOf(finding: Promise<unknown>): Promise<UserError | null> {
     () => null,
     (error: unknown) => (error instanceof UserError ? error : Promise.reject(error as Error)),
   );
+}
+
+/** Returns what keeps the VMs of this data directory from using a TPM or Secure Boot. */
+export async function pcObstacles(dataDir: string): Promise<readonly PcObstacle[]> {
+  return [await tpmObstacle(dataDir), await certificateObstacle()].filter((obstacle) => obstacle !== null);
+}
+
+async function tpmObstacle(dataDir: string): Promise<PcObstacle | null> {
+  const swtpm = findSwtpm();
+  // A user who administers the daemon may have no access to its directory.
+  const probe = swtpm === undefined ? null : await mkdtemp(join(dataDir, "probe-")).catch(() => null);
+  if (swtpm === undefined || probe === null) return null;
+  try {
+    await mkdir(join(probe, "tpm"), { mode: 0o700 });
+    return await appArmorObstacle(swtpm, dataDir, join(probe, "tpm"));
+  } finally {
+    await rm(probe, { recursive: true, force: true });
+  }
 }

@@ -51,6 +51,7 @@ import type { ExitRecord } from "../vm-exit.ts";
 import { imageOffsetMib } from "../../machine/model/volume-layout.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
 import { pcArguments } from "./pc-arguments.ts";
+import { certificateObstacle } from "./pc-obstacles.ts";
 import { withTpm } from "./tpm.ts";
 
 export interface QemuDriverOptions {
@@ -66,6 +67,8 @@ export interface QemuDriverOptions {
   /** Returns the extras that a guest may get, or must get if it `waits` for its memory. Default: none. */
   readonly extras?: (spec: VmSpec, waits: boolean) => readonly MachineExtra[];
   readonly cds?: CdPaths;
+  /** Gets what may keep a guest from booting, although its VM starts. */
+  readonly warn?: (vm: string, problem: string) => void;
   /** Where to find the parts of the image `default`. */
   readonly parts?: GuestParts;
   readonly qemu?: string;
@@ -170,6 +173,8 @@ async function prepare(
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
+    const obstacle = spec.firmware === "secure" ? await certificateObstacle() : null;
+    if (obstacle !== null) options.warn?.(name, `${obstacle.reason}. ${obstacle.next}`);
     const { boot, iso } = image;
     await describeGuest(spec, spec.boot !== undefined || iso !== undefined, dir);
     const { folders = [], devices = [] } = spec;

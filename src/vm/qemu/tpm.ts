@@ -7,7 +7,7 @@
 
 import { existsSync, type FSWatcher, watch } from "node:fs";
 import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
@@ -18,6 +18,7 @@ import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
 import { blockNodes } from "./block-nodes.ts";
+import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
 import type { Qmp } from "./qmp-commands.ts";
 
@@ -50,6 +51,11 @@ export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number,
   const position = nvramMib * 1024 * 1024 + nvramOffsets.tpm;
   const stored = arrives ? null : await storedRecord(dir, position);
   await mkdir(join(dir.path, tpmName), { mode: 0o700 });
+  const obstacle = await appArmorObstacle(program, dirname(dirname(dir.path)), join(dir.path, tpmName));
+  if (obstacle !== null) {
+    await rm(join(dir.path, tpmName), { recursive: true });
+    throw new UserError("DRIVER_UNAVAILABLE", obstacle.reason, { next: obstacle.next });
+  }
   if (stored !== null) await writeFile(join(dir.path, files.state), stored.state, { mode: 0o600 });
   await writeJson(dir, files.place, { position });
   const { link } = await guardSupport();
