@@ -29,7 +29,8 @@ let removeNetwork: (() => void) | undefined;
 function on(name: string, line: string, environment = {}): Promise<Outcome> {
   const ip = execFileSync("sh", ["-c", "command -v ip"], { encoding: "utf8" }).trim();
   const own = { BLIXARD_FIND_DAEMON: "", BLIXARD_ISOLATE_GUESTS: "1", BLIXARD_CHECK_AFTER: "1h", ...environment };
-  return run.cli(line.split(" "), { under: [ip, "netns", "exec", spaceOf(name)], environment: own });
+  const home = { XDG_CONFIG_HOME: join(run.directory, "config") };
+  return run.cli(line.split(" "), { under: [ip, "netns", "exec", spaceOf(name)], environment: { ...home, ...own } });
 }
 const json = async (name: string, line: string): Promise<Json> => succeeded(await on(name, `${line} --json`)).json;
 const setUp = (name: string, line: string) => on(name, `${line} --data-dir ${dataOf(name)}`);

@@ -31,7 +31,7 @@ const waitMs = 240_000;
 let removeNetwork: (() => void) | undefined;
 
 function on(name: string, line: string, ...more: readonly string[]): Promise<Outcome> {
-  const environment = { BLIXARD_FIND_DAEMON: "", BLIXARD_CHECK_AFTER: "1h" };
+  const environment = { BLIXARD_FIND_DAEMON: "", BLIXARD_CHECK_AFTER: "1h", XDG_CONFIG_HOME: run.directory };
   const under = ["ip", "netns", "exec", spaceOf(name)];
   return run.cli([...line.split(" "), ...more], { under, environment });
 }

@@ -11,6 +11,8 @@ import { guestsIn } from "./running-guests.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRunWithClusterPerTest();
+/** `join` writes its note about the node there. */
+const ownHome = { environment: { XDG_CONFIG_HOME: run.directory } };
 // A rollback loses lines of a trace. The tests check the others themselves.
 run.isVerified = false;
 const waitMs = 120_000;
@@ -115,9 +117,9 @@ test("a join is refused in another cluster, before its token is used", async () 
   const byDaemon = ["cluster", "join", one.any.address, "--token", token, "--keep-disks"];
   const byMachine = ["join", token, "--keep-disks", "--no-qemu", "--data-dir", stranger.dataDir];
   expectRefusal(await stranger.cli(byDaemon), 6, "ALREADY_EXISTS", /another cluster/);
-  expectRefusal(await run.cli(byMachine), 6, "ALREADY_EXISTS", /another cluster[^]*another --data-dir/);
+  expectRefusal(await run.cli(byMachine, ownHome), 6, "ALREADY_EXISTS", /another cluster[^]*another --data-dir/);
   await stranger.stop();
-  expectRefusal(await run.cli(byMachine), 6, "ALREADY_EXISTS", /another cluster/);
+  expectRefusal(await run.cli(byMachine, ownHome), 6, "ALREADY_EXISTS", /another cluster/);
   expect(readdirSync(stranger.dataDir).filter((name) => ["former", "lock.pid"].includes(name))).toEqual([]);
   // The advice works, with the same token.
   const fresh = await (await other.make("n9", `${stranger.dataDir}.new`)).start();
@@ -128,7 +130,7 @@ test("a join is refused in another cluster, before its token is used", async () 
   await one.any.json(["cluster", "remove", "n9"]);
   await namesake.json(again);
   await one.any.stop();
-  expectRefusal(await run.cli(byMachine), 7, "UNREACHABLE", /not known whether this node is of their cluster/);
+  expectRefusal(await run.cli(byMachine, ownHome), 7, "UNREACHABLE", /not known whether this node is of their cluster/);
 });
 
 /** `db` has written on n3 since the time to which n3 is put back. */
@@ -181,7 +183,7 @@ test("so does a disk whose node has forgotten a start, if no leader has seen tha
   const [cluster, n1, n3] = await withRolledBackWorker();
   await removeFailed(n3, n1);
   const { token } = await n1.json(["cluster", "token", "n3"]);
-  succeeded(await run.cli(["join", token, "--keep-disks", "--no-qemu", "--data-dir", n3.dataDir]));
+  succeeded(await run.cli(["join", token, "--keep-disks", "--no-qemu", "--data-dir", n3.dataDir], ownHome));
   await expectExplicitStart(cluster, n1, n3);
   succeeded(await n3.process(["node", "stop"]));
 });
@@ -198,12 +200,14 @@ test("a removed node brings its disk back, also after an interrupted join", asyn
 
   const { token } = await n1.json(["cluster", "token", "n3"]);
   const joinLine = (secret: string) => ["join", secret, "--no-qemu", "--data-dir", n3.dataDir, "--json"];
-  expectRefusal(await run.cli(joinLine(token)), 6, "REMOVED", /--keep-disks/);
+  expectRefusal(await run.cli(joinLine(token), ownHome), 6, "REMOVED", /--keep-disks/);
   // The cluster refuses this token when the former node has been set aside.
-  const wrong = await run.cli([...joinLine(token.replace(/\..../, ".xxx")), "--keep-disks"]);
+  const wrong = await run.cli([...joinLine(token.replace(/\..../, ".xxx")), "--keep-disks"], ownHome);
   expect(wrong.stderr).toContain("Make another with `blixard cluster token n3`");
   expect(existsSync(join(n3.dataDir, "former", formerId, "log"))).toBe(true);
-  expect(succeeded(await run.cli([...joinLine(token), "--keep-disks"])).json).toMatchObject({ address: n3.address });
+  expect(succeeded(await run.cli([...joinLine(token), "--keep-disks"], ownHome)).json).toMatchObject({
+    address: n3.address,
+  });
   await eventually(async () => (await read(n1)) === "new", waitMs, "the VM has started by itself");
   succeeded(await n3.process(["node", "stop"]));
   await run.stopClusters();

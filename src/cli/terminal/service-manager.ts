@@ -14,7 +14,7 @@ const lasting: ReadonlySet<string> = new Set<ErrorCode>([
 ]);
 const lastingExit = 78;
 
-const isService = (): boolean => process.env["NOTIFY_SOCKET"] !== undefined;
+export const isService = (): boolean => process.env["NOTIFY_SOCKET"] !== undefined;
 
 /** Returns the exit status of a command that failed with the error `code` and otherwise ends with `exit`. */
 export function exitOfService(code: string | undefined, exit: number): number {
@@ -27,8 +27,13 @@ export function exitOfService(code: string | undefined, exit: number): number {
  */
 export function reportReady(): void {
   if (!isService()) return;
-  const child = spawn("systemd-notify", ["--ready"], { stdio: ["ignore", "ignore", "inherit"] });
+  const child = spawn("systemd-notify", ["--ready", "--status="], { stdio: ["ignore", "ignore", "inherit"] });
   child.on("error", ({ message }) => notify(`systemd does not learn that the daemon is ready: ${message}`));
+}
+
+/** Shows this text in `systemctl status` until the daemon is ready. The log has it too, so a failure is ignored. */
+export function reportStatus(text: string): void {
+  if (isService()) spawnSync("systemd-notify", [`--status=${text}`], { stdio: "ignore", timeout: 5_000 });
 }
 
 /** Returns whether systemd stops the daemon because the machine reboots or powers off. */

@@ -1,11 +1,12 @@
 /** Gives this machine a running daemon, for `init` and `join`. What exists already stays as it is. */
 
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { UserError } from "../../base/errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { isUnspecified } from "../../base/loopback-address.ts";
 import type { MachineCheck, StoredNode } from "../../node/host/machine-check.ts";
+import { isUnmounted, notesOfMissingNode, serviceNotes, userNotes, writeNote } from "../../system/node-note.ts";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { thisProgram } from "../../system/program-command.ts";
 import { homeDirectory } from "../../system/user-account.ts";
@@ -64,7 +65,47 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
     if (daemon === undefined) return start(wanted, place);
   }
   requireSame(wanted, daemon.status, daemon.at);
-  return { at: daemon.at, startedBy: null, file: null, warnings: [] };
+  const { dataDir } = daemon.status;
+  return { at: daemon.at, startedBy: null, file: null, warnings: noteNode(dataDir, isOfService(dataDir)) };
+}
+
+function isOfService(dataDir: string): boolean {
+  if (process.geteuid?.() !== 0 || !hasService()) return false;
+  try {
+    return placeIn(usualNodeFile).dataDir === dataDir;
+  } catch {
+    return false; // a mistake in the settings does not concern a daemon that runs
+  }
+}
+
+function hasService(): boolean {
+  return existsSync("/run/systemd/system") && existsSync(usualNodeFile) && systemctl("cat").status === 0;
+}
+
+/** Returns a warning if the note cannot be written. Daemons of early releases do not name their directory. */
+function noteNode(dataDir: string, isService: boolean): readonly string[] {
+  const notes = isService ? serviceNotes : userNotes();
+  if (notes === undefined || dataDir === "") return [];
+  try {
+    writeNote(notes, dataDir);
+    return [];
+  } catch (error) {
+    const risk = `so a new node would start if the disk of ${dataDir} is not mounted`;
+    return [
+      `the node cannot be noted in ${notes}, ${risk}: ${withAdvice(error)}. Correct that, and repeat the command.`,
+    ];
+  }
+}
+
+/** A directory that is empty although its disk is there was cleared on purpose, and may get a new node. */
+function requireMounted(dataDir: string): void {
+  const note = notesOfMissingNode(dataDir).find((one) => isUnmounted(dataDir, one));
+  if (note === undefined) return;
+  throw new UserError(
+    "WRONG_STATE",
+    `the node of this machine is in ${dataDir}, but ${note.mountPoint} is not mounted; nothing was changed`,
+    { next: `Mount it, and repeat the command. If that disk is lost, remove the note ${note.path} first.` },
+  );
 }
 
 /** Leaves out a daemon of root that refuses this user. */
@@ -94,14 +135,16 @@ function requireSame({ name, listen }: WantedDaemon, status: NodeStatusResponse,
 /** The service takes any data directory until it has data. A further directory gets a daemon without systemd. */
 async function placeOf({ dataDir: given, check }: WantedDaemon): Promise<Place> {
   const isRoot = process.geteuid?.() === 0;
-  const hasService = existsSync("/run/systemd/system") && existsSync(usualNodeFile) && systemctl("cat").status === 0;
-  if (hasService && !isRoot && given === undefined)
+  if (hasService() && !isRoot && given === undefined)
     throw new UserError("FORBIDDEN", "the daemon of this machine is a service, which only root can set up", {
       next: "Repeat the command with sudo. For a daemon of your own user, give --data-dir.",
     });
-  if (hasService && isRoot) {
+  if (hasService() && isRoot) {
     const { dataDir = rootsDataDir } = placeIn(usualNodeFile);
-    const isFree = async () => systemctl("is-active").status !== 0 && (await check.storedNode(dataDir)) === null;
+    const isFree = async () =>
+      systemctl("is-active").status !== 0 &&
+      !notesOfMissingNode(dataDir).some((note) => isUnmounted(dataDir, note)) &&
+      (await check.storedNode(dataDir)) === null;
     if (given === undefined || given === dataDir || (await isFree()))
       return { dataDir: given ?? dataDir, file: usualNodeFile, isService: true };
   }
@@ -113,9 +156,13 @@ async function placeOf({ dataDir: given, check }: WantedDaemon): Promise<Place> 
 
 async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon> {
   const { dataDir, file, isService } = place;
+  requireMounted(dataDir);
   const settings = await settingsFor(wanted, place);
   const { listen } = settings;
   const warnings = await checkMachine({ ...wanted, listen, needsQemu: wanted.needsQemu && settings.isNew });
+  // A daemon that waits for its disk or its address has read the former settings.
+  if (isService && systemctl("is-active").status !== 0) systemctl("stop");
+  for (const { path } of notesOfMissingNode(dataDir)) rmSync(path);
   makeOwnDirectory(dirname(file));
   const { name: id, advertise } = settings;
   // In its own directory, the file stays right when the directory moves.
@@ -125,7 +172,12 @@ async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon>
     const command = [...thisProgram(), "node", "start", "--json", "--config", file];
     await launchDaemon({ command, dataDir, address: listen, timeoutMs: wanted.timeoutMs, notify: () => {} });
   }
-  return { at: listen, startedBy: isService ? "systemd" : "command", file, warnings };
+  return {
+    at: listen,
+    startedBy: isService ? "systemd" : "command",
+    file,
+    warnings: [...warnings, ...noteNode(dataDir, isService)],
+  };
 }
 
 /** The user decides before the file, and the file before the machine. A member keeps its name and its address. */

@@ -8,6 +8,7 @@ import { parseDrift } from "../../cli/views/drift.ts";
 import { parseTransferBandwidth } from "../../cli/flags/bandwidth.ts";
 import { parseDuration } from "../../cli/flags/duration.ts";
 import { parseName, parseWholeNumber } from "../../cli/flags/name.ts";
+import { awaitMachine, rethrowStartFailure } from "../../cli/work/boot-wait.ts";
 import { missingSetting, withNodeFile } from "../../cli/work/node-file.ts";
 import { launchDaemon } from "../../cli/work/node-launch.ts";
 import { notify } from "../../cli/terminal/output.ts";
@@ -178,6 +179,7 @@ export default class NodeStart extends LocalCommand {
   override async run(): Promise<number> {
     const { flags, options } = await this.#read();
     const { listen, dataDir } = options;
+    await awaitMachine(options);
     if (flags.daemon) {
       const command = [...thisProgram(), "node", "start", "--json", ...this.#given.filter(isForChild)];
       const answer = await launchDaemon({
@@ -194,7 +196,8 @@ export default class NodeStart extends LocalCommand {
     saveRoom();
     const { startDaemon } = await import("../../node/daemon.ts");
     const readAgain = async (): Promise<DaemonOptions> => (await this.#read()).options;
-    return runForeground(() => startDaemon(options, readAgain), flags.json);
+    const start = () => startDaemon(options, readAgain).catch((error: unknown) => rethrowStartFailure(options, error));
+    return runForeground(start, flags.json);
   }
 
   /** Returns the settings with which the daemon would start. Throws `UserError` if it would refuse them. */
