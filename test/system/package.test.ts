@@ -195,6 +195,8 @@ step("the data stays when the package is removed, and a purge keeps disks of VMs
     waitMs,
     "the directories to be deleted",
   );
-  expect(purge()).not.toMatch(/kept/);
+  const said = purge();
+  expect(said).toContain(`deleting ${data}`);
+  expect(said).not.toMatch(/kept/);
   expect(existsSync(machine.path(data))).toBe(false);
 });
