@@ -23,6 +23,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { parseArgs } from "node:util";
 import { BuildError, failBuild, step, warmCaches } from "./build.js";
+import { endOfLifeWarning } from "./node-support.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const library = "/usr/lib/blixard";
@@ -185,6 +186,8 @@ async function make({ out, version: given, fast }) {
     process.env.SOURCE_DATE_EPOCH = String(time);
     const compression = fast ? "-Znone" : "-Zxz";
     await step("compress", () => output("dpkg-deb", ["--root-owner-group", compression, "--build", tree, file]));
+    const warning = endOfLifeWarning(process.versions.node, new Date());
+    if (warning !== null) process.stderr.write(`warning: ${warning}\n`);
     process.stdout.write(`${file}\n`);
   } finally {
     rmSync(work, { recursive: true, force: true });

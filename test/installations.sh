@@ -6,7 +6,7 @@
 #
 #   test/installations.sh [WAY...]    only these ways; by default all
 set -eu -o pipefail
-all_ways=(project global without-sqlite unfit-binary fresh-clone git)
+all_ways=(project global without-sqlite unfit-binary fresh-clone git git-global)
 [ $# -gt 0 ] || set -- "${all_ways[@]}"
 for way; do
   [[ " ${all_ways[*]} " = *" $way "* ]] || { echo "error: there is no way $way; choose from ${all_ways[*]}" >&2 && exit 2; }
@@ -135,6 +135,14 @@ globally() {
   echo "with Node $(node --version)"
 }
 
+# The command of the manual, with the repository of this test.
+globally_from_git() {
+  local shown
+  shown=$(sed -n 's|^\$ \(npm install -g .*\)git+file://.*|\1|p' "$checkout/docs/how-to/setup.md")
+  ${shown:?the manual names no way to install from Git} --prefix "$PWD/prefix" "git+file://$place/repository"
+  use "$PWD/prefix/bin/blixard"
+}
+
 # What is left where sqlite3 can be neither downloaded nor compiled: all but daemons, which say what is missing.
 without_sqlite() {
   npm init -y >/dev/null
@@ -157,7 +165,7 @@ start() {
 offer_sqlite_binary
 archive=$place/$(cd "$checkout" && npm pack --silent --pack-destination "$place" | tail -1)
 for way; do
-  case $way in fresh-clone | git) [ -d "$place/repository" ] || (make_repository) ;; esac
+  case $way in fresh-clone | git | git-global) [ -d "$place/repository" ] || (make_repository) ;; esac
   case $way in
     project) start project in_project "$archive" ;;
     global) start global globally "$archive" ;;
@@ -165,6 +173,7 @@ for way; do
     unfit-binary) start unfit-binary with_unfit_binary "$archive" ;;
     fresh-clone) start fresh-clone in_fresh_clone ;;
     git) start git in_project "git+file://$place/repository" ;;
+    git-global) start git-global globally_from_git ;;
   esac
 done
 failed=0

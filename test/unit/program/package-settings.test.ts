@@ -21,3 +21,19 @@ test("an upgrade of the package stops the daemon for a restart", () => {
     "node stop --safely --for-restart --addr n1:7100\nsystemctl restart blixard.service\n",
   );
 });
+
+test.for([
+  ["20.20.2", "2026-04-30"],
+  ["22.1.0", "2027-04-30"],
+  ["23.11.1", "2025-06-01"],
+  ["24.0.0", "2028-04-30"],
+  ["25.0.0", "2026-06-01"],
+  ["26.0.0", "2029-04-30"],
+  ["27.0.0", "2030-04-30"],
+] as const)("a package with Node.js %s gets a warning after %s", async ([version, end]) => {
+  const { endOfLifeWarning } = await import(new URL("../../../bin/node-support.js", import.meta.url).href);
+  const lastDay = new Date(`${end}T12:00Z`);
+  expect(endOfLifeWarning(version, lastDay)).toBeNull();
+  const warning = endOfLifeWarning(version, new Date(lastDay.getTime() + 86_400_000));
+  expect(warning).toContain(`Node.js ${version}, which gets no security fixes since ${end}`);
+});
