@@ -3,7 +3,9 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { basename } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { findGuestParts } from "../../src/vm/qemu/guest-image.ts";
 import { type Cluster, patientLeases } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";
@@ -132,7 +134,7 @@ test.skipIf(reason !== null)(
     expect(succeeded(await n1!.cli(["vm", "logs", "micro"])).stdout).toMatch(/blixard-guest: ready/);
 
     const kernel = succeeded(await n1!.cli(["vm", "exec", "micro", "--", "uname", "-nr"])).stdout;
-    expect(kernel).toMatch(/^micro \d+\..*cloud-amd64\n$/);
+    expect(kernel).toBe(`micro ${basename((await findGuestParts()).modulesRoot)}\n`);
 
     const piped = Buffer.from(Array.from({ length: 20_000 }, (_, at) => at % 251));
     const through = spawnSync(

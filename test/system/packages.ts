@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { inject } from "vitest";
+import { expect, inject } from "vitest";
 import { eventually } from "./eventually.ts";
 import { programUnderTest } from "./program.ts";
 
@@ -29,7 +29,11 @@ async function make(directory: string, made: Packages): Promise<void> {
   const run = promisify(execFile);
   const options = { env: { ...process.env, TMPDIR: directory } };
   const script = join(programUnderTest, "bin/package-deb.js");
-  const { stdout } = await run(process.execPath, [script, "--fast", "--out", directory, "--version", "1.0"], options);
+  const args = [script, "--fast", "--out", directory, "--version", "1.0"];
+  const { stdout, stderr } = await run(process.execPath, args, options);
+  const { endOfLifeWarning } = await import(join(programUnderTest, "bin/node-support.js"));
+  const warning = /^warning: (.*Node\.js.*)$/m.exec(stderr)?.[1] ?? null;
+  expect(warning).toBe(endOfLifeWarning(process.versions.node, new Date()));
   renameSync(stdout.trim(), made.old);
   const unfinished = join(directory, "unfinished.deb");
   await run("sh", ["-c", changeVersion, made.old, "1.0", "1.1", unfinished]);
