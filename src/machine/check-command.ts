@@ -60,7 +60,7 @@ import { damageShapes } from "./model/damage-record.ts";
 import { formerShapes } from "./model/former-record.ts";
 import { notifyShapes } from "./model/incident-record.ts";
 import { projectShapes } from "./model/project-record.ts";
-import { isWorkerOverlay, networkShapes } from "./model/network-record.ts";
+import { isBridgeAddresses, isWorkerOverlay, networkShapes } from "./model/network-record.ts";
 import { roundShapes } from "./model/round-record.ts";
 import { shardShapes } from "./model/shard-record.ts";
 import { batchShapes } from "./check-batch.ts";
@@ -249,7 +249,12 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     "worker-report",
     shape(
       { kind: isKind, node: isIdentifier },
-      { qemu: isWorkerQemu, overlay: isWorkerOverlay, snapshots: isWorkerSnapshots },
+      {
+        qemu: isWorkerQemu,
+        overlay: isWorkerOverlay,
+        snapshots: isWorkerSnapshots,
+        bridgeAddresses: isBridgeAddresses,
+      },
     ),
   ],
   ["volume-made", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier, made: isBoolean })],

@@ -6,6 +6,7 @@ import type { GroupId } from "../raft/message.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import {
+  bridgeAddresses,
   type DialNode,
   dial,
   monotonicClock,
@@ -295,7 +296,7 @@ function networksOf(node: LoadedNode, requests: Requests, log: Log) {
   return {
     encryption,
     networks: new LocalNetworks({ ...node, requests, log, keys: encryption.keys, networks: openNetworks(node.config) }),
-    overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle }),
+    overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle, bridgeAddresses }),
   };
 }
 

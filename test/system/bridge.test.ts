@@ -320,3 +320,16 @@ test.skipIf(reason !== null)("a VM leaves the MTU of its bridges as it is, and i
   }
   await n1!.json(["vm", "delete", "storage", "--wait"]);
 });
+
+test.skipIf(reason !== null)("a pool skips the addresses that its worker has on the bridge", async () => {
+  const [n1] = cluster.nodes;
+  makeBridge("office", "10.44.0.2/24", "10.44.0.3/24", "fd00:44::2/64");
+  await n1!.json(["worker", "register"]);
+  const pool = ["--bridge", "office", "--range", "10.44.0.0/24", "--pool", "10.44.0.2-10.44.0.9"];
+  await n1!.json(["network", "create", "office", ...pool]);
+  const create = (network: string) => n1!.cli(["vm", "create", "wiki", "--network", network, "--no-start"]);
+  expectRefusal(await create("office,address=10.44.0.3"), 6, "ALREADY_EXISTS", /node n1 has it/);
+  expectRefusal(await create("bridge=office,address=fd00:44::2/64"), 6, "ALREADY_EXISTS", /node n1 has it/);
+  expect(succeeded(await create("office")).stderr).toContain("its address in network office is 10.44.0.4");
+  await n1!.json(["vm", "delete", "wiki", "--wait"]);
+});

@@ -7,7 +7,13 @@ import { hostOf, ipv4Number, ipv4Text } from "../../base/ip-address.ts";
 import { isOverlay } from "../model/nic.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
 import { levelOf, poolLevel } from "../model/level.ts";
-import { type NetworkRecord, overlayProblem, prefixOf, vmAddresses } from "../model/network-record.ts";
+import {
+  addressesOnBridge,
+  type NetworkRecord,
+  overlayProblem,
+  prefixOf,
+  vmAddresses,
+} from "../model/network-record.ts";
 import type { Nic, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import { addressKey, networkProblem, nicCopy } from "../model/vm-network.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
@@ -73,7 +79,12 @@ function freeAddress(state: MachineState, network: NetworkRecord): string | null
 /** Returns the addresses that are known to be in use on the bridge of a pool. A worker may have joined after it. */
 function otherMachines(state: MachineState, { bridge, dns = [] }: NetworkRecord): ReadonlySet<string> {
   if (bridge === undefined || levelOf(state) < poolLevel) return new Set();
-  return new Set([...dns, ...state.workers.keys().flatMap((node) => state.workers.get(node)?.overlay?.address ?? [])]);
+  const workers = state.workers.keys().map((node) => state.workers.get(node));
+  return new Set([
+    ...dns,
+    ...workers.flatMap((worker) => worker?.overlay?.address ?? []),
+    ...workers.flatMap((worker) => addressesOnBridge(worker, bridge)),
+  ]);
 }
 
 /** Returns the rows of the networks whose next free address the complete specification takes. */

@@ -17,7 +17,7 @@ import { kindOf, type WorkloadKind } from "../../base/workload-name.ts";
 import { copyKey } from "../model/volume-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
-import { copyOfOverlay, isSameOverlay } from "../model/network-record.ts";
+import { copyOfOverlay, isSameBridgeAddresses, isSameOverlay } from "../model/network-record.ts";
 import { copyOfSnapshots, isSameSnapshots, type WorkerSnapshots } from "../model/snapshot-record.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { withDrain, withReturn } from "./origin.ts";
@@ -71,6 +71,7 @@ function decideRegister(
     registeredIndex: before?.registeredIndex ?? index,
     ...overlayFields(state, before, command.overlay),
     ...snapshotFields(before?.snapshots),
+    ...bridgeAddressFields(before?.bridgeAddresses),
     ...(before?.drain === undefined ? {} : { drain: before.drain }),
   };
   if (before !== undefined && isSame(before, record)) return accept({ changed: false } satisfies WorkerAnswered);
@@ -80,16 +81,17 @@ function decideRegister(
 /** Decides what a worker says about its machine. Unlike a registration, it changes nothing that an operator has set. */
 function decideReport(
   state: MachineState,
-  { node, qemu, overlay, snapshots }: Extract<WorkerCommand, { kind: "worker-report" }>,
+  { node, qemu, overlay, snapshots, bridgeAddresses }: Extract<WorkerCommand, { kind: "worker-report" }>,
 ): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
-  const { snapshots: former, ...rest } = worker;
+  const { snapshots: former, bridgeAddresses: formerAddresses, ...rest } = worker;
   const record: WorkerRecord = {
     ...rest,
     ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     ...overlayFields(state, worker, overlay),
     ...snapshotFields(snapshots ?? former),
+    ...bridgeAddressFields(bridgeAddresses ?? formerAddresses),
   };
   if (isSame(worker, record)) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
@@ -106,6 +108,11 @@ function overlayFields(
 
 function snapshotFields(snapshots: WorkerSnapshots | undefined): Pick<WorkerRecord, "snapshots"> {
   return snapshots === undefined || snapshots.count === 0 ? {} : { snapshots: copyOfSnapshots(snapshots) };
+}
+
+/** Rows are compared byte by byte, so the fields have a fixed order. */
+function bridgeAddressFields(all: WorkerRecord["bridgeAddresses"] = []): Pick<WorkerRecord, "bridgeAddresses"> {
+  return all.length === 0 ? {} : { bridgeAddresses: all.map(({ bridge, address }) => ({ bridge, address })) };
 }
 
 function freeNumber({ workers }: MachineState): number {
@@ -176,6 +183,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
     one.labels?.join() === other.labels?.join() &&
     one.bridges?.join() === other.bridges?.join() &&
     isSameOverlay(one.overlay, other.overlay) &&
+    isSameBridgeAddresses(one.bridgeAddresses, other.bridgeAddresses) &&
     isSameSnapshots(one.snapshots, other.snapshots) &&
     isSameQemu(one.qemu, other.qemu)
   );

@@ -17,6 +17,7 @@ import type { ViolationCommand } from "./violation-record.ts";
 import type { NotifyCommand } from "./incident-record.ts";
 import type { ImageCommand } from "./image-record.ts";
 import type {
+  BridgeAddress,
   DriverName,
   HealthFound,
   Name,
@@ -289,6 +290,7 @@ export type WorkerCommand =
       readonly qemu?: WorkerQemu;
       readonly overlay?: WorkerOverlay;
       readonly snapshots?: WorkerSnapshots;
+      readonly bridgeAddresses?: readonly BridgeAddress[];
     }
   | AdminCommand
   | { readonly kind: "worker-remove"; readonly node: NodeId }

@@ -11,7 +11,7 @@ import { ipv4Number, ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { type Check, isCount, isIpv4, isListOf, isMessage, isName, isShape, shape, type Shape } from "./check-value.ts";
-import type { Name, WorkerOverlay, WorkerRecord } from "./records.ts";
+import type { BridgeAddress, Name, WorkerOverlay, WorkerRecord } from "./records.ts";
 import { isCidr, isDeviceName, isIp } from "./vm-network.ts";
 
 export interface NetworkSettings {
@@ -81,6 +81,28 @@ export function isSameOverlay(one: WorkerOverlay | undefined, other: WorkerOverl
   return (
     one?.address === other?.address && one?.problem === other?.problem && one?.noEncryption === other?.noEncryption
   );
+}
+
+export const bridgeAddressLimit = 256;
+
+const isFilledAddressList = isListOf(isShape(shape({ bridge: isDeviceName, address: isIp })), bridgeAddressLimit);
+
+/** An empty list says that the worker has no such address any more. */
+export const isBridgeAddresses: Check = (value) =>
+  Array.isArray(value) && value.length === 0 ? null : isFilledAddressList(value);
+
+export function isSameBridgeAddresses(
+  one: readonly BridgeAddress[] = [],
+  other: readonly BridgeAddress[] = [],
+): boolean {
+  return (
+    one.length === other.length &&
+    one.every(({ bridge, address }, at) => bridge === other[at]?.bridge && address === other[at].address)
+  );
+}
+
+export function addressesOnBridge(worker: WorkerRecord | undefined, bridge: string): readonly string[] {
+  return (worker?.bridgeAddresses ?? []).filter((one) => one.bridge === bridge).map(({ address }) => address);
 }
 
 export function prefixOf({ range }: Pick<NetworkSettings, "range">): number {

@@ -330,8 +330,16 @@ export interface WorkerRecord {
   readonly number?: number;
   /** Absent if the worker stores no snapshots. */
   readonly snapshots?: WorkerSnapshots;
+  /** Absent if the worker has none. */
+  readonly bridgeAddresses?: readonly BridgeAddress[];
   /** Absent if the worker was never drained at level 6. */
   readonly drain?: Drain;
+}
+
+/** An address that the machine of a worker has on a bridge, or on a VLAN of that bridge. */
+export interface BridgeAddress {
+  readonly bridge: string;
+  readonly address: string;
 }
 
 /** What a worker says about its part in private networks. It has an address or a problem. */

@@ -223,6 +223,7 @@ export function openNetworks({ dataDir, isolateGuests }: DaemonConfig): MachineN
 
 export { devicesOfMachine } from "../../vm/network/joined-network.ts";
 export { Esp, newKey } from "../../vm/network/esp.ts";
+export { bridgeAddresses } from "../../vm/network/bridge-addresses.ts";
 export { endNetworks } from "../../vm/network/machine-networks.ts";
 export { overlayObstacle } from "../../vm/network/overlay-support.ts";
 export { NoAnswer } from "../../transport/client.ts";

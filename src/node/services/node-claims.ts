@@ -6,8 +6,9 @@
 import { UserError } from "../../base/errors.ts";
 import { hostOf, ipv4Number, parseIp } from "../../base/ip-address.ts";
 import { titleOf } from "../../base/workload-name.ts";
+import { addressesOnBridge } from "../../machine/model/network-record.ts";
 import { encryptedPort, nicsOf, plainPort } from "../../machine/model/nic.ts";
-import type { PublishedPort, SpecPatch } from "../../machine/model/records.ts";
+import type { BridgeAddress, PublishedPort, SpecPatch } from "../../machine/model/records.ts";
 import { webSettingsOf } from "../../machine/state/logins.ts";
 import { portText } from "../../machine/state/ports.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -42,8 +43,9 @@ export function refuseNodeClaims(nodes: KnownNodes, name: string, settings: Spec
       next: "Choose another port, or restore with --no-publish.",
     });
   }
-  for (const address of addressesOnBridges(nodes.machine, settings)) {
-    const node = addressesOfNodes(nodes).find(({ host }) => isSameIp(host, address));
+  for (const { bridge, address } of addressesOnBridges(nodes.machine, settings)) {
+    const taken = [...addressesOfNodes(nodes), ...workersOnBridge(nodes.machine, bridge)];
+    const node = taken.find(({ host }) => isSameIp(host, address));
     if (node === undefined) continue;
     throw new UserError(
       "ALREADY_EXISTS",
@@ -83,10 +85,18 @@ function useOf({ machine, members: all, config }: KnownNodes, { protocol, port }
 }
 
 /** A private network is an Ethernet of its own, in which no node has its address. */
-function addressesOnBridges(machine: MachineState, { network, nics }: SpecPatch): readonly string[] {
-  return nicsOf({ driver: "qemu", ...(network && { network }), ...(nics && { nics }) })
-    .filter((nic) => (nic.bridge ?? machine.networks.get(nic.network ?? "")?.bridge) !== undefined)
-    .flatMap(({ addresses = [] }) => addresses.map(hostOf));
+function addressesOnBridges(machine: MachineState, { network, nics }: SpecPatch): readonly BridgeAddress[] {
+  return nicsOf({ driver: "qemu", ...(network && { network }), ...(nics && { nics }) }).flatMap((nic) => {
+    const bridge = nic.bridge ?? machine.networks.get(nic.network ?? "")?.bridge;
+    return bridge === undefined ? [] : (nic.addresses ?? []).map((address) => ({ bridge, address: hostOf(address) }));
+  });
+}
+
+function workersOnBridge({ workers }: MachineState, bridge: string): readonly { name: string; host: string }[] {
+  return workers.keys().flatMap((node) => {
+    const worker = workers.get(node);
+    return addressesOnBridge(worker, bridge).map((host) => ({ name: worker?.name ?? node, host }));
+  });
 }
 
 function addressesOfNodes({ machine, members: all }: KnownNodes): readonly { name: string; host: string }[] {

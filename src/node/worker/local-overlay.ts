@@ -1,13 +1,16 @@
-/** Keeps the record of this worker up to date about whether it can take part in networks, and at which address. */
+/**
+ * Keeps the record of this worker up to date: whether it can take part in networks and at which address, and which
+ * addresses it has on its bridges.
+ */
 
 import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { briefMs } from "../../base/time-limits.ts";
 import { ownAddresses } from "../../base/loopback-address.ts";
-import { levelOf, overlayLevel } from "../../machine/model/level.ts";
-import { isSameOverlay } from "../../machine/model/network-record.ts";
+import { bridgeAddressLevel, levelOf, overlayLevel } from "../../machine/model/level.ts";
+import { bridgeAddressLimit, isSameBridgeAddresses, isSameOverlay } from "../../machine/model/network-record.ts";
 import { GrowingPauses } from "../../base/growing-pauses.ts";
-import type { NodeId, WorkerOverlay } from "../../machine/model/records.ts";
+import type { BridgeAddress, NodeId, WorkerOverlay } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Clock } from "../../shell/ports.ts";
@@ -26,6 +29,7 @@ export interface LocalOverlayOptions {
   readonly log: Log;
   /** Returns what this machine lacks for networks, or null. */
   readonly obstacle: () => Promise<string | null>;
+  readonly bridgeAddresses: () => Promise<readonly BridgeAddress[]>;
   readonly encryption: Pick<Encryption, "obstacle">;
 }
 
@@ -93,12 +97,24 @@ export class LocalOverlay {
     });
   }
 
+  /** Returns undefined if the record has them already, or if they are unknown. */
+  async #changedBridgeAddresses(): Promise<readonly BridgeAddress[] | undefined> {
+    const { machine, self, bridgeAddresses } = this.#options;
+    const { bridges = [], bridgeAddresses: recorded } = machine().workers.get(self) ?? {};
+    if (levelOf(machine()) < bridgeAddressLevel) return undefined;
+    const all = bridges.length === 0 ? [] : await bridgeAddresses().catch(() => undefined);
+    const found = all?.filter(({ bridge }) => bridges.includes(bridge)).slice(0, bridgeAddressLimit);
+    return found === undefined || isSameBridgeAddresses(found, recorded) ? undefined : found;
+  }
+
   async #report(): Promise<void> {
     const { machine, self: node, clock } = this.#options;
     const overlay = await this.describe();
-    if (overlay === undefined || isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
-    if (this.#refusals.isPaused(node, clock())) return;
-    const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, overlay }, briefMs));
+    const bridgeAddresses = await this.#changedBridgeAddresses();
+    if (overlay === undefined || this.#refusals.isPaused(node, clock())) return;
+    if (bridgeAddresses === undefined && isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
+    const report = { kind: "worker-report", node, overlay, ...(bridgeAddresses && { bridgeAddresses }) } as const;
+    const reply = await promiseOf(this.#session.submit(report, briefMs));
     if (!reply.ok) this.#refusals.begin(node, clock());
   }
 }

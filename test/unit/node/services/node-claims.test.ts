@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { poolLevel } from "../../../../src/machine/model/level.ts";
+import { bridgeAddressLevel, poolLevel } from "../../../../src/machine/model/level.ts";
 import type { PublishedPort, SpecPatch } from "../../../../src/machine/model/records.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { type KnownNodes, refuseNodeClaims, refuseNodeInPool } from "../../../../src/node/services/node-claims.ts";
@@ -80,4 +80,25 @@ test("a network does not get a port that a VM has already, if the daemon listens
   };
   for (const host of ["127.0.0.1", "0.0.0.0", "::", "one.example"]) expect(counts(host)).toEqual([2, 1]);
   expect(counts("10.0.0.5")).toEqual([3, 0]);
+});
+
+test("no VM gets an address that a worker has on its bridge, until the worker gives it up", () => {
+  const log = clusterAt(bridgeAddressLevel);
+  const bridgeAddresses = [
+    { bridge: "br0", address: "10.0.0.7" },
+    { bridge: "br1", address: "10.0.0.8" },
+  ];
+  const report = { kind: "worker-report", node: "n1", bridgeAddresses } as const;
+  expect(clusterAt(bridgeAddressLevel - 1).refuse(report)).toContain("bridgeAddresses");
+  log.accept(report);
+  log.accept({ ...worker("n1", { drivers: ["qemu"] }), bridges: ["br0", "br1"] } as Command);
+  log.accept(create("web", { driver: "qemu", nics: [{ network: name("office") }] }));
+  expect(getVm(log.state, "web")?.spec.nics?.[0]?.addresses).toEqual(["10.0.0.8/24"]);
+
+  const giveOn = (bridge: string) => () =>
+    refuseNodeClaims({ ...nodes, machine: log.state }, "db", { nics: [{ bridge, addresses: ["10.0.0.7/24"] }] });
+  expect(giveOn("br0")).toThrow("node n1 has it");
+  expect(giveOn("br1")).not.toThrow();
+  log.accept({ ...report, bridgeAddresses: [] });
+  expect(giveOn("br0")).not.toThrow();
 });
