@@ -6,6 +6,7 @@ import type { GroupId } from "../raft/message.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import {
+  bridgeAddresses,
   type DialNode,
   dial,
   monotonicClock,
@@ -155,7 +156,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
-  const { drivers, probes } = await probedDrivers(config, images, qemu);
+  const { drivers, probes } = await probedDrivers(config, images, qemu, log.for("qemu"));
   const runs = openRunDirectories(config);
   const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
@@ -295,14 +296,15 @@ function networksOf(node: LoadedNode, requests: Requests, log: Log) {
   return {
     encryption,
     networks: new LocalNetworks({ ...node, requests, log, keys: encryption.keys, networks: openNetworks(node.config) }),
-    overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle }),
+    overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle, bridgeAddresses }),
   };
 }
 
-async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu) {
+async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu, log: Log) {
   const drivers = await openDrivers(config, {
     ...{ images: images.guestImage.bind(images), cds: images.cdPath.bind(images) },
     ...{ models: qemu.modelFor.bind(qemu), extras: qemu.extrasFor.bind(qemu) },
+    warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
   });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
   return { drivers, probes: new Map(await Promise.all(probes)) };

@@ -301,3 +301,35 @@ test.skipIf(reason !== null)(
   },
   bootMs * 3,
 );
+
+test.skipIf(reason !== null)("a VM leaves the MTU of its bridges as it is, and its devices get the same", async () => {
+  const [n1] = cluster.nodes;
+  const mtus = { jumbo: 9_000, tunnel: 1_420 };
+  for (const [bridge, mtu] of Object.entries(mtus)) {
+    makeBridge(bridge);
+    ip("link", "add", `${bridge}-up`, "mtu", String(mtu), "master", bridge, "type", "veth");
+  }
+  await n1!.json(["worker", "register"]);
+  const networks = Object.keys(mtus).flatMap((bridge) => ["--network", `bridge=${bridge}`]);
+  await n1!.json(["vm", "create", "storage", "--node", "n1", "--memory", "96", ...networks]);
+  const mtusOf = (...which: readonly string[]): readonly number[] =>
+    JSON.parse(ip("-json", "link", "show", ...which)).map(({ mtu }: { mtu: number }) => mtu);
+  for (const [bridge, mtu] of Object.entries(mtus)) {
+    await eventually(() => mtusOf("master", bridge).length === 2, bootMs, `the VM is on ${bridge}`);
+    expect([...mtusOf("dev", bridge), ...mtusOf("master", bridge)]).toEqual([mtu, mtu, mtu]);
+  }
+  await n1!.json(["vm", "delete", "storage", "--wait"]);
+});
+
+test.skipIf(reason !== null)("a pool skips the addresses that its worker has on the bridge", async () => {
+  const [n1] = cluster.nodes;
+  makeBridge("office", "10.44.0.2/24", "10.44.0.3/24", "fd00:44::2/64");
+  await n1!.json(["worker", "register"]);
+  const pool = ["--bridge", "office", "--range", "10.44.0.0/24", "--pool", "10.44.0.2-10.44.0.9"];
+  await n1!.json(["network", "create", "office", ...pool]);
+  const create = (network: string) => n1!.cli(["vm", "create", "wiki", "--network", network, "--no-start"]);
+  expectRefusal(await create("office,address=10.44.0.3"), 6, "ALREADY_EXISTS", /node n1 has it/);
+  expectRefusal(await create("bridge=office,address=fd00:44::2/64"), 6, "ALREADY_EXISTS", /node n1 has it/);
+  expect(succeeded(await create("office")).stderr).toContain("its address in network office is 10.44.0.4");
+  await n1!.json(["vm", "delete", "wiki", "--wait"]);
+});

@@ -1,13 +1,16 @@
 /** Finds out which packages a machine lacks to run VMs. */
 
 import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
-import { findGuestParts, findKernel, kernelPackage } from "./guest-image.ts";
+import { findBusybox, findGuestKernel } from "./guest-image.ts";
+import { appArmorObstacle, certificateObstacle, type PcObstacle } from "./pc-obstacles.ts";
 import { lackingPackages } from "./qemu-description.ts";
+import { findSwtpm } from "./tpm.ts";
 
 export interface MissingPackage {
   /** Its name in Debian and Ubuntu. */
@@ -30,19 +33,38 @@ export async function missingSoftware() {
   const isThere = (program: string): boolean => toolPath.split(":").some((place) => existsSync(join(place, program)));
   const absent: readonly MissingPackage[] = programs.filter(({ program }) => !isThere(program));
   const firmware = lackingPackages().includes("ovmf") ? [{ name: "ovmf", purpose: "UEFI", isRequired: false }] : [];
-  return { packages: [...absent, ...firmware, ...(await missingGuestParts())], withoutKvm: await findKvmObstacle() };
+  const busybox = (await problemOf(findBusybox())) === null ? [] : [staticBusybox];
+  return {
+    packages: [...absent, ...firmware, ...busybox],
+    // No package is named for it: one that is installed would change what the machine boots.
+    kernelProblem: await problemOf(findGuestKernel()),
+    withoutKvm: await findKvmObstacle(),
+  };
 }
 
-async function missingGuestParts(): Promise<readonly MissingPackage[]> {
-  const problemOf = (finding: Promise<unknown>): Promise<string | null> =>
-    finding.then(
-      () => null,
-      (error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error as Error)),
-    );
-  const problem = await problemOf(findGuestParts());
-  if (problem === null) return [];
-  const lacksKernel = (await problemOf(findKernel("/boot"))) !== null || !problem.includes("busybox");
-  const lacksBusybox = problem.includes("busybox") || !existsSync("/bin/busybox");
-  const names = [...(lacksKernel ? [kernelPackage()] : []), ...(lacksBusybox ? ["busybox-static"] : [])];
-  return names.map((name) => ({ name, purpose: "the built-in guest", isRequired: true }));
+const staticBusybox: MissingPackage = { name: "busybox-static", purpose: "the built-in guest", isRequired: true };
+
+function problemOf(finding: Promise<unknown>): Promise<UserError | null> {
+  return finding.then(
+    () => null,
+    (error: unknown) => (error instanceof UserError ? error : Promise.reject(error as Error)),
+  );
+}
+
+/** Returns what keeps the VMs of this data directory from using a TPM or Secure Boot. */
+export async function pcObstacles(dataDir: string): Promise<readonly PcObstacle[]> {
+  return [await tpmObstacle(dataDir), await certificateObstacle()].filter((obstacle) => obstacle !== null);
+}
+
+async function tpmObstacle(dataDir: string): Promise<PcObstacle | null> {
+  const swtpm = findSwtpm();
+  // A user who administers the daemon may have no access to its directory.
+  const probe = swtpm === undefined ? null : await mkdtemp(join(dataDir, "probe-")).catch(() => null);
+  if (swtpm === undefined || probe === null) return null;
+  try {
+    await mkdir(join(probe, "tpm"), { mode: 0o700 });
+    return await appArmorObstacle(swtpm, dataDir, join(probe, "tpm"));
+  } finally {
+    await rm(probe, { recursive: true, force: true });
+  }
 }

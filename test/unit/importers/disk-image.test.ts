@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../src/importers/disk-image.ts";
+import { scratchParent } from "../../../src/importers/scratch-directory.ts";
 import { bootDisk, bootIso } from "../../system/boot-disk.ts";
 import { missingProgram, skipWithout } from "../../optional-programs.ts";
 
@@ -76,12 +77,15 @@ test("an ISO image is recognized with the firmware that can start it", async () 
   writeFileSync(at("uefi.iso"), iso);
   iso.fill(0, 17 * 2_048);
   writeFileSync(at("data.iso"), iso);
-  const bootOf = (name: string) => withRawDisk(at(name), async ({ boot, isIso }) => [boot.firmware, isIso]);
+  iso.fill(0).write("\x00BEA01\x01", 16 * 2_048, "latin1");
+  writeFileSync(at("udf.iso"), iso);
+  const bootOf = (name: string) =>
+    withRawDisk(at(name), async ({ boot, isIso, isBootable }) => [isBootable ? boot.firmware : null, isIso]);
   expect([await bootOf("bios.iso"), await bootOf("uefi.iso")]).toEqual([
     ["bios", true],
     ["uefi", true],
   ]);
-  await expect(bootOf("data.iso")).rejects.toThrow(/data\.iso is an ISO image from which no VM can boot/);
+  for (const name of ["data.iso", "udf.iso"]) expect(await bootOf(name)).toEqual([null, true]);
 });
 
 describe("files that are refused, with the reason", () => {
@@ -137,11 +141,10 @@ describe("files that are refused, with the reason", () => {
 
   test("nothing remains of a conversion", async (context) => {
     skipWithout(context, "qemu-img");
-    const before = readdirSync(tmpdir()).filter((name) => name.startsWith("blixard-import-"));
+    const left = () => readdirSync(scratchParent()).filter((name) => name.startsWith(`blixard-import-${process.pid}-`));
     await expect(open("cut.gz")).rejects.toThrow();
     await open("base.qcow2");
-    const after = readdirSync(tmpdir()).filter((name) => name.startsWith("blixard-import-"));
-    expect(after.filter((name) => !before.includes(name))).toEqual([]);
+    expect(left()).toEqual([]);
   });
 });
 
