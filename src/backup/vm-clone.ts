@@ -49,7 +49,7 @@ export async function cloneVm(daemon: DaemonSession, options: CloneOptions, prog
       refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
     });
     const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
-    const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, like: held, onCopied };
+    const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, isCopy: true, like: held, onCopied };
     try {
       const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
       return { spec, leftOut, created, warning: held.warning };

@@ -73,7 +73,7 @@ export async function restoreVm(
   });
   const places = dataPlaces(archive);
   const dataBytes = places.length * pieceBytes;
-  const wanted = { spec, bytes, dataBytes, node, start: options.start };
+  const wanted = { spec, bytes, dataBytes, node, start: options.start, isCopy: true };
   const created = await createVmWithVolume(daemon, wanted, async (send) => {
     for (const [done, place] of places.entries()) {
       progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));

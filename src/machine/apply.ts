@@ -76,6 +76,8 @@ import { decideTreeLimit } from "./decisions/tree-limit.ts";
 import type { SettingCommand } from "./model/cluster-settings.ts";
 import { decideSpanning, heldBack, isSpanningCommand } from "./decisions/batch.ts";
 import { decideShard, isShardCommand } from "./decisions/shard.ts";
+import { decideStopReport } from "./decisions/stop-report.ts";
+import type { StopReport } from "./model/stop-timeout.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -333,6 +335,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
 type OtherCommand =
   | AccessCommand
   | AddressReport
+  | StopReport
   | ProjectCommand
   | NetworkCommand
   | SettingCommand
@@ -355,6 +358,8 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
       return decideOff(state, command);
     case "survivor-report":
       return decideSurvivor(state, command);
+    case "stop-report":
+      return decideStopReport(state, command, moment.index);
     case "address-report":
       return decideAddresses(state, command, moment.index);
     case "vm-set":

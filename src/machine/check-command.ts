@@ -215,6 +215,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       detail: isMessage,
     }),
   ],
+  ["stop-report", shape(ownerFields, { killedAfterMs: isCount(0) })],
   [
     "steady-report",
     shape({ kind: isKind, name: isWorkloadName, uuid: isIdentifier, node: isIdentifier, generation: isCount(1) }),

@@ -8,7 +8,7 @@ import type { MachineState } from "../machine/state/state.ts";
 import { DepartureLoop } from "../shell/departure-loop.ts";
 import type { Clock } from "../shell/ports.ts";
 import { RoundLoop } from "../shell/round-loop.ts";
-import { ShutdownDrain } from "../shell/shutdown-drain.ts";
+import { drainTimeMs, ShutdownDrain, wholeShutdownMs } from "../shell/shutdown-drain.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import { presentBoot } from "./host/concrete.ts";
 import type { Log } from "./host/log.ts";
@@ -33,7 +33,7 @@ export interface MaintenanceParts extends SurveyParts {
   readonly log: Log;
 }
 
-/** Time for the guests that stay to shut down. */
+/** Time for the guests that stay to shut down, unless they have a stop timeout. */
 const graceMs = 120_000;
 
 export class Maintenance {
@@ -95,12 +95,22 @@ export class Maintenance {
 
   /** Moves the VMs away live, and shuts the others down. They start again after the boot. */
   async leave(): Promise<void> {
-    const { inForce, executor, log } = this.#parts;
+    const { self, machine, inForce, executor, clock, log } = this.#parts;
+    const endMs = clock() + wholeShutdownMs;
     this.#phase = "draining";
     log.info("the machine shuts down, so its VMs move away");
-    const reason = await promiseOf(this.#shutdown.drain(inForce.config.shutdownTimeoutMs));
+    const reason = await promiseOf(
+      this.#shutdown.drain(drainTimeMs(machine(), self, inForce.config.shutdownTimeoutMs)),
+    );
     this.#phase = "ending";
     log.info("the drain has ended, and the remaining VMs shut down", { reason });
-    await executor.shutdown.endVms(graceMs);
+    await executor.shutdown.endVms(graceMs, {
+      mostMs: endMs - clock(),
+      onEnd: (uuid, killedAfterMs) => {
+        if (killedAfterMs !== null)
+          log.warn("a guest did not shut down in time, and was killed; see --stop-timeout", { uuid, killedAfterMs });
+        return promiseOf(this.#shutdown.reportEnd(uuid, killedAfterMs));
+      },
+    });
   }
 }

@@ -157,6 +157,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "vm-hand-over",
   "health-report",
   "steady-report",
+  "stop-report",
   "address-report",
   "survivor-report",
   "volume-made",

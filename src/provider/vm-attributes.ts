@@ -32,6 +32,7 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
   label: { normalized: (labels: readonly string[]) => labels.toSorted() },
   // Their defaults depend on how the VM was created.
   ...{ disk: { isKept: true }, failover: { isKept: true }, firmware: { isKept: true } },
+  "stop-timeout": { isKept: true },
   "ssh-key": { description: "Public SSH keys that may log in as the default user of the image." },
   "password-file": {
     name: "password",

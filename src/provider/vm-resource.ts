@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import { exitStatus, UserError } from "../base/errors.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import { requirePcLevel } from "../cli/work/cluster-level.ts";
+import { requireSettingLevels } from "../cli/work/cluster-level.ts";
 import { sendSettings } from "../cli/work/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../cli/work/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
@@ -27,6 +27,8 @@ import {
 } from "./vm-attributes.ts";
 import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
 import { reviewRemoval, reviewVm } from "./vm-review.ts";
+import { newVmDefaults } from "../cli/flags/new-vm-defaults.ts";
+import { stopWaitMs, stopWarnings } from "../cli/work/stop-time.ts";
 
 export const vmResource: Resource = {
   description: "A VM. Its attributes are the flags of `blixard vm create`.",
@@ -41,12 +43,12 @@ const computedOf = (view: VmView): Values => ({ ...statusOf(view), if_destroyed:
 async function create(operation: Operation, planned: Values): Promise<Values> {
   const wanted = await wantedIn(planned);
   const name = textIn(planned, "name");
-  await requirePcLevel(operation.daemon, [wanted.request]);
+  await requireSettingLevels(operation.daemon, [wanted.request]);
   const spec = await withImage(operation, wanted);
   // The id of the request becomes the uuid of the VM. So the state can name a VM whose creation has no answer.
   const client = randomUUID();
   const created = await operation
-    .write((asked, request, options) => asked.vm.create({ ...spec, request, bindsDisk: true }, options), { client })
+    .write((asked, request, options) => asked.vm.create({ ...spec, request, ...newVmDefaults }, options), { client })
     .catch((thrown: unknown) => {
       const error = userErrorOf(thrown);
       if (error?.exit === exitStatus.outcomeUnknown) operation.partialState = { id: client };
@@ -110,12 +112,15 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
   const settings = named.length === 0 ? [] : [...named, ...(await compare(operation, view, request)).differing];
   if (settings.length > 0) await sendSettings(operation, { name, settings: [...new Set(settings)], values: request });
   const waitFor = (vm: string, goal: "running" | "stopped", change: VmResponse): Promise<VmResponse> => {
-    const daemon = operation.session(startWaitMs(flags["boot-deadline"]));
+    const daemon = operation.session(startWaitMs(flags["boot-deadline"]) + stopWaitMs(change.vm ?? view));
     return operation.unlessStopped(waitForVm(daemon, vm, goal, change), `VM ${vm} to be ${goal}`);
   };
   if (name !== newName || (changed.includes("start") && !flags.start)) {
     const stopped = await operation.write((asked, id, options) => asked.vm.stop({ request: id, name }, options));
-    if (view.desired !== "stopped" || view.observed === "stopping") await waitFor(name, "stopped", stopped);
+    if (view.desired !== "stopped" || view.observed === "stopping") {
+      const warnings = stopWarnings(stopped, await waitFor(name, "stopped", stopped));
+      for (const warning of warnings) operation.warn(`The guest of VM ${name} was killed; raise stop_timeout`, warning);
+    }
   }
   if (name !== newName)
     await operation.write((asked, id, options) => asked.vm.rename({ request: id, name, newName }, options));

@@ -11,6 +11,8 @@ import type { LogRequests } from "./log-requests.ts";
 import { OwnSession } from "./own-session.ts";
 import type { Clock, Pending } from "./ports.ts";
 import { spawn, type Task, tried, wait } from "./task.ts";
+import { briefMs } from "../base/time-limits.ts";
+import { stopReportOf } from "../machine/decisions/stop-report.ts";
 
 export interface ShutdownDrainOptions {
   readonly self: NodeId;
@@ -25,9 +27,21 @@ export interface ShutdownDrainOptions {
 }
 
 const pollMs = 100;
+const leastDrainMs = 300_000;
 const submitTimeoutMs = 2_000;
 /** If all machines shut down, the quorum is gone, and the guests need the rest of the lease for their own shutdown. */
 const withoutQuorumMs = 3_000;
+
+/** systemd cuts the power 30 minutes after the shutdown has begun. The rest is for other services. */
+export const wholeShutdownMs = 27 * 60_000;
+
+/** Returns the time for live migrations that leaves the guests of a worker their stop timeouts. */
+export function drainTimeMs(state: MachineState, self: NodeId, wantedMs: number): number {
+  const timeouts = [...(state.active.get(self) ?? [])].map((name) => state.vms.get(name)?.spec.stopTimeoutMs ?? 0);
+  // A guest with a very long timeout does not prevent all migrations.
+  const longestMs = Math.min(wholeShutdownMs - leastDrainMs, Math.max(0, ...timeouts));
+  return Math.min(wantedMs, wholeShutdownMs - longestMs);
+}
 
 export class ShutdownDrain {
   readonly #options: ShutdownDrainOptions;
@@ -75,6 +89,13 @@ export class ShutdownDrain {
     const leaving = moving.filter(({ owner }) => owner === self);
     yield* this.#abort(leaving, "its machine shuts down, and waits no longer");
     return "its time is over";
+  }
+
+  /** Records how a guest has ended, if the cluster still has a quorum. */
+  *reportEnd(uuid: string, killedAfterMs: number | null): Task<void> {
+    const { self, machine } = this.#options;
+    const report = stopReportOf(machine(), { uuid, owner: self }, killedAfterMs);
+    if (report !== null) yield* tried(this.#session.submit(report, briefMs));
   }
 
   *#abort(vms: readonly VmRecord[], reason: string): Task<void> {

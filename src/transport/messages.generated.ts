@@ -9015,6 +9015,8 @@ export interface VmCreateRequest {
   readonly cdrom: string;
   readonly hyperv: boolean;
   readonly clock: string;
+  readonly stopTimeoutMs: number;
+  readonly choosesStopTimeout: boolean;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -9062,6 +9064,8 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.cdrom) writer.string(674, message.cdrom);
   if (message.hyperv) writer.bool(680, message.hyperv);
   if (message.clock) writer.string(690, message.clock);
+  if (message.stopTimeoutMs) writer.uint(704, message.stopTimeoutMs);
+  if (message.choosesStopTimeout) writer.bool(712, message.choosesStopTimeout);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -9109,6 +9113,8 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let cdrom: string = "";
   let hyperv: boolean = false;
   let clock: string = "";
+  let stopTimeoutMs: number = 0;
+  let choosesStopTimeout: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9244,12 +9250,18 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 690:
         clock = reader.string("clock");
         break;
+      case 704:
+        stopTimeoutMs = reader.uint();
+        break;
+      case 712:
+        choosesStopTimeout = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, protect, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, protect, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock, stopTimeoutMs, choosesStopTimeout };
 }
 
 export interface SharedFolder {
@@ -11471,6 +11483,7 @@ export interface VmRestoreRequest {
   readonly chunks: number;
   readonly start: boolean;
   readonly bindsDisk: boolean;
+  readonly choosesStopTimeout: boolean;
 }
 
 export function writeVmRestoreRequest(writer: Writer, message: Init<VmRestoreRequest>): void {
@@ -11482,6 +11495,7 @@ export function writeVmRestoreRequest(writer: Writer, message: Init<VmRestoreReq
   if (message.chunks) writer.uint(48, message.chunks);
   if (message.start) writer.bool(56, message.start);
   if (message.bindsDisk) writer.bool(64, message.bindsDisk);
+  if (message.choosesStopTimeout) writer.bool(72, message.choosesStopTimeout);
 }
 
 export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequest {
@@ -11493,6 +11507,7 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
   let chunks: number = 0;
   let start: boolean = false;
   let bindsDisk: boolean = false;
+  let choosesStopTimeout: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -11520,12 +11535,15 @@ export function readVmRestoreRequest(reader: Reader, end: number): VmRestoreRequ
       case 64:
         bindsDisk = reader.bool();
         break;
+      case 72:
+        choosesStopTimeout = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, spec, uuid, nodeId, bytes, chunks, start, bindsDisk };
+  return { request, spec, uuid, nodeId, bytes, chunks, start, bindsDisk, choosesStopTimeout };
 }
 
 export interface ReplaceDiskRequest {
@@ -12682,6 +12700,7 @@ export interface VmStatus {
   readonly boot: VmDiskBoot | null;
   readonly damages: readonly DiskDamage[];
   readonly scrub: VmScrub | null;
+  readonly killed: VmKill | null;
 }
 
 export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
@@ -12703,6 +12722,7 @@ export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
   if (message.boot !== undefined && message.boot !== null) writer.nested(130, writeVmDiskBoot, message.boot);
   for (const item of message.damages ?? []) writer.nested(138, writeDiskDamage, item);
   if (message.scrub !== undefined && message.scrub !== null) writer.nested(146, writeVmScrub, message.scrub);
+  if (message.killed !== undefined && message.killed !== null) writer.nested(154, writeVmKill, message.killed);
 }
 
 export function readVmStatus(reader: Reader, end: number): VmStatus {
@@ -12724,6 +12744,7 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
   let boot: VmDiskBoot | null = null;
   let damages: DiskDamage[] | undefined;
   let scrub: VmScrub | null = null;
+  let killed: VmKill | null = null;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -12781,12 +12802,45 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
       case 146:
         scrub = reader.nested(readVmScrub);
         break;
+      case 154:
+        killed = reader.nested(readVmKill);
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot, damages: damages ?? none, scrub };
+  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot, damages: damages ?? none, scrub, killed };
+}
+
+export interface VmKill {
+  readonly afterMs: number;
+  readonly index: number;
+}
+
+export function writeVmKill(writer: Writer, message: Init<VmKill>): void {
+  if (message.afterMs) writer.uint(8, message.afterMs);
+  if (message.index) writer.uint(16, message.index);
+}
+
+export function readVmKill(reader: Reader, end: number): VmKill {
+  let afterMs: number = 0;
+  let index: number = 0;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 8:
+        afterMs = reader.uint();
+        break;
+      case 16:
+        index = reader.uint();
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { afterMs, index };
 }
 
 export interface VmScrub {

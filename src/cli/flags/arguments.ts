@@ -143,6 +143,7 @@ export const stopFlags = {
     parse: async (text) => parseDuration(text),
     exclusive: ["force"],
   })({
-    description: "Time that the guest has to shut down before it is ended by force. [default: 10s]",
+    description:
+      "Time that the guest has to shut down before it is ended by force. [default: the --stop-timeout of the VM, else 10s]",
   }),
 };

@@ -138,11 +138,12 @@ export class DaemonSession {
       clock: this.#clock,
       onState: (state: string) => report.show(state),
       isRenewed: this.#isDefaultLimit,
+      isExtended: this.#isDefaultLimit || this.#timeoutMs === null,
     };
     const checkOnce = async (timeoutMs: number): Promise<CheckResult<T>> => {
       const seen = await check(this.#connection, { timeoutMs: Math.min(timeoutMs, this.#defaultRequestMs) });
       // Later requests of the command need time, too.
-      if (this.#isDefaultLimit && !seen.done && seen.showsProgress) this.#startMs = this.#clock.now();
+      if (this.#isDefaultLimit && !seen.done && (seen.showsProgress || seen.extraMs)) this.#startMs = this.#clock.now();
       return seen;
     };
     return pollUntil(checkOnce, { ...options, ...(next === undefined ? {} : { next }) }).finally(() => report.end());

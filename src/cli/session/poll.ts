@@ -8,8 +8,14 @@ import { userErrorOf } from "./failure.ts";
 /** The result of one check: the final value, or the present state as text for the user. */
 export type CheckResult<T> =
   | { readonly done: true; readonly value: T }
-  /** `showsProgress`: the work goes on for as long as this text changes. */
-  | { readonly done: false; readonly state: string; readonly showsProgress?: boolean };
+  | {
+      readonly done: false;
+      readonly state: string;
+      /** The work goes on for as long as the text changes. */
+      readonly showsProgress?: boolean;
+      /** Time that guests have to shut down. A limit that the user has not given grows by the largest such time. */
+      readonly extraMs?: number;
+    };
 
 export interface PollOptions {
   /** "VM web to run". */
@@ -17,6 +23,8 @@ export interface PollOptions {
   readonly timeoutMs: number;
   /** Whether the time limit begins again with each progress. */
   readonly isRenewed?: boolean;
+  /** Whether the time limit grows by `extraMs`. */
+  readonly isExtended?: boolean;
   readonly clock: Clock;
   /** Called for each new state. */
   readonly onState: (state: string) => void;
@@ -49,15 +57,17 @@ export async function pollUntil<T>(
   const { goal, timeoutMs, clock, onState, next } = options;
   let endMs = clock.now() + timeoutMs;
   let state = "";
+  let extraMs = 0;
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
-    const seen = await attempt(check, Math.max(leastCheckMs, endMs - clock.now()));
+    const seen = await attempt(check, Math.max(leastCheckMs, endMs + extraMs - clock.now()));
     if (seen.done) return seen.value;
     if (seen.state !== state) onState(seen.state);
     if (seen.state !== state && seen.showsProgress && options.isRenewed) endMs = clock.now() + timeoutMs;
     state = seen.state;
-    const leftMs = endMs - clock.now();
+    if (options.isExtended) extraMs = Math.max(extraMs, seen.extraMs ?? 0);
+    const leftMs = endMs + extraMs - clock.now();
     if (leftMs <= 0) {
-      const message = `waited ${formatDuration(timeoutMs)} for ${goal}; the last known state: ${state}`;
+      const message = `waited ${formatDuration(timeoutMs + extraMs)} for ${goal}; the last known state: ${state}`;
       throw new UserError("TIMEOUT", message, {
         next: next ?? "Give more time with --timeout, or see `blixard cluster status`.",
       });

@@ -30,9 +30,10 @@ import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
 import { counted } from "../../base/counted.ts";
 import { hostOf } from "../../base/ip-address.ts";
 import { portNic } from "../../machine/model/nic.ts";
+import { killText } from "../../base/stop-timeout.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
-interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
+interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"> {
   readonly guest?: GuestMachine;
   readonly secondCopy?: SecondCopyView;
   readonly damages?: readonly DiskDamage[];
@@ -221,6 +222,10 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["pid", vm.pid || null],
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],
     ["ended", exitText(vm.exit)],
+    [
+      "last stop",
+      details.killed === undefined ? null : { text: killText(vm.name, details.killed.afterMs), tone: "warning" },
+    ],
     ...machineFields(vm, details),
     ["second copy", secondCopyCell(vm, details)],
     ["scrub", scrubText(details)],

@@ -12,6 +12,7 @@ import { type ShownChange, type ShownDifference, titled } from "../views/apply-v
 import { waitingIn } from "../views/vm-settings-view.ts";
 import { ownFieldsOf, sendSettings, tooOld } from "./vm-set.ts";
 import { hidden, secretsIn } from "../../base/hidden-secret.ts";
+import { newVmDefaults } from "../flags/new-vm-defaults.ts";
 
 export interface Wanted {
   readonly kind: "vm" | "service";
@@ -141,7 +142,7 @@ export async function makeChange(daemon: DaemonSession, change: Change): Promise
   if (action === "create") {
     await daemon.write((asked, id, options) =>
       kind === "vm"
-        ? asked.vm.create({ ...request, request: id, bindsDisk: true }, options)
+        ? asked.vm.create({ ...request, request: id, ...newVmDefaults }, options)
         : asked.service.start({ ...request, request: id }, options),
     );
     return change;

@@ -5,22 +5,30 @@ import { pcFields, pcLevel } from "../../machine/model/pc-settings.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
+import { stopTimeoutLevel } from "../../base/stop-timeout.ts";
 
 export async function clusterLevel(daemon: Pick<DaemonSession, "read">): Promise<number> {
   return (await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options))).level || 1;
 }
 
-/** Throws if one of the VMs has settings of a PC, and the cluster is too old for them. */
-export async function requirePcLevel(
+const laterSettings = [
+  { fields: pcFields, level: pcLevel, what: "the firmware, the TPM and the devices" },
+  { fields: ["stopTimeoutMs"], level: stopTimeoutLevel, what: "the settings for the shutdown" },
+] as const;
+
+/** Throws if one of the VMs has settings for which the cluster is too old. */
+export async function requireSettingLevels(
   daemon: Pick<DaemonSession, "read">,
   requests: readonly Init<VmCreateRequest>[],
 ): Promise<void> {
-  const request = requests.find((one) => pcFields.some((field) => one[field]));
-  const level = request === undefined ? pcLevel : await clusterLevel(daemon);
-  if (level >= pcLevel) return;
-  throw new UserError(
-    "WRONG_STATE",
-    `the firmware, the TPM and the devices of VM ${request?.name} need level ${pcLevel}, and the cluster is at level ${level}`,
-    { next: "Upgrade all nodes, and run `blixard cluster upgrade --finish`." },
-  );
+  for (const { fields, level: needed, what } of laterSettings) {
+    const request = requests.find((one) => fields.some((field) => one[field]));
+    const level = request === undefined ? needed : await clusterLevel(daemon);
+    if (level >= needed) continue;
+    throw new UserError(
+      "WRONG_STATE",
+      `${what} of VM ${request?.name} need level ${needed}, and the cluster is at level ${level}`,
+      { next: "Upgrade all nodes, and run `blixard cluster upgrade --finish`." },
+    );
+  }
 }

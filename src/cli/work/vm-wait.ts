@@ -10,6 +10,7 @@ import { userErrorOf } from "../session/failure.ts";
 import type { CheckResult } from "../session/poll.ts";
 import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { exitText } from "../views/vm-view.ts";
+import { stopWaitMs } from "./stop-time.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
 export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];
@@ -157,7 +158,11 @@ function watchVm(
   return daemon.wait(
     async (asked, options) => {
       try {
-        return check(await getWorkload(asked, name, options));
+        const seen = await getWorkload(asked, name, options);
+        const result = check(seen);
+        // A restart is `pending` while its former guest shuts down.
+        const mayShutDown = seen.vm?.observed === "stopping" || seen.vm?.observed === "pending";
+        return result.done || seen.vm === null || !mayShutDown ? result : { ...result, extraMs: stopWaitMs(seen.vm) };
       } catch (thrown) {
         if (goal === "gone" && userErrorOf(thrown)?.code === "NOT_FOUND")
           return { done: true, value: { index: 0, vm: null, freshness: null, dataNote: "" } };

@@ -14,6 +14,8 @@ export interface NewVm {
   /** The worker. Empty: the cluster chooses it. */
   readonly node: string;
   readonly start: boolean;
+  /** The VM is a clone or is restored, so it keeps the stop timeout of its original. */
+  readonly isCopy?: boolean;
   /** A held volume with this content. If the new volume comes to its worker, that copies it, and nothing is sent. */
   readonly like?: Pick<HeldDisk, "id" | "nodeId">;
   /** Called with the number of bytes that the worker has copied. */
@@ -26,14 +28,17 @@ export type SendPiece = (place: number, sha256: Buffer, data: Buffer) => Promise
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
 export function createVmWithVolume(
   daemon: DaemonSession,
-  { spec, bytes, dataBytes, node, start, like, onCopied }: NewVm,
+  { spec, bytes, dataBytes, node, start, isCopy = false, like, onCopied }: NewVm,
   sendVolume: (send: SendPiece) => Promise<void>,
 ): Promise<VmResponse> {
   const asked = { spec: JSON.stringify(spec), bytes };
   const original = like === undefined ? {} : { like: like.id, likeNodeId: like.nodeId, copies: true };
   const create = (sent: SentVolume): Promise<VmResponse> =>
     daemon.write((worker, request, options) =>
-      worker.vm.createWithDisk({ ...asked, ...sent, start, request, bindsDisk: true }, options),
+      worker.vm.createWithDisk(
+        { ...asked, ...sent, start, request, bindsDisk: true, choosesStopTimeout: !isCopy },
+        options,
+      ),
     );
   return withSentVolume(daemon, { ...asked, ...original, dataBytes, node }, sendVolume, create, onCopied);
 }

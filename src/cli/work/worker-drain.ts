@@ -7,6 +7,7 @@ import { userName } from "../../system/user-account.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { confirmByTyping, type ConfirmFlags, inCluster } from "../terminal/confirm.ts";
 import { listWorkloads } from "./workload-list.ts";
+import { drainWaitMs, killWarnings } from "./stop-time.ts";
 
 /** Time for a plan, for which the daemon asks workers about their guests. */
 export const planMs = 60_000;
@@ -70,8 +71,17 @@ function offMeaning(node: string): string {
   return `The VMs of ${node} that have no disk are started elsewhere at once. If the machine still runs them, they run twice and can damage data that they share. Only your statement prevents this.`;
 }
 
-/** Resolves to the last state of the worker. */
-export function awaitDrained(daemon: DaemonSession, node: string): Promise<WorkerResponse> {
+/** Waits for the drain that `begun` has answered. Resolves to the worker, and to warnings about killed guests. */
+export async function monitorDrain(daemon: DaemonSession, node: string, begun: WorkerResponse) {
+  const list = async () => (await listWorkloads(daemon, "vm", false)).vms;
+  const leaving = (await list()).filter(({ ownerId }) => ownerId === begun.worker?.nodeId);
+  const seen = await awaitDrained(daemon, node, drainWaitMs(leaving));
+  const left = (await list()).filter(({ uuid }) => leaving.some((vm) => vm.uuid === uuid));
+  return { seen, warnings: killWarnings(left, begun.index) };
+}
+
+/** Resolves to the last state of the worker. `extraMs` is the time that its guests have to shut down. */
+function awaitDrained(daemon: DaemonSession, node: string, extraMs: number): Promise<WorkerResponse> {
   return daemon.wait(
     async (asked, options) => {
       const { workers } = await asked.worker.list({ read: { consistent: true } }, options);
@@ -82,6 +92,7 @@ export function awaitDrained(daemon: DaemonSession, node: string): Promise<Worke
       const reasons = worker.staying.map(({ reason }) => `; ${reason}`).join("");
       return {
         done: false,
+        extraMs,
         state: `worker ${worker.name} is draining: ${worker.vms} of its VMs, services and tasks ${worker.vms === 1 ? "is" : "are"} left${reasons}`,
       };
     },

@@ -2,6 +2,8 @@ import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyNodes } from "../../cli/work/node-survey.ts";
 import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/work/upgrade-view.ts";
+import type { Answer } from "../../cli/terminal/answer.ts";
+import { stopTimeoutAdvice } from "../../cli/work/stop-time.ts";
 
 export default class ClusterUpgrade extends DaemonCommand {
   static override summary = "Show the version of each member, and which one to upgrade next.";
@@ -32,14 +34,19 @@ export default class ClusterUpgrade extends DaemonCommand {
     const daemon = this.daemon(flags);
     const isCheckOn = () =>
       daemon.read(async (asked, options) => (await asked.cluster.clusterStatus({}, options)).checkOn);
+    // The members can be shown although the list of VMs cannot.
+    const withAdvice = async (answer: Answer): Promise<Answer> => ({
+      ...answer,
+      notes: [...(answer.notes ?? []), ...(await stopTimeoutAdvice(daemon).catch(() => []))],
+    });
     if (!finish && !hold) {
       const status = upgradeStatus(await daemon.read(surveyNodes));
-      return this.print(flags, withCheckNote(status, await isCheckOn()));
+      return this.print(flags, await withAdvice(withCheckNote(status, await isCheckOn())));
     }
     const { level } = await daemon.once((asked, options) => asked.cluster.raiseLevel({ without, hold }, options));
     if (hold) return this.print(flags, levelHeld(level));
     // The level is raised, so the command must not fail for the sake of a note.
     const checkOn = await isCheckOn().catch(() => true);
-    return this.print(flags, withCheckNote(levelRaised(level), checkOn));
+    return this.print(flags, await withAdvice(withCheckNote(levelRaised(level), checkOn)));
   }
 }

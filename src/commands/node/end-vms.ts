@@ -11,7 +11,7 @@ export default class NodeEndVms extends LocalCommand {
   static override examples = ["<%= config.bin %> node end-vms --data-dir ./n1"];
   static override flags = {
     "data-dir": Flags.string({ description: "Data directory of the node.", required: true, helpValue: "DIR" }),
-    grace: durationFlag({ description: "Time that a guest has to shut down. [default: 30s]" }),
+    grace: durationFlag({ description: "Time that a guest has to shut down. [default: its --stop-timeout, else 30s]" }),
     force: Flags.boolean({ description: "Do not ask the guests to shut down.", exclusive: ["grace"] }),
   };
 
@@ -19,9 +19,19 @@ export default class NodeEndVms extends LocalCommand {
     const { flags } = await this.parse(NodeEndVms);
     const dataDir = resolve(flags["data-dir"]);
     const { endVmsIn } = await import("../../node/host/end-vms.ts");
-    const ended = await endVmsIn(dataDir, { graceMs: flags.grace ?? 30_000, force: flags.force === true });
+    const force = flags.force === true;
+    const ended = await endVmsIn(dataDir, {
+      graceMs: flags.grace ?? 30_000,
+      isGraceGiven: flags.grace !== undefined,
+      force,
+    });
+    const killed = force ? [] : ended.filter(({ how }) => how === "host-kill");
     await this.print(flags, {
       json: { dataDir, ended },
+      notes: killed.map(
+        ({ name }) =>
+          `warning: ${titleOf(name)} did not shut down in time, and was killed; --grace or the setting --stop-timeout of a VM gives more time`,
+      ),
       text: () => ended.map(({ name, how }) => `${titleOf(name)} ended: ${how}`).join("\n") || "no VM runs here",
     });
   }

@@ -9,7 +9,8 @@ import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
 import { osFlag, withPreset } from "../../cli/flags/os-presets.ts";
-import { requirePcLevel } from "../../cli/work/cluster-level.ts";
+import { requireSettingLevels } from "../../cli/work/cluster-level.ts";
+import { newVmDefaults } from "../../cli/flags/new-vm-defaults.ts";
 
 export default class VmCreate extends DaemonCommand {
   static override summary = "Create a VM, place it on a worker and start it.";
@@ -44,11 +45,11 @@ export default class VmCreate extends DaemonCommand {
     // A daemon without networks would ignore the field, and put the VM on the user network. It refuses this call.
     if (flags.network.some(({ network }) => network !== undefined))
       await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
-    await requirePcLevel(daemon, [given]);
+    await requireSettingLevels(daemon, [given]);
     const spec = row === undefined ? given : await prepareVm(daemon, row, given, (line) => this.notify(line));
     for (const warning of await installerWarnings(daemon, [spec])) this.notify(warning);
     const created = await daemon.write((asked, request, options) =>
-      asked.vm.create({ ...spec, request, bindsDisk: true }, options),
+      asked.vm.create({ ...spec, request, ...newVmDefaults }, options),
     );
     const waits = flags.wait && flags.start;
     const shown = waits

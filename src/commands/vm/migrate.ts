@@ -3,6 +3,7 @@ import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { awaitColdMove, awaitMoved, startWaitMs } from "../../cli/work/vm-wait.ts";
+import { killWarnings } from "../../cli/work/stop-time.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Migrate a VM to another worker, live or with a restart.";
@@ -39,6 +40,6 @@ export default class VmMigrate extends DaemonCommand {
     }
     if (!wait) return this.print(flags, vmChanged(name, "is to move", changed));
     const seen = await awaitColdMove(this.waitingDaemon(flags, startWaitMs()), name, changed);
-    await this.print(flags, vmChanged(name, "has moved", seen));
+    await this.print(flags, { ...vmChanged(name, "has moved", seen), notes: killWarnings([seen.vm], changed.index) });
   }
 }

@@ -1,12 +1,13 @@
 import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { changeVm, startWaitMs } from "../../cli/work/vm-wait.ts";
+import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import { graceFor, graceNotes, killWarnings } from "../../cli/work/stop-time.ts";
 
 export default class VmRestart extends DaemonCommand {
   static override summary = "Restart a VM.";
   static override description =
-    "Asks the guest to shut down, and ends it by force after the grace period. A VM that does not run is started.";
+    "Asks the guest to shut down, and ends it by force after its --stop-timeout. With --wait, the shutdown takes at most half of --timeout, or 10 s. A VM that does not run is started.";
   static override examples = [
     "<%= config.bin %> vm restart web --wait",
     "<%= config.bin %> vm restart web --force --wait",
@@ -17,14 +18,16 @@ export default class VmRestart extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestart);
     const { name } = args;
-    const { wait, force, grace: graceMs = 0 } = flags;
-    const seen = await changeVm(
-      this.daemon(flags),
-      name,
-      wait ? "running" : null,
-      (asked, request, options) => asked.vm.restart({ request, name, force, graceMs }, options),
-      () => this.waitingDaemon(flags, startWaitMs()),
+    const { wait, force } = flags;
+    const daemon = this.daemon(flags);
+    // The other half is for the boot.
+    const graceMs = await graceFor(daemon, name, flags, 0.5);
+    const changed = await daemon.write((asked, request, options) =>
+      asked.vm.restart({ request, name, force, graceMs }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "restarted" : "is to be restarted", seen));
+    if (!wait) return this.print(flags, vmChanged(name, "is to be restarted", changed));
+    const seen = await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed);
+    const notes = graceNotes(killWarnings([seen.vm], changed.index), graceMs, flags);
+    await this.print(flags, { ...vmChanged(name, "restarted", seen), notes });
   }
 }

@@ -1,11 +1,13 @@
 import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { changeVm } from "../../cli/work/vm-wait.ts";
+import { waitForVm } from "../../cli/work/vm-wait.ts";
+import { graceFor, graceNotes, stopWarnings } from "../../cli/work/stop-time.ts";
 
 export default class VmStop extends DaemonCommand {
   static override summary = "Stop a VM: ask the guest to shut down, and end it by force after the grace period.";
-  static override description = "With --force, a graceful stop that is under way becomes a forced one.";
+  static override description =
+    "The guest has the time of its --stop-timeout. With --wait and a shorter --timeout, it is killed early enough for the command to end in time, but not before 10 s. With --force, a graceful stop that is under way becomes a forced one.";
   static override examples = [
     "<%= config.bin %> vm stop web --grace 30s",
     "<%= config.bin %> vm stop web --force --wait",
@@ -16,10 +18,15 @@ export default class VmStop extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmStop);
     const { name } = args;
-    const { force, grace: graceMs = 0, wait } = flags;
-    const seen = await changeVm(this.daemon(flags), name, wait ? "stopped" : null, (asked, request, options) =>
+    const { force, wait } = flags;
+    const daemon = this.daemon(flags);
+    const graceMs = await graceFor(daemon, name, flags);
+    const changed = await daemon.write((asked, request, options) =>
       asked.vm.stop({ request, name, force, graceMs }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "stopped" : "is to stop", seen));
+    if (!wait) return this.print(flags, vmChanged(name, "is to stop", changed));
+    const seen = await waitForVm(daemon, name, "stopped", changed);
+    const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs, flags);
+    await this.print(flags, { ...vmChanged(name, "stopped", seen), notes });
   }
 }

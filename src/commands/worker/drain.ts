@@ -3,8 +3,8 @@ import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import {
   assertedBy,
-  awaitDrained,
   confirmOff,
+  monitorDrain,
   parseAssertion,
   planMs,
   restartNotes,
@@ -65,11 +65,13 @@ export default class WorkerDrain extends DaemonCommand {
     const changed = await daemon.write((asked, request, options) =>
       asked.worker.setAdmin({ request, node, admin: "draining", asserted, releasesBound, live }, options),
     );
-    const seen = flags.monitor ? await awaitDrained(daemon, args.node) : changed;
+    const { seen, warnings } = flags.monitor
+      ? await monitorDrain(daemon, node, changed)
+      : { seen: changed, warnings: [] };
     const answer = workerChanged(args.node, flags.monitor ? "is drained" : "is being drained", seen);
     await this.print(flags, {
       ...answer,
-      notes: [...notes, ...(live ? restartNotes(changed) : []), ...(answer.notes ?? [])],
+      notes: [...notes, ...warnings, ...(live ? restartNotes(changed) : []), ...(answer.notes ?? [])],
     });
   }
 }

@@ -26,6 +26,7 @@ import { phrase } from "../texts/wording.ts";
 import type { VolumeTransfer } from "../model/placement-record.ts";
 import { copiesInDrain, strandedCopies } from "./copy-drain.ts";
 import { snapshotsInDrain } from "./snapshot-drain.ts";
+import { withoutGrace } from "../model/stop-timeout.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =
@@ -55,7 +56,14 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
     ...(disk === null ? {} : { disk }),
   };
   const record: VmRecord = runs
-    ? { ...vm, migration, desired: "stopped", forceStop: false, generation: vm.generation + 1, changedIndex: index }
+    ? {
+        ...withoutGrace(vm),
+        migration,
+        desired: "stopped",
+        forceStop: false,
+        generation: vm.generation + 1,
+        changedIndex: index,
+      }
     : { ...vm, migration, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record });
 }

@@ -14,6 +14,7 @@ import type { MachineState } from "../state/state.ts";
 import { isTask } from "../model/task-state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { phrase } from "../texts/wording.ts";
+import { withoutGrace } from "../model/stop-timeout.ts";
 
 interface Candidate extends Victim {
   readonly cpus: number;
@@ -178,7 +179,7 @@ export function decidePreempt(
   if (!mustMakeWay(vm, other)) return refuse("WRONG_STATE", "not-preemptible", name, by);
   const text = phrase("preempted", by, priorityOf(other.spec), priorityOf(vm.spec));
   const record: VmRecord = {
-    ...vm,
+    ...withoutGrace(vm),
     migration: { to: null, restart: true, sinceIndex: index, preemptedBy: by },
     desired: "stopped",
     forceStop: false,

@@ -104,7 +104,7 @@ export function decideStart(state: MachineState, command: Command<"vm-start">, i
   });
 }
 
-/** Decides a stop. Force can be added to a stop that is in progress, without a new generation. */
+/** Decides a stop. Force or a shorter time can be added to a stop that is in progress, without a new generation. */
 export function decideStop(state: MachineState, command: Command<"vm-stop">, index: number): Decision {
   const vm = livingVm(state, command.name, "stopped");
   if ("accepted" in vm) return vm;
@@ -114,10 +114,16 @@ export function decideStop(state: MachineState, command: Command<"vm-stop">, ind
   const underWay = vm.observedGeneration < vm.generation;
   const { migration, ...kept } = vm;
   const forceStop = vm.forceStop || (underWay && command.force);
+  const grace = underWay && shortens(vm, command) ? { graceMs: command.graceMs } : null;
   // If the VM was being stopped for a move, the move is cancelled and the VM keeps its worker.
-  if (migration !== undefined || forceStop !== vm.forceStop)
-    return changed({ ...kept, forceStop, changedIndex: index });
+  if (migration !== undefined || forceStop !== vm.forceStop || grace !== null)
+    return changed({ ...kept, ...grace, forceStop, changedIndex: index });
   return unchanged(vm);
+}
+
+/** Only a VM with a stop timeout is concerned, because the frozen levels ignore the time of a repeated stop. */
+function shortens(vm: VmRecord, { graceMs = Infinity }: Command<"vm-stop">): boolean {
+  return vm.spec.stopTimeoutMs !== undefined && graceMs < (vm.graceMs ?? vm.spec.stopTimeoutMs);
 }
 
 /** Decides a pause: the guest is suspended and keeps its memory. Only a running VM can be paused. */

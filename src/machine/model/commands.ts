@@ -36,6 +36,7 @@ import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import type { Rescue } from "./volume-record.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
+import type { StopReport } from "./stop-timeout.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -366,6 +367,7 @@ export type Command =
   | VmCommand
   | HealthReport
   | SteadyReport
+  | StopReport
   | AddressReport
   | VolumeCommand
   | DamageCommand

@@ -171,7 +171,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; and VMs can be protected from deletion",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; and guests have their own time to shut down",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -180,8 +180,14 @@ export const levels: Readonly<Record<number, Level>> = {
       "former-disks",
       "former-joined",
       "former-dead",
+      "stop-report",
     ],
-    fields: ["volume-give-up.from", "volume-give-up.isBrought", "vm-create.spec.protect"],
+    fields: [
+      "volume-give-up.from",
+      "volume-give-up.isBrought",
+      "vm-create.spec.protect",
+      "vm-create.spec.stopTimeoutMs",
+    ],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
   },

@@ -83,6 +83,8 @@ export interface VmSpec extends PcSettings {
   readonly cpu?: "host";
   /** Neither the VM nor one of its disks can be deleted. */
   readonly protect?: boolean;
+  /** Time that the guest has for an orderly stop (`stop-timeout.ts`). Default: chosen by the worker. */
+  readonly stopTimeoutMs?: number;
 }
 
 /** New values of fields of a specification. Null removes a field. */
@@ -253,8 +255,10 @@ export interface VmRecord {
   readonly desired: VmDesired;
   /** True if the requested stop must not wait for the guest. A later `vm-stop` with force sets it. */
   readonly forceStop: boolean;
-  /** Time that the guest has for the requested stop. Default: chosen by the worker. */
+  /** Time that the guest has for the requested stop. Default: `stopTimeoutMs` of the specification. */
   readonly graceMs?: number;
+  /** Set if the last orderly stop had to kill the guest. `index` is the entry that has recorded it. */
+  readonly killed?: { readonly afterMs: number; readonly index: number };
   /**
    * Set by a restart: a process that was started for an older generation than this must end before the VM counts as
    * running.

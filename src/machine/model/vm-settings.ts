@@ -168,6 +168,14 @@ const table = {
     ...{ fields: ["startWithinMs"], needs: "nothing", type: duration },
     help: "If the worker has not confirmed the start after this time, the VM is started on another worker. [default: 5m]",
   },
+  "stop-timeout": {
+    fields: ["stopTimeoutMs"],
+    needs: "nothing",
+    isKept: true,
+    type: duration,
+    help: "Time that the guest has to shut down before it is killed. [default: 3m for a new VM that boots from a disk or a CD, else 10s]",
+    remark: "A stop that is under way keeps its time. `--unset stop-timeout` means 10 s.",
+  },
   project: {
     ...{ fields: ["project"], needs: "nothing", isKept: true, type: { kind: "name" } },
     help: "Project against whose limits it counts.",

@@ -2,6 +2,7 @@
 
 import { counted } from "../../base/counted.ts";
 import type { Wording } from "./phrase.ts";
+import { killText } from "../../base/stop-timeout.ts";
 
 export const eventWordings = {
   "vm-placed": (strategy: string, desired: string) => `placed by ${strategy}, wanted ${desired}`,
@@ -9,6 +10,7 @@ export const eventWordings = {
   "vm-moved": (node: string, worker: string | null) =>
     worker === null ? `from ${node}` : `from worker ${worker} (${node})`,
   "by-force": () => "by force",
+  "guest-killed": killText,
   again: () => "again",
   /** Describes how a VM ended. Unknown details are null and are left out. */
   "vm-end": (how: string | null, code: number | null, signal: string | null, failure: string | null) =>

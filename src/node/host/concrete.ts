@@ -422,6 +422,7 @@ export {
   nodeDays,
   uriOf,
 } from "../../transport/tls/certificate.ts";
+export { notedStopTimeout, noteStopTimeout } from "../../vm/noted-stop-timeout.ts";
 import { isWrittenSinceMark, markEqual, removeEqualMark, takeEqualMark } from "../../vm/equal-mark.ts";
 export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";

@@ -15,6 +15,7 @@ import type { RaftOptions } from "../../raft/state.ts";
 import { leaseTimes } from "./lease-times.ts";
 import { metricsAddress, parseAddress, parsePortRange, type PortRange } from "../../transport/address.ts";
 import type { LogFormat, LogLevel } from "./log.ts";
+import { defaultStopTimeoutMs } from "../../base/stop-timeout.ts";
 
 export interface DaemonOptions {
   readonly name: string;
@@ -194,7 +195,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     diskStallMs,
     diskStallAdapts: options.diskStallMs === undefined,
     bootDeadlineMs: 90_000,
-    stopGraceMs: 10_000,
+    stopGraceMs: defaultStopTimeoutMs,
     traceCheck: options.traceCheck ?? null,
     checkCommand: options.checkCommand ?? null,
     backupCommand: options.backupCommand ?? ["false"],

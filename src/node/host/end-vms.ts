@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
-import { endNetworks, lockDirectory, openDrivers, openRunDirectories } from "./concrete.ts";
+import { endNetworks, lockDirectory, notedStopTimeout, openDrivers, openRunDirectories } from "./concrete.ts";
 
 export interface EndedVm {
   readonly name: string;
@@ -14,8 +14,13 @@ export interface EndedVm {
   readonly how: VmExit["how"];
 }
 
+export interface EndOptions extends StopOptions {
+  /** `graceMs` replaces the stop timeouts of the VMs. Otherwise it is only for those that have none. */
+  readonly isGraceGiven?: boolean;
+}
+
 /** Stops all VMs, services, tasks and networks of a directory on which no daemon runs. It needs no database. */
-export async function endVmsIn(dataDir: string, options: StopOptions): Promise<readonly EndedVm[]> {
+export async function endVmsIn(dataDir: string, options: EndOptions): Promise<readonly EndedVm[]> {
   if (!["vms", "lock"].some((name) => existsSync(join(dataDir, name))))
     throw new UserError("NOT_FOUND", `there is no data of a node in ${dataDir}`, {
       next: "Name the --data-dir that the daemon was started with.",
@@ -25,7 +30,7 @@ export async function endVmsIn(dataDir: string, options: StopOptions): Promise<r
 }
 
 /** The same for a caller that has the directory. */
-export async function endLocalVms(dataDir: string, options: StopOptions): Promise<readonly EndedVm[]> {
+export async function endLocalVms(dataDir: string, options: EndOptions): Promise<readonly EndedVm[]> {
   const ended = await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
   await endNetworks(dataDir);
   return ended;
@@ -48,7 +53,7 @@ async function killVms(dataDir: string, areFree: boolean): Promise<readonly Ende
   return dirs.length === 0 ? [] : endVms(dataDir, dirs, { graceMs: 0, force: true });
 }
 
-async function endVms(dataDir: string, dirs: readonly RunDir[], options: StopOptions): Promise<readonly EndedVm[]> {
+async function endVms(dataDir: string, dirs: readonly RunDir[], options: EndOptions): Promise<readonly EndedVm[]> {
   // These drivers start nothing, so they need neither images nor a model of a processor.
   const drivers = await openDrivers({ dataDir, programUser: null, isolateGuests: true }, {});
   // The drivers wait with timers that do not keep a process alive.
@@ -60,12 +65,13 @@ async function endVms(dataDir: string, dirs: readonly RunDir[], options: StopOpt
   }
 }
 
-async function endVm(drivers: readonly VmDriver[], dir: RunDir, options: StopOptions): Promise<readonly EndedVm[]> {
+async function endVm(drivers: readonly VmDriver[], dir: RunDir, options: EndOptions): Promise<readonly EndedVm[]> {
   for (const driver of drivers) {
     const found = await driver.adopt(dir);
     if (found.kind !== "running") continue;
     const { name, uuid, pid } = found.handle.identity;
-    return [{ name, uuid, pid, how: (await found.handle.stop(options)).how }];
+    const graceMs = (options.isGraceGiven === true ? undefined : await notedStopTimeout(dir)) ?? options.graceMs;
+    return [{ name, uuid, pid, how: (await found.handle.stop({ graceMs, force: options.force })).how }];
   }
   return [];
 }

@@ -37,6 +37,7 @@ import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
 import { needsNvram } from "../../machine/model/pc-settings.ts";
+import { withStopTimeout } from "./new-vm-stop-timeout.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
@@ -212,7 +213,8 @@ async function createWithDisk(
   if (node !== parts.self)
     return atWorker(parts, node, context, (worker, timeoutMs) => worker.vm.createWithDisk(request, { timeoutMs }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
-  const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, asked) : asked;
+  const timed = request.choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
+  const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, timed) : timed;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {

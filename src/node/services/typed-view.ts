@@ -28,6 +28,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly rollbacks?: number | undefined;
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
+  readonly killed?: VmRecord["killed"] | undefined;
   readonly freshFrom?: number | undefined;
   readonly createdIndex?: number;
   readonly observedGeneration?: number;
@@ -113,6 +114,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     ...{ createdIndex, observedGeneration, secondCopy, guest, boot },
     damages: details.damages,
     scrub: details.scrub,
+    killed: details.killed,
     move: move && { to: move.to ?? "", live: move.live },
   };
 }

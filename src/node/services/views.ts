@@ -258,6 +258,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
     rollbacks: vm.rollbacks,
     attempts,
     graceMs,
+    killed: vm.killed,
     freshFrom,
     createdIndex,
     observedGeneration,

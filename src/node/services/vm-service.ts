@@ -57,6 +57,7 @@ import { silences } from "./worker-health.ts";
 import { freshness } from "../requests/freshness.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 import { withKeptVariables } from "./new-vm-firmware.ts";
+import { withStopTimeout } from "./new-vm-stop-timeout.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -281,11 +282,12 @@ async function createVm(
   request: VmCreateRequest,
   context: CallContext,
 ): Promise<Init<VmResponse>> {
-  const { bindsDisk, image } = request;
+  const { bindsDisk, choosesStopTimeout, image } = request;
   // Another node may have imported the image a moment ago.
-  if (takesMemoryOfImage(request) || (bindsDisk && image !== "" && image !== builtInImage))
+  if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
-  const command = withKeptVariables(parts.replica.machine, createCommand(parts, request));
+  const asked = withKeptVariables(parts.replica.machine, createCommand(parts, request));
+  const command = choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
   return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
 }
 

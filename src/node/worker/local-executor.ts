@@ -108,6 +108,7 @@ export class LocalExecutor {
 
   /** Must be called when the applied state has changed. */
   wake(): void {
+    this.shutdown.noteStopTimeouts();
     this.#executor.wake();
   }
 

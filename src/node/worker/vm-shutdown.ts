@@ -6,13 +6,24 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmHandle } from "../../vm/driver.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { noteStopTimeout } from "../host/concrete.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "machine" | "runs" | "log">;
+
+interface EndOptions {
+  /** No guest gets more time. */
+  readonly mostMs?: number;
+  /** Called for each guest that was asked to shut down. `killedAfterMs` is null if it has done so in time. */
+  readonly onEnd?: (uuid: string, killedAfterMs: number | null) => Promise<void>;
+}
 
 export class VmShutdown {
   readonly #options: Options;
   readonly #vms: LocalVms;
   #hasBegun = false;
+  /** The stop timeouts that are in the run directories, and the end of their writes. */
+  readonly #noted = new WeakMap<VmHandle, number | undefined>();
+  #noting = Promise.resolve();
 
   constructor(options: Options, vms: LocalVms) {
     this.#options = options;
@@ -24,15 +35,34 @@ export class VmShutdown {
     return this.#hasBegun;
   }
 
-  async endVms(graceMs: number): Promise<void> {
+  /** Must be called when the applied state has changed. `node end-vms` and a retired node read these notes. */
+  noteStopTimeouts(): void {
+    const { machine, runs, log } = this.#options;
+    for (const [uuid, handle] of this.#vms.handles()) {
+      const stopTimeoutMs = getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs;
+      if (this.#noted.has(handle) && this.#noted.get(handle) === stopTimeoutMs) continue;
+      this.#noted.set(handle, stopTimeoutMs);
+      this.#noting = this.#noting
+        .then(() => noteStopTimeout(runs.of(uuid), stopTimeoutMs))
+        .catch((error: unknown) => log.warn("a stop timeout could not be stored", { uuid, error: String(error) }));
+    }
+  }
+
+  /** Gives each guest its stop timeout, or else `usualMs`. */
+  async endVms(usualMs: number, { mostMs = Infinity, onEnd }: EndOptions = {}): Promise<void> {
     this.#hasBegun = true;
     const { self, machine } = this.#options;
     const uuids = await this.#vms.directories();
     const own = uuids.filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
     await Promise.allSettled(own.map((uuid) => this.#vms.adoptions.wait(uuid)));
     const handles = uuids.flatMap((uuid) => this.#vms.handleOf(uuid) ?? []);
-    const end = async (handle: VmHandle): Promise<unknown> =>
-      handle.stop({ graceMs, force: !(await within(graceMs + 2 * briefMs, this.#mayContinue(handle), false)) });
+    const end = async (handle: VmHandle): Promise<void> => {
+      const { uuid } = handle.identity;
+      const graceMs = Math.min(mostMs, getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs ?? usualMs);
+      const force = !(await within(Math.min(mostMs, usualMs) + 2 * briefMs, this.#mayContinue(handle), false));
+      const exit = await handle.stop({ graceMs, force });
+      if (!force) await onEnd?.(uuid, exit.how === "host-kill" ? graceMs : null);
+    };
     const failed = ({ identity }: VmHandle, error: unknown): void =>
       this.#options.log.warn("a VM could not be shut down", { vm: identity.name, error: String(error) });
     await Promise.all(handles.map((handle) => end(handle).catch((error: unknown) => failed(handle, error))));

@@ -20,6 +20,7 @@ import type { Init } from "../../transport/wire.ts";
 import type { FormField } from "../page-data.ts";
 import { formFields, formFlags } from "../views/vm-form.ts";
 import type { Fields } from "./fields.ts";
+import { newVmDefaults } from "../../cli/flags/new-vm-defaults.ts";
 
 const isFilled = (fields: Fields, { flag }: FormField): boolean => fields.text(flag).trim() !== "";
 /** It stands for the name of a file, also in errors. */
@@ -56,7 +57,7 @@ export async function createRequest(fields: Fields): Promise<{ flags: SettingFla
   const name = parseName(fields.text("name"), "VM");
   const flags = await parsedFlags(fields, formFields("create"));
   const settings = settingsOf({ ...flags, node: node || undefined }, textsIn(fields));
-  return { flags, request: { ...settings, name, node, start: true, bindsDisk: true } };
+  return { flags, request: { ...settings, name, node, start: true, ...newVmDefaults } };
 }
 
 /** Only the fields that were sent count. An empty one removes its setting. */

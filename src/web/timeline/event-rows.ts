@@ -22,6 +22,7 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   ...{ "copy-excluded": "runs without its second copy", "ended-twice": "may have run twice" },
   ...{ "disk-attached": "has a disk attached", "disk-detached": "has a disk detached" },
   ...{ "disk-deleted": "has a disk deleted", "disk-failed": "cannot use its disk on @" },
+  killed: "is killed",
 };
 const ofOthers: Readonly<Record<string, string>> = {
   ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },

@@ -94,6 +94,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     device: { label: "PCI devices", placeholder: "0000:01:00.0" },
     "boot-deadline": {},
     "start-within": {},
+    "stop-timeout": { placeholder: "automatic" },
     offline: { label: "No network interface" },
     protect: { label: "Protect the VM and its disks from deletion" },
   },

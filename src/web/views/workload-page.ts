@@ -15,6 +15,7 @@ import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
 import { canStartWithoutDisk, type Workload } from "./workloads.ts";
+import { killText } from "../../base/stop-timeout.ts";
 
 const latestSteps = 12;
 const mostWorkers = 5;
@@ -51,7 +52,10 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     ...{ is: "workload", row, group, uuid: view.uuid, desired: view.desired },
     sinceMs: events.findLast(({ what }) => what === view.observed)?.timeMs ?? null,
     description: details.description ?? "",
-    advice: asSentence(view.advice),
+    advice: asSentence(
+      view.advice ||
+        (details.killed === undefined ? "" : `at its last stop, ${killText(view.name, details.killed.afterMs)}`),
+    ),
     canStartWithoutDisk: canStartWithoutDisk(workload),
     mayHaveScreen: isQemu && view.image !== "default",
     canAddDisk: isQemu,

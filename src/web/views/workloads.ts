@@ -8,8 +8,9 @@ import type { SettingDetails } from "../../node/services/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
 import { endingText } from "../timeline/step-sentences.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
 
-export interface Details extends SettingDetails {
+export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly state?: string;
   readonly waiting?: string;
   readonly health?: string;

@@ -7,6 +7,7 @@ import { staysAtWorker } from "../../machine/decisions/local-volume.ts";
 import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { shutdownBeforeStartMs } from "../../machine/model/stop-timeout.ts";
 
 /** The reason why a start is rolled back. The fields are those of the trace. */
 export interface Lapse {
@@ -22,7 +23,7 @@ const pausedAfterMs = 5_000;
 
 export class ReservationBook {
   readonly #pace: Pace;
-  /** By VM: its unconfirmed reservation, and when the leader first saw it. */
+  /** By VM: its unconfirmed reservation, and when the leader first saw it, plus the time for a shutdown before it. */
   readonly #seen = new Map<string, { readonly uuid: string; readonly generation: number; readonly sinceMs: number }>();
   #term: number | null = null;
   #observedMs = 0;
@@ -54,7 +55,10 @@ export class ReservationBook {
       if (ttlMs === null || vm === undefined || (record !== undefined && staysAtWorker(record))) continue;
       let seen = this.#seen.get(name);
       if (seen?.uuid !== uuid || seen.generation !== generation)
-        this.#seen.set(name, (seen = { uuid, generation, sinceMs: nowMs }));
+        this.#seen.set(
+          name,
+          (seen = { uuid, generation, sinceMs: nowMs + (record ? shutdownBeforeStartMs(record) : 0) }),
+        );
       const waitedMs = Math.floor(nowMs - seen.sinceMs);
       if (waitedMs >= ttlMs && !isBusy(name) && isRenewing(node))
         lapsed.push({ vm, uuid, generation, waitedMs, ttlMs });

@@ -15,7 +15,7 @@ import { continueVm } from "./live-migration.ts";
 import { checkLiveMigrations } from "./live-migration-check.ts";
 import { checkRestarts } from "./restart.ts";
 import { checkTimeLimits } from "./time-limit.ts";
-import { deleteVm, discard, endVm, forceStop, stopVm } from "./vm-end.ts";
+import { deleteVm, discard, endVm, forceStop, hastenStop, stopVm } from "./vm-end.ts";
 import { reportVm } from "./vm-report.ts";
 import { handleOwnEnd, startVm } from "./vm-start.ts";
 import { request, trace, workOn } from "./work.ts";
@@ -31,6 +31,7 @@ export function checkVms(worker: Worker): void {
   for (const action of requiredActions(machine, options.self)) {
     if (action.kind === "start" && !mayRun) continue;
     forceStop(worker, action);
+    hastenStop(worker, action.vm);
     workOn(worker, action.vm.spec.name, () => stepsFor(worker, action));
   }
   const own = vmsToCheck(worker);

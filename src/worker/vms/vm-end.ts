@@ -9,9 +9,11 @@ import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { isTracked, traceDisk } from "./volume.ts";
+import { stopReportOf } from "../../machine/decisions/stop-report.ts";
+import { stopTimeoutOf } from "../../machine/model/stop-timeout.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {
-  const exit = yield* endVm(worker, vm, vm.forceStop);
+  const exit = yield* endAsRequested(worker, vm);
   yield* reportVm(worker, vm, "stopped", exit);
 }
 
@@ -27,15 +29,26 @@ export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   yield* reportVm(worker, vm, "gone");
 }
 
+/** Does the same as `endVm` for a stop, a restart or a move. If the guest runs out of time, the log records it. */
+export function* endAsRequested(worker: Worker, vm: VmRecord): Steps<VmExit | null> {
+  const running = worker.processes.get(vm.uuid);
+  const askedMs = worker.nowMs;
+  const exit = yield* endVm(worker, vm, vm.forceStop, stopTimeoutOf(vm));
+  if (running?.killAtMs == null || running.isForced || running.isFenced) return exit;
+  const report = stopReportOf(worker.machine, vm, exit?.how === "host-kill" ? running.killAtMs - askedMs : null);
+  if (report !== null) yield* request(worker, { kind: "submit", command: report });
+  return exit;
+}
+
 /** Stops the process of the VM, if there is one. Returns how it ended, or null if it never ran. */
-export function* endVm(worker: Worker, vm: VmRecord, force: boolean): Steps<VmExit | null> {
+export function* endVm(worker: Worker, vm: VmRecord, force: boolean, graceMs = vm.graceMs): Steps<VmExit | null> {
   const { uuid, generation, spec } = vm;
   const running = worker.processes.get(uuid);
   if (running === undefined) return lastExit(worker, vm);
   if (!running.isSuspended && isUnwanted(worker.machine, vm, running))
     trace(worker, { event: "StopVm", vm: spec.name, uuid, generation });
   // A suspended guest does not respond to requests.
-  yield* stop(worker, running, vm.graceMs ?? worker.options.stopGraceMs, force || running.isSuspended);
+  yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || running.isSuspended);
   return lastExit(worker, vm);
 }
 
@@ -63,6 +76,7 @@ export function discard(worker: Worker, running: Process): Steps {
 /** Stops a process. Returns when it has exited and its end is in the trace. */
 function* stop(worker: Worker, running: Process, graceMs: number, force: boolean): Steps {
   const { uuid } = running;
+  running.killAtMs = force ? null : worker.nowMs + graceMs;
   yield* request(worker, { kind: "stop", uuid, graceMs, force });
   while (worker.processes.get(uuid) === running) yield;
 }
@@ -70,7 +84,8 @@ function* stop(worker: Worker, running: Process, graceMs: number, force: boolean
 /** Turns a graceful stop in progress into a forced one, if the latest request asks for that. */
 export function forceStop(worker: Worker, { kind, vm }: WorkerAction): void {
   const running = worker.processes.get(vm.uuid);
-  const isForced = kind === "delete" || (kind === "stop" && vm.forceStop);
+  const isShuttingDown = kind === "stop" || running?.killAtMs != null;
+  const isForced = kind === "delete" || (isShuttingDown && vm.forceStop);
   if (!isForced || running === undefined || running.isForced || !worker.busy.has(vm.spec.name)) return;
   running.isForced = true;
   const failed = (error: string): void => {
@@ -78,6 +93,13 @@ export function forceStop(worker: Worker, { kind, vm }: WorkerAction): void {
     log(worker, "warn", "a VM could not be ended", { vm: vm.spec.name, error });
   };
   workBeside(worker, stopAtOnce(worker, running, failed));
+}
+
+/** Kills a guest that is shutting down earlier, if the latest request gives it less time than it has left. */
+export function hastenStop(worker: Worker, { uuid, graceMs = Infinity }: VmRecord): void {
+  const running = worker.processes.get(uuid);
+  if (running?.killAtMs == null || worker.nowMs + graceMs >= running.killAtMs) return;
+  workBeside(worker, stop(worker, running, graceMs, false));
 }
 
 /** Stops every process with a deadline because the lease has expired. */

@@ -90,7 +90,15 @@ export function addProcess(
   isSuspended = false,
 ): Process {
   const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false, isBeingRescued: false };
-  const added: Process = { ...running, isSuspended, isSending: false, stillSinceMs: null, diskFault: null, ...flags };
+  const added: Process = {
+    ...running,
+    isSuspended,
+    isSending: false,
+    stillSinceMs: null,
+    diskFault: null,
+    killAtMs: null,
+    ...flags,
+  };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);
   worker.ended.delete(running.uuid);

@@ -8,7 +8,7 @@ import { isTask } from "../../machine/model/task-state.ts";
 import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
 import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
-import { endVm } from "./vm-end.ts";
+import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
 import { launch, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
@@ -62,7 +62,7 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
   if (running === undefined) return yield* launch(worker, vm);
   // A process that is suspended for a move may have been stopped in the meantime, which its owner learns only later.
   if (running.isSuspended || running.generation < (vm.freshFrom ?? 0)) {
-    yield* endVm(worker, vm, vm.forceStop);
+    yield* endAsRequested(worker, vm);
     return yield* launch(worker, vm);
   }
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))

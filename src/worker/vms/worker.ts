@@ -55,6 +55,8 @@ export interface Process {
   isFenced: boolean;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
+  /** When the guest is killed, if it was asked to shut down. */
+  killAtMs: number | null;
   /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
   mayBeLinked: boolean;
   hasCopyWork: boolean;

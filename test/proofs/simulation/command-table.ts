@@ -132,7 +132,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "vm-switch", "vm-hand-over", "vm-keep", "vm-rollback", "vm-preempt", "vm-admit", "vm-retry"),
   ...row(byCluster, "vm-reassign", "vm-report", "health-report", "steady-report", "address-report", "lease-acquire"),
   ...row(byCluster, "volume-made", "volume-copied", "volume-found", "volume-dropped", "image-hold", "access"),
-  ...row(byCluster, "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
+  ...row(byCluster, "stop-report", "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
   ...row(byCluster, "volume-damage", "volume-replace", "former-disks", "former-joined"),
   ...row("it concerns only the workers of a former epoch", "former-dead"),
   ...row("it changes only the list of damage", "volume-acknowledge"),

@@ -40,6 +40,7 @@ export const settingPlaces: Readonly<Record<SettingName, Place>> = {
   health: { db: `--health http:80/ ${health}`, pc: `--health console:login ${health}` },
   "boot-deadline": both("--boot-deadline 4m"),
   "start-within": both("--start-within 10m"),
+  "stop-timeout": both("--stop-timeout 20s"),
   project: { ...both("--project shop"), api: "--project shop" },
   label: { db: "--label app=db", pc: "--label app=pc" },
   placement: { db: "--strategy most-available --prefer-apart app=pc", pc: "--prefer-apart app=db" },

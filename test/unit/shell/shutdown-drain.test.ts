@@ -6,7 +6,7 @@ import type { Envelope } from "../../../src/machine/model/commands.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
 import { BackupLoop, type BackupPorts } from "../../../src/shell/backup-loop.ts";
 import { DepartureLoop } from "../../../src/shell/departure-loop.ts";
-import { ShutdownDrain } from "../../../src/shell/shutdown-drain.ts";
+import { drainTimeMs, ShutdownDrain } from "../../../src/shell/shutdown-drain.ts";
 import { name } from "../machine/machine-log.ts";
 import { DrainedCluster } from "../worker/drained-cluster.ts";
 
@@ -103,4 +103,17 @@ test("the drain of an operator outlasts a reboot", async () => {
   await shutDown("n2");
   daemon("n2").passTime();
   expect(workerOf("n2")).toMatchObject({ admin: "draining", drain: { by: "operator" } });
+});
+
+test("live migrations leave the guests their stop timeouts within the limit of systemd", () => {
+  const minutesWith = (stopMinutes: number): number => {
+    cluster.log.accept({ kind: "vm-set", name: name("web"), settings: { stopTimeoutMs: stopMinutes * 60_000 } });
+    return drainTimeMs(cluster.state, "n1", 20 * 60_000) / 60_000;
+  };
+  expect([3, 15, 60].map(minutesWith)).toEqual([20, 12, 5]);
+});
+
+test("a guest that its machine had to kill is recorded", async () => {
+  await promiseOf(daemon("n1").reportEnd(cluster.vm("web").uuid, 120_000));
+  expect(cluster.events().at(-1)).toMatch(/^web killed .*120 s.*--stop-timeout/);
 });

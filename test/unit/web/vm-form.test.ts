@@ -31,7 +31,7 @@ test("the dialog makes the same request as the command", async () => {
   const { flags } = await Parser.parse([...argv, "--preempt"], { flags: settingFlags });
   expect(await requestOf({ ...values, ...lists, preempt: "yes", description: "--cpus 2" })).toEqual({
     ...settingsOf(flags),
-    ...{ name: "a", node: "", start: true, bindsDisk: true, description: "--cpus 2" },
+    ...{ name: "a", node: "", start: true, bindsDisk: true, choosesStopTimeout: true, description: "--cpus 2" },
   });
 });
 

@@ -58,7 +58,10 @@ test("a machine that shuts down at once still asks its guest to shut down", asyn
   run.log.accept(create("db", { uuid: randomUUID() }));
   const { uuid, owner: self } = getVm(run.log.state, name("db"))!;
   const stops: unknown[] = [];
-  const handle = { status: async () => "running", stop: async (how: unknown) => void stops.push(how) };
+  const handle = {
+    status: async () => "running",
+    stop: async (how: unknown) => (stops.push(how), { how: "host-stop" }),
+  };
   const { vms, options } = restarted(uuid, running(uuid, handle), { self, machine: () => run.log.state });
   vms.adoptions.expect([uuid]);
   const ended = new VmShutdown(options, vms).endVms(1_000);
@@ -66,4 +69,18 @@ test("a machine that shuts down at once still asks its guest to shut down", asyn
   await vms.perform({ kind: "adopt", uuid });
   await ended;
   expect(stops).toEqual([{ graceMs: 1_000, force: false }]);
+});
+
+test("a machine that shuts down gives each guest its stop timeout, as far as time is left, and tells of a kill", async () => {
+  const run = new Scenario("n1", 7);
+  run.log.accept(create("db", { uuid: randomUUID(), stopTimeoutMs: 180_000 }));
+  const { uuid, owner: self } = getVm(run.log.state, name("db"))!;
+  const handle = { status: async () => "running", stop: async () => ({ how: "host-kill" }) };
+  const { vms, options } = restarted(uuid, running(uuid, handle), { self, machine: () => run.log.state });
+  vms.adoptions.expect([uuid]);
+  await vms.perform({ kind: "adopt", uuid });
+  const kills: unknown[] = [];
+  const onEnd = async (_: string, killedAfterMs: number | null) => void kills.push(killedAfterMs);
+  for (const mostMs of [600_000, 60_000]) await new VmShutdown(options, vms).endVms(1_000, { mostMs, onEnd });
+  expect(kills).toEqual([180_000, 60_000]);
 });
