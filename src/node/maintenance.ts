@@ -19,6 +19,11 @@ import type { Leases } from "./leases/leases.ts";
 import type { Requests } from "./requests/requests.ts";
 import { surveyMembers, type SurveyParts } from "./services/member-survey.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
+import { briefMs } from "../base/time-limits.ts";
+import { allVoters } from "../raft/configuration.ts";
+import { configurationInForce } from "../raft/state.ts";
+import { stayWhileNeeded } from "../shell/shutdown-stay.ts";
+import { stackOf } from "./host/stack.ts";
 
 export interface MaintenanceParts extends SurveyParts {
   readonly self: NodeId;
@@ -41,7 +46,7 @@ export class Maintenance {
   readonly #departures: DepartureLoop;
   readonly #round: RoundLoop;
   readonly #shutdown: ShutdownDrain;
-  #phase: "running" | "draining" | "ending" = "running";
+  #phase: "running" | "draining" | "ending" | "staying" = "running";
 
   constructor(given: MaintenanceParts) {
     const parts = (this.#parts = { ...given, log: given.log.for("maintenance") });
@@ -70,13 +75,15 @@ export class Maintenance {
   get status() {
     const { maintenanceRun, rebootCommand } = this.#parts.inForce.config;
     const stopping = this.#phase !== "running" || this.#round.isRebooting;
-    return { stopping, mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
+    const isLeaving = this.#phase === "draining" || this.#phase === "ending";
+    const endingGuests = isLeaving ? this.#parts.executor.shutdown.guests : [];
+    return { stopping, endingGuests, mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
   }
 
   /** Must be called periodically. */
   maintain(): void {
     if (this.#phase === "draining") this.#letGuestsLeave();
-    if (this.#phase !== "ending") this.#departures.passTime();
+    if (this.#phase === "running" || this.#phase === "draining") this.#departures.passTime();
     if (this.#phase !== "running") return;
     this.#round.passTime();
     this.#shutdown.passTime();
@@ -93,10 +100,29 @@ export class Maintenance {
     return this.#round.isRebooting || (isMachineStopping && this.#parts.inForce.config.drainOnShutdown);
   }
 
-  /** Moves the VMs away live, and shuts the others down. They start again after the boot. */
-  async leave(): Promise<void> {
-    const { self, machine, inForce, executor, clock, log } = this.#parts;
+  /** Returns when neither its own guests nor those of other workers need the machine, which shuts down. */
+  async prepareShutdown(): Promise<void> {
+    const { replica, executor, transport, clock, log } = this.#parts;
     const endMs = clock() + wholeShutdownMs;
+    if (this.mustLeave(true))
+      await this.#leave(endMs).catch((error: unknown) =>
+        log.error("the VMs did not end in order", { error: stackOf(error) }),
+      );
+    this.#phase = "staying";
+    executor.shutdown.begin();
+    const stay = stayWhileNeeded(endMs - clock(), {
+      ...this.#parts,
+      voters: () => allVoters(configurationInForce(replica.raft).configuration).map(({ id }) => id),
+      survey: () => surveyMembers(this.#parts, briefMs),
+      isReachable: (node) => transport().connected(node),
+      sleep,
+    });
+    await promiseOf(stay);
+  }
+
+  /** Moves the VMs away live, and shuts the others down. They start again after the boot. */
+  async #leave(endMs: number): Promise<void> {
+    const { self, machine, inForce, executor, clock, log } = this.#parts;
     this.#phase = "draining";
     log.info("the machine shuts down, so its VMs move away");
     const reason = await promiseOf(

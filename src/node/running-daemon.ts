@@ -243,10 +243,10 @@ export class RunningDaemon implements Daemon {
   async stop(isMachineStopping = false, isRestarting = false): Promise<void> {
     const { maintenance, leases, log } = this.#parts;
     if (!this.isEnding && isRestarting && !maintenance.mustLeave(isMachineStopping)) await leases.prepareRestart();
-    if (!this.isEnding && maintenance.mustLeave(isMachineStopping))
+    if (!this.isEnding && (isMachineStopping || maintenance.mustLeave(false)))
       await maintenance
-        .leave()
-        .catch((error: unknown) => log.error("the VMs did not end in order", { error: stackOf(error) }));
+        .prepareShutdown()
+        .catch((error: unknown) => log.error("the machine could not wait for other guests", { error: stackOf(error) }));
     return this.#end({ reason: "stopped", exit: exitStatus.ok });
   }
 

@@ -4224,6 +4224,7 @@ export interface NodeStatusResponse {
   readonly secondCopies: readonly SecondCopyStatus[];
   readonly mayRun: boolean;
   readonly mayReboot: boolean;
+  readonly endingGuests: readonly string[];
   readonly web: WebServer | null;
   readonly caller: CallerStatus | null;
   readonly tree: TreeSize | null;
@@ -4261,6 +4262,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   for (const item of message.secondCopies ?? []) writer.nested(202, writeSecondCopyStatus, item);
   if (message.mayRun) writer.bool(208, message.mayRun);
   if (message.mayReboot) writer.bool(216, message.mayReboot);
+  for (const item of message.endingGuests ?? []) writer.string(386, item);
   if (message.web !== undefined && message.web !== null) writer.nested(322, writeWebServer, message.web);
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
@@ -4298,6 +4300,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let secondCopies: SecondCopyStatus[] | undefined;
   let mayRun: boolean = false;
   let mayReboot: boolean = false;
+  let endingGuests: string[] | undefined;
   let web: WebServer | null = null;
   let caller: CallerStatus | null = null;
   let tree: TreeSize | null = null;
@@ -4389,6 +4392,9 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 216:
         mayReboot = reader.bool();
         break;
+      case 386:
+        (endingGuests ??= []).push(reader.string("ending_guests"));
+        break;
       case 322:
         web = reader.nested(readWebServer);
         break;
@@ -4415,7 +4421,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, web, caller, tree, opened, diskLatencyMs, retired, duplicatedIds: duplicatedIds ?? none };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, endingGuests: endingGuests ?? none, web, caller, tree, opened, diskLatencyMs, retired, duplicatedIds: duplicatedIds ?? none };
 }
 
 export interface Retirement {

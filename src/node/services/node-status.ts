@@ -38,7 +38,9 @@ export interface StatusParts {
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly checkDuty: Pick<CheckDuty, "status">;
   readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
-  readonly maintenance: { readonly status: Pick<NodeStatusResponse, "stopping" | "mayRun" | "mayReboot"> };
+  readonly maintenance: {
+    readonly status: Pick<NodeStatusResponse, "stopping" | "endingGuests" | "mayRun" | "mayReboot">;
+  };
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly certificates: Pick<Certificates, "canSign">;
 }

@@ -21,6 +21,7 @@ export class VmShutdown {
   readonly #options: Options;
   readonly #vms: LocalVms;
   #hasBegun = false;
+  readonly #ending = new Set<string>();
   /** The stop timeouts that are in the run directories, and the end of their writes. */
   readonly #noted = new WeakMap<VmHandle, number | undefined>();
   #noting = Promise.resolve();
@@ -48,9 +49,19 @@ export class VmShutdown {
     }
   }
 
+  /** Returns the uuids of the guests that run here, or whose end is being reported. */
+  get guests(): readonly string[] {
+    return [...new Set([...this.#vms.handles().keys(), ...this.#ending])];
+  }
+
+  /** For a machine that shuts down without ending its guests. */
+  begin(): void {
+    this.#hasBegun = true;
+  }
+
   /** Gives each guest its stop timeout, or else `usualMs`. */
   async endVms(usualMs: number, { mostMs = Infinity, onEnd }: EndOptions = {}): Promise<void> {
-    this.#hasBegun = true;
+    this.begin();
     const { self, machine } = this.#options;
     const uuids = await this.#vms.directories();
     const own = uuids.filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
@@ -65,7 +76,13 @@ export class VmShutdown {
     };
     const failed = ({ identity }: VmHandle, error: unknown): void =>
       this.#options.log.warn("a VM could not be shut down", { vm: identity.name, error: String(error) });
-    await Promise.all(handles.map((handle) => end(handle).catch((error: unknown) => failed(handle, error))));
+    await Promise.all(
+      handles.map(async (handle) => {
+        this.#ending.add(handle.identity.uuid);
+        await end(handle).catch((error: unknown) => failed(handle, error));
+        this.#ending.delete(handle.identity.uuid);
+      }),
+    );
   }
 
   /** A graceful stop resumes the guest. One that is suspended for a live migration may continue on another worker. */
