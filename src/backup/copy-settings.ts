@@ -79,6 +79,7 @@ const rules: Readonly<Record<SettingName, Rule | typeof shared>> = {
   ...{ preempt: shared, "ssh-key": shared, "password-file": shared },
   ...{ firmware: shared, tpm: shared, "disk-bus": shared, "nic-model": shared, hyperv: shared, clock: shared },
   "stop-timeout": shared,
+  "start-order": shared,
   protect: {
     part: ({ protect }) => (protect === true ? "the protection from deletion" : ""),
     without: (spec) => patched(spec, { protect: null }),

@@ -15,6 +15,7 @@ import { importedImages } from "../cli/work/imported-images.ts";
 import { lastRound } from "../cli/work/maintenance-round.ts";
 import { redundancyWarnings } from "../cli/work/redundancy-warnings.ts";
 import { regionWarnings } from "../cli/work/region-warnings.ts";
+import { presentShutdown, shutdownWarnings } from "../cli/work/cluster-shutdown.ts";
 
 export type WarningTopic =
   | "certificates"
@@ -51,7 +52,10 @@ export async function healthWarnings(
     console: webProblems(nodes.flatMap(({ status }) => status?.web ?? [])),
     backups: backupWarnings(await daemon.read(backupProblems)),
     images: imageWarnings(await daemon.read(importedImages), nodes.length),
-    maintenance: maintenanceWarnings(await daemon.read(lastRound)),
+    maintenance: [
+      ...shutdownWarnings(await daemon.read(presentShutdown)),
+      ...maintenanceWarnings(await daemon.read(lastRound)),
+    ],
   };
   return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
 }

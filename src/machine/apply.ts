@@ -78,6 +78,7 @@ import { decideSpanning, heldBack, isSpanningCommand } from "./decisions/batch.t
 import { decideShard, isShardCommand } from "./decisions/shard.ts";
 import { decideStopReport } from "./decisions/stop-report.ts";
 import type { StopReport } from "./model/stop-timeout.ts";
+import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -267,6 +268,8 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
 function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
   if (state.cluster.size === 0 && command.kind !== "cluster-init")
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
+  const untimely = shutdownRefusal(state, command);
+  if (untimely !== null) return untimely;
   const decision = withinLimits(state, command, decideByKind(state, command, moment, newest));
   return withIncident(state, command, withCopyOrder(state, decision, moment.index), moment);
 }

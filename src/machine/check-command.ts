@@ -65,6 +65,7 @@ import { roundShapes } from "./model/round-record.ts";
 import { shardShapes } from "./model/shard-record.ts";
 import { batchShapes } from "./check-batch.ts";
 import { isWorkerSnapshots } from "./model/snapshot-record.ts";
+import { shutdownShapes } from "./model/shutdown-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -112,6 +113,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...notifyShapes,
   ...networkShapes,
   ...roundShapes,
+  ...shutdownShapes,
   ...shardShapes,
   ...batchShapes(operationsProblem),
   ["kv-batch", shape({ kind: isKind, operations: operationsProblem })],
@@ -122,8 +124,11 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       { node: isIdentifier, hasDisk: isBoolean, volumes: isNewDisks },
     ),
   ],
-  ["vm-start", shape({ kind: isKind, name: isWorkloadName }, { again: isShape(againShape) })],
-  ["vm-stop", shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace })],
+  ["vm-start", shape({ kind: isKind, name: isWorkloadName }, { again: isShape(againShape), startup: isCount(1) })],
+  [
+    "vm-stop",
+    shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace, shutdown: isCount(1) }),
+  ],
   ["vm-pause", shape({ kind: isKind, name: isWorkloadName })],
   ["vm-resume", shape({ kind: isKind, name: isWorkloadName })],
   ["vm-restart", shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace })],

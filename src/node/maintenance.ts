@@ -24,6 +24,7 @@ import { allVoters } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
 import { stayWhileNeeded } from "../shell/shutdown-stay.ts";
 import { stackOf } from "./host/stack.ts";
+import { BootReport } from "../shell/boot-report.ts";
 
 export interface MaintenanceParts extends SurveyParts {
   readonly self: NodeId;
@@ -46,6 +47,7 @@ export class Maintenance {
   readonly #departures: DepartureLoop;
   readonly #round: RoundLoop;
   readonly #shutdown: ShutdownDrain;
+  readonly #bootReport: BootReport;
   #phase: "running" | "draining" | "ending" | "staying" = "running";
 
   constructor(given: MaintenanceParts) {
@@ -67,6 +69,7 @@ export class Maintenance {
       commands: new CommandDirectory(inForce.config.dataDir, inForce.config.name, () => identity.epoch),
       survey: () => surveyMembers(parts),
     });
+    this.#bootReport = new BootReport({ ...parts, sessionId: randomUUID(), boot: presentBoot(), hasLease });
     const isServing = (): boolean => hasLease() && replica.raft.leader !== null;
     this.#shutdown = new ShutdownDrain({ ...parts, sessionId: randomUUID(), isServing, departures, sleep });
   }
@@ -77,7 +80,7 @@ export class Maintenance {
     const stopping = this.#phase !== "running" || this.#round.isRebooting;
     const isLeaving = this.#phase === "draining" || this.#phase === "ending";
     const endingGuests = isLeaving ? this.#parts.executor.shutdown.guests : [];
-    return { stopping, endingGuests, mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
+    return { stopping, endingGuests, boot: presentBoot(), mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
   }
 
   /** Must be called periodically. */
@@ -87,6 +90,7 @@ export class Maintenance {
     if (this.#phase !== "running") return;
     this.#round.passTime();
     this.#shutdown.passTime();
+    this.#bootReport.passTime();
   }
 
   /** Not before the drain is applied, because a scheduled backup would count its end as a failure. */

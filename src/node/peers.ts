@@ -158,6 +158,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "health-report",
   "steady-report",
   "stop-report",
+  "boot-report",
   "address-report",
   "survivor-report",
   "volume-made",

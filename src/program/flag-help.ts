@@ -11,7 +11,7 @@ export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
   NETWORK: ["network", "publish", "offline", "nic-model"],
   "CLOUD-INIT": ["ssh-key", "password-file", "hostname", "user-data", "meta-data", "network-config"],
   "RESTART AND FAILOVER": ["restart", "restart-limit", "restart-backoff", "failover", "boot-deadline", "start-within"],
-  SHUTDOWN: ["stop-timeout"],
+  "SHUTDOWN AND STARTUP": ["stop-timeout", "start-order"],
   "HEALTH CHECK": ["health", "health-interval", "health-timeout", "health-threshold"],
   PLACEMENT: [
     ...["node", "strategy", "spread", "prefer", "label", "no-labels"],

@@ -13,6 +13,8 @@ import type { Clock, Pending } from "./ports.ts";
 import { spawn, type Task, tried, wait } from "./task.ts";
 import { briefMs } from "../base/time-limits.ts";
 import { stopReportOf } from "../machine/decisions/stop-report.ts";
+import { liveGuests } from "../machine/decisions/start-order.ts";
+import { isShutDown } from "../machine/state/shutdown.ts";
 
 export interface ShutdownDrainOptions {
   readonly self: NodeId;
@@ -72,6 +74,11 @@ export class ShutdownDrain {
     for (; clock() < endMs; yield* wait(sleep(pollMs))) {
       if (isServing()) servedMs = clock();
       if (clock() - servedMs >= withoutQuorumMs) return "the cluster has no quorum, or this worker no lease";
+      if (isShutDown(machine())) {
+        // The leader stops the guests in their order.
+        if (liveGuests(machine()).some(({ owner }) => owner === self)) continue;
+        return "the cluster is shut down";
+      }
       if (machine().workers.get(self)?.admin === "active") {
         drainedIndex = Infinity;
         yield* this.#submit({ kind: "worker-shutdown", node: self });

@@ -687,6 +687,114 @@ export function readMaintenanceTurn(reader: Reader, end: number): MaintenanceTur
   return { name, unprotected: unprotected ?? none, unprotectedCount };
 }
 
+export interface ShutdownRequest {
+  readonly request: RequestId | null;
+}
+
+export function writeShutdownRequest(writer: Writer, message: Init<ShutdownRequest>): void {
+  if (message.request !== undefined && message.request !== null) writer.nested(10, writeRequestId, message.request);
+}
+
+export function readShutdownRequest(reader: Reader, end: number): ShutdownRequest {
+  let request: RequestId | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        request = reader.nested(readRequestId);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { request };
+}
+
+export interface GetShutdownRequest {
+  readonly read: Read | null;
+}
+
+export function writeGetShutdownRequest(writer: Writer, message: Init<GetShutdownRequest>): void {
+  if (message.read !== undefined && message.read !== null) writer.nested(10, writeRead, message.read);
+}
+
+export function readGetShutdownRequest(reader: Reader, end: number): GetShutdownRequest {
+  let read: Read | null = null;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        read = reader.nested(readRead);
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { read };
+}
+
+export interface ShutdownStatus {
+  readonly freshness: Freshness | null;
+  readonly phase: string;
+  readonly sinceIndex: number;
+  readonly waits: string;
+  readonly waitMs: number;
+  readonly count: number;
+  readonly warnings: readonly string[];
+}
+
+export function writeShutdownStatus(writer: Writer, message: Init<ShutdownStatus>): void {
+  if (message.freshness !== undefined && message.freshness !== null) writer.nested(10, writeFreshness, message.freshness);
+  if (message.phase) writer.string(18, message.phase);
+  if (message.sinceIndex) writer.uint(24, message.sinceIndex);
+  if (message.waits) writer.string(34, message.waits);
+  if (message.waitMs) writer.uint(40, message.waitMs);
+  if (message.count) writer.uint(48, message.count);
+  for (const item of message.warnings ?? []) writer.string(58, item);
+}
+
+export function readShutdownStatus(reader: Reader, end: number): ShutdownStatus {
+  let freshness: Freshness | null = null;
+  let phase: string = "";
+  let sinceIndex: number = 0;
+  let waits: string = "";
+  let waitMs: number = 0;
+  let count: number = 0;
+  let warnings: string[] | undefined;
+  while (reader.at < end) {
+    const tag = reader.uint();
+    switch (tag) {
+      case 10:
+        freshness = reader.nested(readFreshness);
+        break;
+      case 18:
+        phase = reader.string("phase");
+        break;
+      case 24:
+        sinceIndex = reader.uint();
+        break;
+      case 34:
+        waits = reader.string("waits");
+        break;
+      case 40:
+        waitMs = reader.uint();
+        break;
+      case 48:
+        count = reader.uint();
+        break;
+      case 58:
+        (warnings ??= []).push(reader.string("warnings"));
+        break;
+      default:
+        reader.unknown(tag);
+    }
+  }
+  reader.ended(end);
+  return { freshness, phase, sinceIndex, waits, waitMs, count, warnings: warnings ?? none };
+}
+
 export interface StopMaintenanceRequest {
   readonly request: RequestId | null;
 }
@@ -4225,6 +4333,7 @@ export interface NodeStatusResponse {
   readonly mayRun: boolean;
   readonly mayReboot: boolean;
   readonly endingGuests: readonly string[];
+  readonly boot: string;
   readonly web: WebServer | null;
   readonly caller: CallerStatus | null;
   readonly tree: TreeSize | null;
@@ -4263,6 +4372,7 @@ export function writeNodeStatusResponse(writer: Writer, message: Init<NodeStatus
   if (message.mayRun) writer.bool(208, message.mayRun);
   if (message.mayReboot) writer.bool(216, message.mayReboot);
   for (const item of message.endingGuests ?? []) writer.string(386, item);
+  if (message.boot) writer.string(394, message.boot);
   if (message.web !== undefined && message.web !== null) writer.nested(322, writeWebServer, message.web);
   if (message.caller !== undefined && message.caller !== null) writer.nested(242, writeCallerStatus, message.caller);
   if (message.tree !== undefined && message.tree !== null) writer.nested(250, writeTreeSize, message.tree);
@@ -4301,6 +4411,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
   let mayRun: boolean = false;
   let mayReboot: boolean = false;
   let endingGuests: string[] | undefined;
+  let boot: string = "";
   let web: WebServer | null = null;
   let caller: CallerStatus | null = null;
   let tree: TreeSize | null = null;
@@ -4395,6 +4506,9 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
       case 386:
         (endingGuests ??= []).push(reader.string("ending_guests"));
         break;
+      case 394:
+        boot = reader.string("boot");
+        break;
       case 322:
         web = reader.nested(readWebServer);
         break;
@@ -4421,7 +4535,7 @@ export function readNodeStatusResponse(reader: Reader, end: number): NodeStatusR
     }
   }
   reader.ended(end);
-  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, endingGuests: endingGuests ?? none, web, caller, tree, opened, diskLatencyMs, retired, duplicatedIds: duplicatedIds ?? none };
+  return { nodeId, name, address, clusterId, incarnation, pid, uptimeSeconds, version, dataDir, groups: groups ?? none, databaseBytes, walBytes, writeP50Ms, writeP99Ms, drivers: drivers ?? none, epoch, commit, program, nextLevel, stopping, traceCheck, certificates: certificates ?? none, use, canSign, secondCopies: secondCopies ?? none, mayRun, mayReboot, endingGuests: endingGuests ?? none, boot, web, caller, tree, opened, diskLatencyMs, retired, duplicatedIds: duplicatedIds ?? none };
 }
 
 export interface Retirement {
@@ -9023,6 +9137,7 @@ export interface VmCreateRequest {
   readonly clock: string;
   readonly stopTimeoutMs: number;
   readonly choosesStopTimeout: boolean;
+  readonly startOrder: number;
 }
 
 export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateRequest>): void {
@@ -9072,6 +9187,7 @@ export function writeVmCreateRequest(writer: Writer, message: Init<VmCreateReque
   if (message.clock) writer.string(690, message.clock);
   if (message.stopTimeoutMs) writer.uint(704, message.stopTimeoutMs);
   if (message.choosesStopTimeout) writer.bool(712, message.choosesStopTimeout);
+  if (message.startOrder) writer.uint(720, message.startOrder);
 }
 
 export function readVmCreateRequest(reader: Reader, end: number): VmCreateRequest {
@@ -9121,6 +9237,7 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
   let clock: string = "";
   let stopTimeoutMs: number = 0;
   let choosesStopTimeout: boolean = false;
+  let startOrder: number = 0;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -9262,12 +9379,15 @@ export function readVmCreateRequest(reader: Reader, end: number): VmCreateReques
       case 712:
         choosesStopTimeout = reader.bool();
         break;
+      case 720:
+        startOrder = reader.uint();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, protect, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock, stopTimeoutMs, choosesStopTimeout };
+  return { request, name, driver, cpus, memoryMib, diskMib, image, node, start, publish: publish ?? none, restart, restartLimit, restartBackoffMs, bootDeadlineMs, health, labels: labels ?? none, place, run, imageDigest, taskTimeoutMs, network, priority, preempt, startWithinMs, cloudInit, nics: nics ?? none, disks: disks ?? none, folders: folders ?? none, devices: devices ?? none, protect, cpu, description, failover, bindsDisk, replicas, offline, project, firmware, tpm, diskBus, nicModel, cdrom, hyperv, clock, stopTimeoutMs, choosesStopTimeout, startOrder };
 }
 
 export interface SharedFolder {
@@ -12707,6 +12827,7 @@ export interface VmStatus {
   readonly damages: readonly DiskDamage[];
   readonly scrub: VmScrub | null;
   readonly killed: VmKill | null;
+  readonly startsWithCluster: boolean;
 }
 
 export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
@@ -12729,6 +12850,7 @@ export function writeVmStatus(writer: Writer, message: Init<VmStatus>): void {
   for (const item of message.damages ?? []) writer.nested(138, writeDiskDamage, item);
   if (message.scrub !== undefined && message.scrub !== null) writer.nested(146, writeVmScrub, message.scrub);
   if (message.killed !== undefined && message.killed !== null) writer.nested(154, writeVmKill, message.killed);
+  if (message.startsWithCluster) writer.bool(160, message.startsWithCluster);
 }
 
 export function readVmStatus(reader: Reader, end: number): VmStatus {
@@ -12751,6 +12873,7 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
   let damages: DiskDamage[] | undefined;
   let scrub: VmScrub | null = null;
   let killed: VmKill | null = null;
+  let startsWithCluster: boolean = false;
   while (reader.at < end) {
     const tag = reader.uint();
     switch (tag) {
@@ -12811,12 +12934,15 @@ export function readVmStatus(reader: Reader, end: number): VmStatus {
       case 154:
         killed = reader.nested(readVmKill);
         break;
+      case 160:
+        startsWithCluster = reader.bool();
+        break;
       default:
         reader.unknown(tag);
     }
   }
   reader.ended(end);
-  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot, damages: damages ?? none, scrub, killed };
+  return { addresses: addresses ?? none, health, healthDetail, waiting, isolated, state, start, attempts, rollbacks, output, createdIndex, observedGeneration, secondCopy, move, guest, boot, damages: damages ?? none, scrub, killed, startsWithCluster };
 }
 
 export interface VmKill {
@@ -15349,6 +15475,27 @@ export const clusterMethods = {
     [false, false] as const,
     [writeGetMaintenanceRequest, readGetMaintenanceRequest],
     [writeMaintenanceStatus, readMaintenanceStatus],
+  ),
+  beginShutdown: method(
+    "/blixard.v1.Cluster/BeginShutdown",
+    ["admin"],
+    [false, false] as const,
+    [writeShutdownRequest, readShutdownRequest],
+    [writeShutdownStatus, readShutdownStatus],
+  ),
+  beginStartup: method(
+    "/blixard.v1.Cluster/BeginStartup",
+    ["admin"],
+    [false, false] as const,
+    [writeShutdownRequest, readShutdownRequest],
+    [writeShutdownStatus, readShutdownStatus],
+  ),
+  getShutdown: method(
+    "/blixard.v1.Cluster/GetShutdown",
+    ["viewer"],
+    [false, false] as const,
+    [writeGetShutdownRequest, readGetShutdownRequest],
+    [writeShutdownStatus, readShutdownStatus],
   ),
   setSchedule: method(
     "/blixard.v1.Cluster/SetSchedule",

@@ -16,6 +16,7 @@ import { runningRound } from "../machine/model/round-record.ts";
 import { isOver } from "../machine/model/task-state.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { textOf } from "../machine/texts/wording.ts";
+import { isShutDown } from "../machine/state/shutdown.ts";
 
 export interface DepartureView {
   readonly state: MachineState;
@@ -59,6 +60,7 @@ export class Departures {
   /** Returns the commands to submit. Call it again only when they are answered, and only while the lease is held. */
   step(view: DepartureView): DepartureStep {
     const { state } = view;
+    if (isShutDown(state)) return { commands: [], progress: { kind: "over" } };
     const drain = drainOf(state.workers.get(this.#self));
     const plans = drain === undefined ? this.#returns(view) : this.#departures(view, drain);
     this.#attempts = new Map([...this.#attempts].filter(([uuid]) => plans.some(([vm]) => vm.uuid === uuid)));
@@ -94,7 +96,9 @@ export class Departures {
   }
 
   #returns({ state, guestOf }: DepartureView): readonly Plan[] {
-    const vms = this.#vmsOf(state, state.displaced).filter((vm) => isReturning(state, vm));
+    const vms = this.#vmsOf(state, state.displaced).filter(
+      (vm) => isReturning(state, vm) && vm.startsWithCluster !== true,
+    );
     return vms.slice(0, returnsExamined).map((vm): Plan => {
       const hasFailed = (this.#attempts.get(vm.uuid)?.count ?? 0) >= returnAttempts && vm.migration === undefined;
       if (!hasFailed) return [vm, planReturn(state, vm, vm.origin?.node ?? "", { guest: guestOf(vm) })];

@@ -12,6 +12,8 @@ import { isBound } from "../machine/model/bond.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import { copyInSync, getVmByUuid, workerName } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
+import { isTask } from "../machine/model/task-state.ts";
+import { isShutDown } from "../machine/state/shutdown.ts";
 
 export interface MemberAnswer {
   readonly id: NodeId;
@@ -69,7 +71,8 @@ export class MachineNeed {
     if (answer === undefined || nowMs - answer.atMs >= silenceMs) return [];
     const withMachine = answer.endingGuests.flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
     // A machine that shuts down reports no end of a guest to the log, so only its answer counts.
-    return status?.stopping === true ? withMachine : [...withMachine, ...guestsOn(state, id).filter((vm) => !isUp(vm))];
+    if (status?.stopping === true) return withMachine;
+    return [...withMachine, ...guestsOn(state, id).filter((vm) => !isUp(vm) || (isShutDown(state) && !isTask(vm)))];
   }
 
   /** Returns whether there is a quorum, but none of the voters that stay on. */

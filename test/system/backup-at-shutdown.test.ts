@@ -1,6 +1,5 @@
 /** A backup does not keep a guest on a machine that shuts down (row W15). */
 
-import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { steadyVms } from "./cluster.ts";
@@ -8,26 +7,18 @@ import { eventually } from "./eventually.ts";
 import { succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import { underStoppingSystemd } from "./stopping-systemd.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 const reason = missingForQemu();
-
-/** Returns an environment in which a daemon takes each stop for the shutdown of its machine. */
-function underStoppingSystemd(): Record<string, string> {
-  const bin = join(run.directory, "bin");
-  mkdirSync(bin);
-  writeFileSync(join(bin, "systemctl"), "#!/bin/sh\necho stopping\n", { mode: 0o755 });
-  writeFileSync(join(bin, "systemd-notify"), "#!/bin/sh\n", { mode: 0o755 });
-  return { PATH: `${bin}:${process.env["PATH"]}`, NOTIFY_SOCKET: join(bin, "socket") };
-}
 
 test.skipIf(reason !== null)(
   `the backup is aborted and says why, and the guest moves live${reason === null ? "" : `: skipped, ${reason}`}`,
   async () => {
     const cluster = await run.cluster(3, steadyVms);
     const [owner, other] = (await cluster.followers()) as [TestNode, TestNode];
-    owner.launchOptions = { ...steadyVms, environment: underStoppingSystemd() };
+    owner.launchOptions = { ...steadyVms, environment: underStoppingSystemd(run.directory) };
     await owner.restart();
     await cluster.work();
     const create = ["vm", "create", "db", "--driver", "qemu", "--memory", "96", "--disk", "2", "--node", owner.name];

@@ -84,7 +84,7 @@ export async function callEverything(round: Round): Promise<void> {
   await row("Vm.Carry Vm.MirrorDisk", () => client.vm.get({ name: move.name, read }));
   for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, programCalls])
     await calls(round);
-  for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, memberCalls]) await calls(round);
+  for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, shutdownCalls, memberCalls]) await calls(round);
   await row("Vm.Carry Vm.MirrorDisk", () => refusal.finally(() => mirror.destroy()));
 }
 
@@ -379,6 +379,20 @@ async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void>
 }
 
 /** Adds a node, moves a VM and a service to it, lets it lead, and removes it. */
+async function shutdownCalls({ row, client: { cluster } }: Round): Promise<void> {
+  const reach = async (phase: string, change: Promise<unknown>): Promise<void> => {
+    await change;
+    await eventually(
+      async () => (await cluster.getShutdown({})).phase === phase,
+      patienceMs,
+      `the cluster is ${phase}`,
+    );
+  };
+  await row("Cluster.BeginShutdown", () => reach("stopped", cluster.beginShutdown(newId())));
+  await row("Cluster.GetShutdown", () => cluster.getShutdown({ read }));
+  await row("Cluster.BeginStartup", () => reach("running", cluster.beginStartup(newId())));
+}
+
 async function memberCalls({ row, name, node, client, startNode }: Round): Promise<void> {
   const { cluster, vm, service, worker } = client;
   const other = await startNode();

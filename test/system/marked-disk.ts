@@ -33,7 +33,7 @@ export async function importMarkedImage(cluster: Cluster, directory: string): Pr
 
 /** Creates a running VM on n1, and returns its uuid. */
 export async function createMarkedVm(cluster: Cluster, name: string, ...flags: string[]): Promise<string> {
-  const line = `vm create ${name} --image marked --memory 16 --offline --node n1 --boot-deadline 3m`;
+  const line = `vm create ${name} --image marked --memory 16 --offline --node n1 --boot-deadline 3m --stop-timeout 10s`;
   return (await cluster.any.json([...line.split(" "), ...flags, ...waits])).vm.uuid;
 }
 

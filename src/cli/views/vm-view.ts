@@ -33,7 +33,7 @@ import { portNic } from "../../machine/model/nic.ts";
 import { killText } from "../../base/stop-timeout.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
-interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"> {
+interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
   readonly guest?: GuestMachine;
   readonly secondCopy?: SecondCopyView;
   readonly damages?: readonly DiskDamage[];
@@ -218,6 +218,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["move", moveCell(vm, details)],
     ["health", healthCell(vm)],
     ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
+    ["starts", details.startsWithCluster === true ? "with the cluster; see `blixard cluster health`" : null],
     ["advice", vm.advice || null],
     ["pid", vm.pid || null],
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],

@@ -13,7 +13,7 @@ export async function clusterLevel(daemon: Pick<DaemonSession, "read">): Promise
 
 const laterSettings = [
   { fields: pcFields, level: pcLevel, what: "the firmware, the TPM and the devices" },
-  { fields: ["stopTimeoutMs"], level: stopTimeoutLevel, what: "the settings for the shutdown" },
+  { fields: ["stopTimeoutMs", "startOrder"], level: stopTimeoutLevel, what: "the stop timeout and the start order" },
 ] as const;
 
 /** Throws if one of the VMs has settings for which the cluster is too old. */

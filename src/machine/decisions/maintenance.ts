@@ -1,6 +1,5 @@
 /** Decisions about rounds of maintenance (`round-record.ts`), and about machines that shut down (rows W14, W15). */
 
-import { unreachable } from "../../base/assert.ts";
 import type { WorkerAnswered } from "../model/commands.ts";
 import { accept, type Decision, refuse, type Write } from "../model/decision.ts";
 import { drainOf, isDrainedBriefly } from "../model/drain-record.ts";
@@ -12,6 +11,7 @@ import type { MachineState } from "../state/state.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { decideReturnRefusal, withDrain, withReturn } from "./origin.ts";
+import { decideClusterShutdown } from "./cluster-shutdown.ts";
 
 type Of<Kind extends MaintenanceCommand["kind"]> = Extract<MaintenanceCommand, { kind: Kind }>;
 
@@ -34,9 +34,18 @@ export function decideMaintenance(state: MachineState, command: MaintenanceComma
     case "maintenance-stop":
       if (round === undefined) return refuse("WRONG_STATE", "round-missing");
       return decideEnd(state, round, { outcome: "stopped", reason: "" });
+    case "cluster-shutdown":
+      return withoutRound(state, decideClusterShutdown(state, command, index));
     default:
-      return unreachable(command);
+      return decideClusterShutdown(state, command, index);
   }
+}
+
+/** A failure of the power cannot wait for a round, so the round ends. */
+function withoutRound(state: MachineState, decision: Decision): Decision {
+  const round = runningRound(state);
+  const ended = round && decideEnd(state, round, { outcome: "stopped", reason: "the cluster shuts down" });
+  return decision.accepted && ended?.accepted === true ? written([...ended.writes, ...decision.writes]) : decision;
 }
 
 /** A drain that is in force stays as it is, also after the boot. */

@@ -24,6 +24,7 @@ import { phrase } from "../texts/wording.ts";
 import { copyOfSpec } from "./vm-spec.ts";
 import { addressWrites, withAddresses } from "./network-addresses.ts";
 import { withPcSettings } from "./pc.ts";
+import { isToRun } from "./start-order.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -110,14 +111,22 @@ export function decideStop(state: MachineState, command: Command<"vm-stop">, ind
   if ("accepted" in vm) return vm;
   const cancelled = isTask(vm) ? cancelOf(vm, index) : undefined;
   if (cancelled !== undefined) return cancelled;
-  if (vm.desired !== "stopped") return changeDesired(vm, "stopped", index, command);
+  const isMarked = command.shutdown !== undefined && (isToRun(vm) || vm.startsWithCluster === true);
+  if (vm.desired !== "stopped") return changeDesired(vm, "stopped", index, { ...command, isMarked });
   const underWay = vm.observedGeneration < vm.generation;
-  const { migration, ...kept } = vm;
+  const { migration, startsWithCluster, ...kept } = vm;
+  // A user who hastens the shutdown of a guest does not mean to keep it stopped.
+  const mark = isMarked || (underWay && startsWithCluster === true) ? { startsWithCluster: true as const } : null;
   const forceStop = vm.forceStop || (underWay && command.force);
   const grace = underWay && shortens(vm, command) ? { graceMs: command.graceMs } : null;
   // If the VM was being stopped for a move, the move is cancelled and the VM keeps its worker.
-  if (migration !== undefined || forceStop !== vm.forceStop || grace !== null)
-    return changed({ ...kept, ...grace, forceStop, changedIndex: index });
+  if (
+    migration !== undefined ||
+    forceStop !== vm.forceStop ||
+    grace !== null ||
+    mark?.startsWithCluster !== startsWithCluster
+  )
+    return changed({ ...kept, ...grace, ...mark, forceStop, changedIndex: index });
   return unchanged(vm);
 }
 
@@ -196,6 +205,8 @@ interface DesiredOptions {
   readonly graceMs?: number;
   /** Set for a restart by the policy: the counter of restarts is not reset. */
   readonly keepAttempts?: boolean;
+  /** Set for a VM that the shutdown of the cluster stops, and that its startup starts again. */
+  readonly isMarked?: boolean;
 }
 
 /** Returns the change to a new requested state, with a new generation. */
@@ -205,13 +216,14 @@ function changeDesired(
   index: number,
   how: DesiredOptions = { force: false },
 ): Decision {
-  const { graceMs: _, migration: __, waiting: ___, rollbacks: ____, attempts, ...kept } = vm;
+  const { graceMs: _, migration: __, waiting: ___, rollbacks: ____, startsWithCluster: _____, attempts, ...kept } = vm;
   const grace = how.graceMs === undefined ? {} : { graceMs: how.graceMs };
   const counted = how.keepAttempts === true && attempts !== undefined ? { attempts } : {};
   return changed({
     ...kept,
     ...grace,
     ...counted,
+    ...(how.isMarked === true && { startsWithCluster: true }),
     desired,
     forceStop: how.force,
     generation: vm.generation + 1,

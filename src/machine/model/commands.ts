@@ -36,7 +36,7 @@ import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import type { Rescue } from "./volume-record.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
-import type { StopReport } from "./stop-timeout.ts";
+import type { StopCommand, StopReport } from "./stop-timeout.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -65,11 +65,10 @@ export type VmCommand =
     }
   /**
    * Starts the VM. With `again`, the restart policy asks for the start; it applies only if this generation has ended
-   * and is still the latest.
+   * and is still the latest. With `startup`, the leader asks for it in the startup that began at this entry.
    */
-  | { readonly kind: "vm-start"; readonly name: Name; readonly again?: StartAgain }
-  /** Stops the VM. After `graceMs` the guest is stopped by force. */
-  | { readonly kind: "vm-stop"; readonly name: Name; readonly force: boolean; readonly graceMs?: number }
+  | { readonly kind: "vm-start"; readonly name: Name; readonly again?: StartAgain; readonly startup?: number }
+  | StopCommand
   | { readonly kind: "vm-pause"; readonly name: Name }
   | { readonly kind: "vm-resume"; readonly name: Name }
   /** Stops the process as `vm-stop` does, then starts a new one. */

@@ -171,7 +171,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; and guests have their own time to shut down",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; and the whole cluster shuts down and starts in order",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -181,12 +181,19 @@ export const levels: Readonly<Record<number, Level>> = {
       "former-joined",
       "former-dead",
       "stop-report",
+      "cluster-shutdown",
+      "cluster-startup",
+      "shutdown-step",
+      "boot-report",
     ],
     fields: [
       "volume-give-up.from",
       "volume-give-up.isBrought",
       "vm-create.spec.protect",
       "vm-create.spec.stopTimeoutMs",
+      "vm-create.spec.startOrder",
+      "vm-stop.shutdown",
+      "vm-start.startup",
     ],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
@@ -338,3 +345,6 @@ export const damageLevel = 7;
 
 /** From this level on, a former member can join with its disks (`former-record.ts`). */
 export const formerDiskLevel = 7;
+
+/** From this level on, the whole cluster can shut down (`shutdown-record.ts`). */
+export const shutdownLevel = 7;

@@ -10,6 +10,7 @@ import type { WorkerQemu } from "./qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
 import type { PcSettings } from "./pc-settings.ts";
+import type { ShutdownRecord } from "./shutdown-record.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
 export type { Name, NodeId } from "./names.ts";
@@ -85,6 +86,8 @@ export interface VmSpec extends PcSettings {
   readonly protect?: boolean;
   /** Time that the guest has for an orderly stop (`stop-timeout.ts`). Default: chosen by the worker. */
   readonly stopTimeoutMs?: number;
+  /** Lower numbers start first with the cluster, and shut down last. Absent or 0: after all numbers. */
+  readonly startOrder?: number;
 }
 
 /** New values of fields of a specification. Null removes a field. */
@@ -259,6 +262,8 @@ export interface VmRecord {
   readonly graceMs?: number;
   /** Set if the last orderly stop had to kill the guest. `index` is the entry that has recorded it. */
   readonly killed?: { readonly afterMs: number; readonly index: number };
+  /** The VM ran until the cluster shut down, and nobody has started or stopped it since (`shutdown-record.ts`). */
+  readonly startsWithCluster?: true;
   /**
    * Set by a restart: a process that was started for an older generation than this must end before the VM counts as
    * running.
@@ -392,6 +397,8 @@ export interface ClusterRecord {
   readonly preferredRegion?: string;
   /** After how long the VMs of a silent worker start elsewhere. Absent or 0: as the settings of each node say. */
   readonly failoverAfterMs?: number;
+  /** Present from `cluster shutdown` until the end of the startup. */
+  readonly shutdown?: ShutdownRecord;
 }
 
 /** A join token. Only the hash of the secret is stored. */

@@ -5,6 +5,16 @@ import type { Name, NodeId, VmRecord } from "./records.ts";
 /** For a new VM that boots from a disk or a CD. An operating system stops its services and unmounts its disks. */
 export const systemStopTimeoutMs = 180_000;
 
+/** Stops the VM. After `graceMs` the guest is stopped by force. */
+export interface StopCommand {
+  readonly kind: "vm-stop";
+  readonly name: Name;
+  readonly force: boolean;
+  readonly graceMs?: number;
+  /** The leader asks for the stop in the shutdown of the cluster that began at this entry. */
+  readonly shutdown?: number;
+}
+
 /** The owner reports how an orderly stop has ended. It changes nothing that the specification tracks. */
 export interface StopReport {
   readonly kind: "stop-report";

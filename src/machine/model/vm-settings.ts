@@ -176,6 +176,13 @@ const table = {
     help: "Time that the guest has to shut down before it is killed. [default: 3m for a new VM that boots from a disk or a CD, else 10s]",
     remark: "A stop that is under way keeps its time. `--unset stop-timeout` means 10 s.",
   },
+  "start-order": {
+    fields: ["startOrder"],
+    needs: "nothing",
+    type: { kind: "count", most: 1_000, what: "a start order" },
+    help: "`cluster startup` starts VMs with lower numbers first, and `cluster shutdown` stops them last. [default: after all VMs that have a number]",
+    remark: "It never delays a failover.",
+  },
   project: {
     ...{ fields: ["project"], needs: "nothing", isKept: true, type: { kind: "name" } },
     help: "Project against whose limits it counts.",

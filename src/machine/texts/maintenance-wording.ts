@@ -15,5 +15,9 @@ export const maintenanceWordings = {
     `worker ${worker} has its turn in a round of maintenance; wait for it, or end the round with \`blixard cluster maintain --stop\``,
   "round-begun": (machines: string, run: string | null, reboots: number) =>
     `${[run === null ? "" : `run ${JSON.stringify(run)}`, reboots === 1 ? "reboot" : ""].filter(Boolean).join(" and ")} on ${machines}`,
+  "cluster-shut-down": () =>
+    "the cluster is shut down, so no guest starts or moves; `blixard cluster startup` ends the shutdown",
+  "shutdown-changed": (since: number) =>
+    `the shutdown or startup of the cluster that began at entry ${since} is not at this step any more`,
   "vms-return": () => "its VMs return",
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -19,7 +19,7 @@ const results: Readonly<Record<number, Result>> = {
 /** Each value of the label costs 13 series, so related calls share one. */
 const shared = {
   maintenance:
-    /(Maintenance|Failover|PlanDrain|PlanBalance|PlanMigrate|Readdress|NotifyTargets?|AcknowledgeDamage|SalvageDisk|ImportVolume)$/i,
+    /(Maintenance|Shutdown|Startup|Failover|PlanDrain|PlanBalance|PlanMigrate|Readdress|NotifyTargets?|AcknowledgeDamage|SalvageDisk|ImportVolume)$/i,
   console:
     /(ApiToken|[GS]etWeb|(Check|Password|Oidc|Move)Login|SetPassword|LoginTicket|Logout|BackupFiles|RestoreBackup|ListRestores)$/i,
   usage: /(Usage|HandOverSamples)$/i,

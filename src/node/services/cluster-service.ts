@@ -53,6 +53,7 @@ import { type NotifyHandlers, targetViews } from "./notify-service.ts";
 import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "./shard-service.ts";
 import { isShardName, openedFor, preferInShard, transferInShard, wholeTreeOf } from "./shard-orders.ts";
+import type { ShutdownHandlers } from "./shutdown-service.ts";
 
 export interface ClusterServiceParts extends BackupParts, AddressParts, JoinParts {
   readonly duplicateCheck: () => DuplicateCheck;
@@ -79,6 +80,7 @@ type ClusterHandlers = Omit<
   | keyof FailoverHandlers
   | keyof NotifyHandlers
   | keyof MaintenanceHandlers
+  | keyof ShutdownHandlers
   | keyof ShardHandlers
   | keyof ApiTokenHandlers
   | keyof UserHandlers

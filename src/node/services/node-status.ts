@@ -39,7 +39,7 @@ export interface StatusParts {
   readonly checkDuty: Pick<CheckDuty, "status">;
   readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
   readonly maintenance: {
-    readonly status: Pick<NodeStatusResponse, "stopping" | "endingGuests" | "mayRun" | "mayReboot">;
+    readonly status: Pick<NodeStatusResponse, "stopping" | "endingGuests" | "boot" | "mayRun" | "mayReboot">;
   };
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
   readonly certificates: Pick<Certificates, "canSign">;

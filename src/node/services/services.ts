@@ -58,6 +58,7 @@ import { networkHandlers } from "./network-service.ts";
 import { shardHandlers } from "./shard-service.ts";
 import type { AddressParts } from "./address-service.ts";
 import type { ClaimParts } from "./node-claims.ts";
+import { shutdownHandlers } from "./shutdown-service.ts";
 
 export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -128,6 +129,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...failoverHandlers(parts),
       ...notifyHandlers(parts),
       ...maintenanceHandlers({ ...parts, resolveNode }),
+      ...shutdownHandlers(parts),
       ...shardHandlers(parts),
       ...apiTokenHandlers(parts),
       ...userHandlers(parts),

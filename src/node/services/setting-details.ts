@@ -45,10 +45,12 @@ function publicParts({ cloudInit = {} }: VmSpec): Pick<NonNullable<VmSpec["cloud
 }
 
 /**
- * Returns true if the VM runs or will, also after a move, and false if a user has stopped it. Null: it is paused, or
- * has ended by itself.
+ * Returns true if the VM runs or will, also after a move or with the cluster, and false if a user has stopped it.
+ * Null: it is paused, or has ended by itself.
  */
-export function isStarted({ desired, observed, generation, observedGeneration, migration }: VmRecord): boolean | null {
+export function isStarted(vm: VmRecord): boolean | null {
+  const { desired, observed, generation, observedGeneration, migration } = vm;
+  if (desired === "stopped" && vm.startsWithCluster === true) return true;
   if (desired !== "running") return desired === "paused" ? null : migration?.restart === true;
   return observedGeneration === generation && (observed === "stopped" || observed === "failed") ? null : true;
 }

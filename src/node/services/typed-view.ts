@@ -29,6 +29,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
   readonly killed?: VmRecord["killed"] | undefined;
+  readonly startsWithCluster?: true | undefined;
   readonly freshFrom?: number | undefined;
   readonly createdIndex?: number;
   readonly observedGeneration?: number;
@@ -115,6 +116,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     damages: details.damages,
     scrub: details.scrub,
     killed: details.killed,
+    startsWithCluster: details.startsWithCluster,
     move: move && { to: move.to ?? "", live: move.live },
   };
 }

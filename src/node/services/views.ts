@@ -259,6 +259,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
     attempts,
     graceMs,
     killed: vm.killed,
+    startsWithCluster: vm.startsWithCluster,
     freshFrom,
     createdIndex,
     observedGeneration,

@@ -95,6 +95,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     "boot-deadline": {},
     "start-within": {},
     "stop-timeout": { placeholder: "automatic" },
+    "start-order": { placeholder: "last" },
     offline: { label: "No network interface" },
     protect: { label: "Protect the VM and its disks from deletion" },
   },

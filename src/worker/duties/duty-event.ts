@@ -17,7 +17,9 @@ export interface ReplicaView {
 }
 
 export type DutyCommand =
-  MigrationCommand | ReturnCommand | Extract<Command, { kind: "lease-expire" | "vm-rollback" | "vm-reassign" }>;
+  | MigrationCommand
+  | ReturnCommand
+  | Extract<Command, { kind: "lease-expire" | "vm-rollback" | "vm-reassign" | "vm-stop" | "shutdown-step" }>;
 
 /** A command that the leader submits. `request` is the id of a request that waits for the reply, or null. */
 export interface Submission {

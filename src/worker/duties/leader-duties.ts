@@ -29,6 +29,9 @@ import type {
   Submission,
 } from "./duty-event.ts";
 import { log } from "../record-effect.ts";
+import { shutdownRefusal } from "../../machine/decisions/cluster-shutdown.ts";
+import { isShutDown, shutdownOf } from "../../machine/state/shutdown.ts";
+import { ShutdownDuty } from "./shutdown-duty.ts";
 
 export interface LeaderDutiesOptions {
   readonly policy: FailoverPolicy;
@@ -50,6 +53,7 @@ export class LeaderDuties {
   readonly #busyUntilMs = new Map<string, number>();
   /** By kind and subject, so that a refused move does not delay a failover. */
   readonly #refusals = new GrowingPauses(refusalPause.firstMs, refusalPause.lastMs);
+  readonly #shutdown = new ShutdownDuty();
   #turn = 0;
 
   constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
@@ -102,7 +106,9 @@ export class LeaderDuties {
       return isBusy(name) || (vm !== undefined && this.#isStillRefused(reassignOf(vm), machine, nowMs));
     };
     const effects: DutyEffect[] = [];
-    for (const expiry of this.#leases.expiries(machine, nowMs, mustWait("lease-expire")))
+    // The machines of a cluster that is shut down are off on purpose, and keep their VMs and copies.
+    const keepsLease = shutdownOf(machine)?.phase === "stopped" ? () => true : mustWait("lease-expire");
+    for (const expiry of this.#leases.expiries(machine, nowMs, keepsLease))
       effects.push(...this.#expire(expiry, "", null));
     for (const lapse of this.#reservations.lapsed(
       machine,
@@ -112,8 +118,14 @@ export class LeaderDuties {
       isRenewing,
     ))
       effects.push(...this.#rollBack(lapse));
-    for (const vm of this.#leases.moves(machine, nowMs, mustStay)) effects.push(this.#submit(reassignOf(vm)));
-    for (const command of [...pendingMigrations(machine, this.#turn++), ...pendingReturns(machine)])
+    const failovers = isShutDown(machine) ? [] : this.#leases.moves(machine, nowMs, mustStay);
+    for (const vm of failovers) effects.push(this.#submit(reassignOf(vm)));
+    const pending = [
+      ...this.#shutdown.step(machine, nowMs),
+      ...pendingMigrations(machine, this.#turn++),
+      ...pendingReturns(machine),
+    ];
+    for (const command of pending.filter((one) => shutdownRefusal(machine, one) === null))
       if (!isBusy(subjectOf(command)) && !this.#isStillRefused(command, machine, nowMs))
         effects.push(this.#submit(command));
     return effects;
@@ -227,6 +239,7 @@ function reassignOf({ spec, uuid, owner, generation }: VmRecord): DutyCommand {
 
 /** Returns the worker or VM of a command. Only one command for each is in progress at a time. */
 function subjectOf(command: DutyCommand): string {
+  if (command.kind === "shutdown-step") return "the cluster";
   return "name" in command ? command.name : command.node;
 }
 

@@ -137,6 +137,8 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row("it concerns only the workers of a former epoch", "former-dead"),
   ...row("it changes only the list of damage", "volume-acknowledge"),
   ...row(byCluster, "worker-report", "return-give-up", "worker-shutdown", "maintenance-step", "maintenance-fail"),
+  ...row(byCluster, "shutdown-step", "boot-report"),
+  ...row("it changes no VM; the leader follows it with vm-stop or vm-start", "cluster-shutdown", "cluster-startup"),
   ...row("it changes no VM; the drains that follow are those of worker-admin", "maintenance-begin", "maintenance-stop"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),
   ...row(notAboutVms, "tree-limit", "region-prefer", "failover-set", "terms-set"),

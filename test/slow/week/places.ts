@@ -40,7 +40,8 @@ export const settingPlaces: Readonly<Record<SettingName, Place>> = {
   health: { db: `--health http:80/ ${health}`, pc: `--health console:login ${health}` },
   "boot-deadline": both("--boot-deadline 4m"),
   "start-within": both("--start-within 10m"),
-  "stop-timeout": both("--stop-timeout 20s"),
+  "stop-timeout": { db: "--stop-timeout 1m", pc: "--stop-timeout 10s" },
+  "start-order": { db: "--start-order 1", pc: "--start-order 2" },
   project: { ...both("--project shop"), api: "--project shop" },
   label: { db: "--label app=db", pc: "--label app=pc" },
   placement: { db: "--strategy most-available --prefer-apart app=pc", pc: "--prefer-apart app=db" },
@@ -72,6 +73,8 @@ export const omittedCommands: Readonly<Record<string, string>> = {
   init: "The week begins with the single steps. first-steps.test.ts and tutorial.test.ts begin with this command.",
   join: "It belongs to `init`.",
   "cluster:readdress": "first-steps.test.ts moves a cluster with a network and a second copy to another subnet.",
+  "cluster:shutdown": "power-failure.test.ts gives it to three machines, whose guest has a second copy.",
+  "cluster:startup": "It follows `cluster shutdown`, as in power-off.test.ts.",
   "volume:import": "It follows a recovery that has lost a VM, as in keep-disks.test.ts.",
   "vm:ssh": "No guest of the week has an SSH server. tutorial.test.ts uses it through a failover and a restore.",
   ...Object.fromEntries(

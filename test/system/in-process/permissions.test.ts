@@ -45,10 +45,10 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     [`node ${operators}`]: "Trace RestoreBackup",
     "node open": "ReadCheckpoint TunnelKey",
     [users]:
-      "Events GetWeb Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetFailover",
+      "Events GetWeb Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetShutdown GetFailover",
     [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
     [admins]:
-      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken CreateApiToken RevokeApiToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
+      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance BeginShutdown BeginStartup SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken CreateApiToken RevokeApiToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
   },
   Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
   Vm: {

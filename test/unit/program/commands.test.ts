@@ -29,6 +29,8 @@ const promised = {
     "rotate-ca",
     "secure",
     "shards",
+    "shutdown",
+    "startup",
     "status",
     "token",
     "transfer",

@@ -3,8 +3,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, expect, test } from "vitest";
 import type { Envelope } from "../../../src/machine/model/commands.ts";
+import { awaitedMachines } from "../../../src/machine/state/shutdown.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
 import { BackupLoop, type BackupPorts } from "../../../src/shell/backup-loop.ts";
+import { BootReport } from "../../../src/shell/boot-report.ts";
 import { DepartureLoop } from "../../../src/shell/departure-loop.ts";
 import { drainTimeMs, ShutdownDrain } from "../../../src/shell/shutdown-drain.ts";
 import { name } from "../machine/machine-log.ts";
@@ -116,4 +118,22 @@ test("live migrations leave the guests their stop timeouts within the limit of s
 test("a guest that its machine had to kill is recorded", async () => {
   await promiseOf(daemon("n1").reportEnd(cluster.vm("web").uuid, 120_000));
   expect(cluster.events().at(-1)).toMatch(/^web killed .*120 s.*--stop-timeout/);
+});
+
+test("in a shutdown of the cluster, a machine moves no VM, and leaves the stop of its guests to the leader", async () => {
+  cluster.log.accept({ kind: "cluster-shutdown", machines: [] });
+  expect([await shutDown("n2"), nowMs]).toEqual(["the cluster is shut down", 0]);
+  expect(await shutDown("n1")).toBe("its time is over");
+  expect([cluster.vm("web").owner, workerOf("n1").admin]).toEqual(["n1", "active"]);
+});
+
+test("a machine reports a new boot to a cluster that is shut down, but only with a lease", () => {
+  cluster.log.accept({ kind: "cluster-shutdown", machines: [{ node: "n1", name: name("n1"), boot: "first" }] });
+  const requests = { submit: (envelope: Envelope) => Promise.resolve(cluster.log.send(envelope).reply) };
+  const awaitedAfter = (boot: string, hasLease: boolean): number => {
+    const ports = { self: "n1", machine: () => cluster.state, requests, sessionId: `s${++sessions}` };
+    new BootReport({ ...ports, boot, hasLease: () => hasLease }).passTime();
+    return awaitedMachines(cluster.state).length;
+  };
+  expect([awaitedAfter("first", true), awaitedAfter("second", false), awaitedAfter("second", true)]).toEqual([1, 1, 0]);
 });

@@ -103,3 +103,9 @@ test("no machine stays beyond its limit", async () => {
   cluster.run("db");
   expect(await secondsOf("n2", () => ({ n1: "ending", n3: "stopping" }))).toBe(600);
 });
+
+test("in a shutdown of the cluster, a machine stays for guests whose turn has not come", async () => {
+  cluster.run("db");
+  cluster.log.accept({ kind: "cluster-shutdown", machines: [] });
+  expect(await secondsOf("n2", (second) => ({ n1: second < 90 ? "running" : "stopping", n3: "off" }))).toBe(90);
+});

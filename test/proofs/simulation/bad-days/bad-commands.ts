@@ -204,6 +204,11 @@ export const withoutRow: Readonly<Record<string, string>> = {
     "it drains a worker only after the safe stop has agreed; the simulator has no reboots",
     "cluster:maintain",
   ),
+  ...because(
+    "it stops or starts VMs where they are; `cluster-shutdown.test.ts` has a dead machine",
+    "cluster:shutdown",
+    "cluster:startup",
+  ),
   ...because("it is for a quorum that is lost already", "cluster:recover", "cluster:restore"),
   ...because("its purpose is to replace the data, and it keeps the former disk", "vm:restore", "snapshot:restore"),
   ...because(
