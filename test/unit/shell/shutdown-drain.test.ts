@@ -121,7 +121,7 @@ test("a guest that its machine had to kill is recorded", async () => {
 });
 
 test("in a shutdown of the cluster, a machine moves no VM, and leaves the stop of its guests to the leader", async () => {
-  cluster.log.accept({ kind: "cluster-shutdown", machines: [] });
+  cluster.log.accept({ kind: "cluster-shutdown", machines: [{ node: "n1", name: name("n1"), boot: "first" }] });
   expect([await shutDown("n2"), nowMs]).toEqual(["the cluster is shut down", 0]);
   expect(await shutDown("n1")).toBe("its time is over");
   expect([cluster.vm("web").owner, workerOf("n1").admin]).toEqual(["n1", "active"]);

@@ -106,6 +106,6 @@ test("no machine stays beyond its limit", async () => {
 
 test("in a shutdown of the cluster, a machine stays for guests whose turn has not come", async () => {
   cluster.run("db");
-  cluster.log.accept({ kind: "cluster-shutdown", machines: [] });
+  cluster.log.accept({ kind: "cluster-shutdown", machines: [{ node: "n1", name: name("n1"), boot: "first" }] });
   expect(await secondsOf("n2", (second) => ({ n1: second < 90 ? "running" : "stopping", n3: "off" }))).toBe(90);
 });
