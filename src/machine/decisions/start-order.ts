@@ -16,7 +16,7 @@ export function orderOf({ spec }: VmRecord): number {
 }
 
 /** Returns the VMs and services that are not at rest, by name. */
-export function activeVms(state: MachineState): readonly VmRecord[] {
+function activeVms(state: MachineState): readonly VmRecord[] {
   const names = [...state.active.values()].flatMap((ofWorker) => [...ofWorker]).sort();
   return names.flatMap((name) => state.vms.get(name) ?? []).filter((vm) => !isTask(vm));
 }
