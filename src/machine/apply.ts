@@ -76,6 +76,9 @@ import { decideTreeLimit } from "./decisions/tree-limit.ts";
 import type { SettingCommand } from "./model/cluster-settings.ts";
 import { decideSpanning, heldBack, isSpanningCommand } from "./decisions/batch.ts";
 import { decideShard, isShardCommand } from "./decisions/shard.ts";
+import { decideStopReport } from "./decisions/stop-report.ts";
+import type { StopReport } from "./model/stop-timeout.ts";
+import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -265,6 +268,8 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
 function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
   if (state.cluster.size === 0 && command.kind !== "cluster-init")
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
+  const untimely = shutdownRefusal(state, command);
+  if (untimely !== null) return untimely;
   const decision = withinLimits(state, command, decideByKind(state, command, moment, newest));
   return withIncident(state, command, withCopyOrder(state, decision, moment.index), moment);
 }
@@ -333,6 +338,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
 type OtherCommand =
   | AccessCommand
   | AddressReport
+  | StopReport
   | ProjectCommand
   | NetworkCommand
   | SettingCommand
@@ -355,6 +361,8 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
       return decideOff(state, command);
     case "survivor-report":
       return decideSurvivor(state, command);
+    case "stop-report":
+      return decideStopReport(state, command, moment.index);
     case "address-report":
       return decideAddresses(state, command, moment.index);
     case "vm-set":

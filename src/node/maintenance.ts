@@ -8,7 +8,7 @@ import type { MachineState } from "../machine/state/state.ts";
 import { DepartureLoop } from "../shell/departure-loop.ts";
 import type { Clock } from "../shell/ports.ts";
 import { RoundLoop } from "../shell/round-loop.ts";
-import { ShutdownDrain } from "../shell/shutdown-drain.ts";
+import { drainTimeMs, ShutdownDrain, wholeShutdownMs } from "../shell/shutdown-drain.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import { presentBoot } from "./host/concrete.ts";
 import type { Log } from "./host/log.ts";
@@ -19,6 +19,12 @@ import type { Leases } from "./leases/leases.ts";
 import type { Requests } from "./requests/requests.ts";
 import { surveyMembers, type SurveyParts } from "./services/member-survey.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
+import { briefMs } from "../base/time-limits.ts";
+import { allVoters } from "../raft/configuration.ts";
+import { configurationInForce } from "../raft/state.ts";
+import { stayWhileNeeded } from "../shell/shutdown-stay.ts";
+import { stackOf } from "./host/stack.ts";
+import { BootReport } from "../shell/boot-report.ts";
 
 export interface MaintenanceParts extends SurveyParts {
   readonly self: NodeId;
@@ -33,7 +39,7 @@ export interface MaintenanceParts extends SurveyParts {
   readonly log: Log;
 }
 
-/** Time for the guests that stay to shut down. */
+/** Time for the guests that stay to shut down, unless they have a stop timeout. */
 const graceMs = 120_000;
 
 export class Maintenance {
@@ -41,7 +47,8 @@ export class Maintenance {
   readonly #departures: DepartureLoop;
   readonly #round: RoundLoop;
   readonly #shutdown: ShutdownDrain;
-  #phase: "running" | "draining" | "ending" = "running";
+  readonly #bootReport: BootReport;
+  #phase: "running" | "draining" | "ending" | "staying" = "running";
 
   constructor(given: MaintenanceParts) {
     const parts = (this.#parts = { ...given, log: given.log.for("maintenance") });
@@ -62,6 +69,7 @@ export class Maintenance {
       commands: new CommandDirectory(inForce.config.dataDir, inForce.config.name, () => identity.epoch),
       survey: () => surveyMembers(parts),
     });
+    this.#bootReport = new BootReport({ ...parts, sessionId: randomUUID(), boot: presentBoot(), hasLease });
     const isServing = (): boolean => hasLease() && replica.raft.leader !== null;
     this.#shutdown = new ShutdownDrain({ ...parts, sessionId: randomUUID(), isServing, departures, sleep });
   }
@@ -70,16 +78,19 @@ export class Maintenance {
   get status() {
     const { maintenanceRun, rebootCommand } = this.#parts.inForce.config;
     const stopping = this.#phase !== "running" || this.#round.isRebooting;
-    return { stopping, mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
+    const isLeaving = this.#phase === "draining" || this.#phase === "ending";
+    const endingGuests = isLeaving ? this.#parts.executor.shutdown.guests : [];
+    return { stopping, endingGuests, boot: presentBoot(), mayRun: maintenanceRun, mayReboot: rebootCommand !== null };
   }
 
   /** Must be called periodically. */
   maintain(): void {
     if (this.#phase === "draining") this.#letGuestsLeave();
-    if (this.#phase !== "ending") this.#departures.passTime();
+    if (this.#phase === "running" || this.#phase === "draining") this.#departures.passTime();
     if (this.#phase !== "running") return;
     this.#round.passTime();
     this.#shutdown.passTime();
+    this.#bootReport.passTime();
   }
 
   /** Not before the drain is applied, because a scheduled backup would count its end as a failure. */
@@ -93,14 +104,43 @@ export class Maintenance {
     return this.#round.isRebooting || (isMachineStopping && this.#parts.inForce.config.drainOnShutdown);
   }
 
+  /** Returns when neither its own guests nor those of other workers need the machine, which shuts down. */
+  async prepareShutdown(): Promise<void> {
+    const { replica, executor, transport, clock, log } = this.#parts;
+    const endMs = clock() + wholeShutdownMs;
+    if (this.mustLeave(true))
+      await this.#leave(endMs).catch((error: unknown) =>
+        log.error("the VMs did not end in order", { error: stackOf(error) }),
+      );
+    this.#phase = "staying";
+    executor.shutdown.begin();
+    const stay = stayWhileNeeded(endMs - clock(), {
+      ...this.#parts,
+      voters: () => allVoters(configurationInForce(replica.raft).configuration).map(({ id }) => id),
+      survey: () => surveyMembers(this.#parts, briefMs),
+      isReachable: (node) => transport().connected(node),
+      sleep,
+    });
+    await promiseOf(stay);
+  }
+
   /** Moves the VMs away live, and shuts the others down. They start again after the boot. */
-  async leave(): Promise<void> {
-    const { inForce, executor, log } = this.#parts;
+  async #leave(endMs: number): Promise<void> {
+    const { self, machine, inForce, executor, clock, log } = this.#parts;
     this.#phase = "draining";
     log.info("the machine shuts down, so its VMs move away");
-    const reason = await promiseOf(this.#shutdown.drain(inForce.config.shutdownTimeoutMs));
+    const reason = await promiseOf(
+      this.#shutdown.drain(drainTimeMs(machine(), self, inForce.config.shutdownTimeoutMs)),
+    );
     this.#phase = "ending";
     log.info("the drain has ended, and the remaining VMs shut down", { reason });
-    await executor.shutdown.endVms(graceMs);
+    await executor.shutdown.endVms(graceMs, {
+      mostMs: endMs - clock(),
+      onEnd: (uuid, killedAfterMs) => {
+        if (killedAfterMs !== null)
+          log.warn("a guest did not shut down in time, and was killed; see --stop-timeout", { uuid, killedAfterMs });
+        return promiseOf(this.#shutdown.reportEnd(uuid, killedAfterMs));
+      },
+    });
   }
 }

@@ -157,6 +157,8 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "vm-hand-over",
   "health-report",
   "steady-report",
+  "stop-report",
+  "boot-report",
   "address-report",
   "survivor-report",
   "volume-made",

@@ -30,9 +30,10 @@ import { settingsIn, type ViewedSettings } from "./vm-spec-view.ts";
 import { counted } from "../../base/counted.ts";
 import { hostOf } from "../../base/ip-address.ts";
 import { portNic } from "../../machine/model/nic.ts";
+import { killText } from "../../base/stop-timeout.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
-interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts"> {
+interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
   readonly guest?: GuestMachine;
   readonly secondCopy?: SecondCopyView;
   readonly damages?: readonly DiskDamage[];
@@ -217,10 +218,15 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["move", moveCell(vm, details)],
     ["health", healthCell(vm)],
     ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
+    ["starts", details.startsWithCluster === true ? "with the cluster; see `blixard cluster health`" : null],
     ["advice", vm.advice || null],
     ["pid", vm.pid || null],
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],
     ["ended", exitText(vm.exit)],
+    [
+      "last stop",
+      details.killed === undefined ? null : { text: killText(vm.name, details.killed.afterMs), tone: "warning" },
+    ],
     ...machineFields(vm, details),
     ["second copy", secondCopyCell(vm, details)],
     ["scrub", scrubText(details)],

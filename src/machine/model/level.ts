@@ -171,7 +171,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; and VMs can be protected from deletion",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; and the whole cluster shuts down and starts in order",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -180,8 +180,23 @@ export const levels: Readonly<Record<number, Level>> = {
       "former-disks",
       "former-joined",
       "former-dead",
+      "stop-report",
+      "cluster-shutdown",
+      "cluster-startup",
+      "shutdown-step",
+      "boot-report",
     ],
-    fields: ["volume-give-up.from", "volume-give-up.isBrought", "vm-create.spec.protect", "vm-set.revived"],
+    fields: [
+      "volume-give-up.from",
+      "volume-give-up.isBrought",
+      "vm-create.spec.protect",
+      "vm-create.spec.stopTimeoutMs",
+      "vm-create.spec.startOrder",
+      "vm-stop.shutdown",
+      "vm-start.startup",
+      "vm-set.revived",
+      "worker-report.bridgeAddresses",
+    ],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
   },
@@ -294,6 +309,9 @@ export const takeoverLevel = 6;
 /** From this level on, a pool passes over the addresses of workers and of its name servers. */
 export const poolLevel = 6;
 
+/** From this level on, the state has the addresses that workers have on their bridges. */
+export const bridgeAddressLevel = 7;
+
 /** From this level on, drains move VMs live and back, and there are rounds of maintenance (`drain-record.ts`). */
 export const maintenanceLevel = 6;
 
@@ -335,3 +353,6 @@ export const revivalLevel = 7;
 
 /** From this level on, a former member can join with its disks (`former-record.ts`). */
 export const formerDiskLevel = 7;
+
+/** From this level on, the whole cluster can shut down (`shutdown-record.ts`). */
+export const shutdownLevel = 7;

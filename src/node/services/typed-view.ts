@@ -28,6 +28,8 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly rollbacks?: number | undefined;
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
+  readonly killed?: VmRecord["killed"] | undefined;
+  readonly startsWithCluster?: true | undefined;
   readonly freshFrom?: number | undefined;
   readonly createdIndex?: number;
   readonly observedGeneration?: number;
@@ -113,6 +115,8 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     ...{ createdIndex, observedGeneration, secondCopy, guest, boot },
     damages: details.damages,
     scrub: details.scrub,
+    killed: details.killed,
+    startsWithCluster: details.startsWithCluster,
     move: move && { to: move.to ?? "", live: move.live },
   };
 }

@@ -258,6 +258,8 @@ function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
     rollbacks: vm.rollbacks,
     attempts,
     graceMs,
+    killed: vm.killed,
+    startsWithCluster: vm.startsWithCluster,
     freshFrom,
     createdIndex,
     observedGeneration,

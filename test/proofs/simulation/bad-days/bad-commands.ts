@@ -209,6 +209,11 @@ const inTopic = (topic: string, verbs: string): string[] => verbs.split(" ").map
 export const withoutRow: Readonly<Record<string, string>> = {
   ...because("`shard-days.test.ts` plays it", "cluster:shards"),
   ...because("it gives commands that have rows", "apply", "join", "cluster:balance", "service:migrate"),
+  ...because(
+    "it stops or starts VMs where they are; `cluster-shutdown.test.ts` has a dead machine",
+    "cluster:shutdown",
+    "cluster:startup",
+  ),
   ...because("it is for a quorum that is lost already", "cluster:recover", "cluster:restore"),
   ...because("its purpose is to replace the data, and it keeps the former disk", "vm:restore", "snapshot:restore"),
   ...because(
