@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Quotas, Reads
+EXTENDS Expiries, Reads
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -17,10 +17,12 @@ VARIABLES
     heard    \* heard[i]: the last time, by i's clock, at which i is known to have heard a leader, how long it then waits, and until
                  \* when it may have promised a leader to do so
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, quotas, shardSteps, origin, trimmed, heard>>
+causeVars == <<killed, expiries>>
+
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, shardSteps, origin, trimmed, heard>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ shardSteps = <<>>
+        /\ quotas = NoQuotas /\ shardSteps = <<>> /\ KillsInit /\ ExpiriesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -374,7 +376,18 @@ ToldTables(e) ==
 ToldConfiguration(e) ==
     Configuration(0, ToSet(e.configuration.voters), ToSet(e.configuration.learners), OutgoingIn(e.configuration))
 
+(* No entry of l after index c sets the members, up to index `commit`.     *)
+IsLatestConfiguration(l, c, commit) == \A k \in (c + 1)..Min(commit, Len(l)) : l[k].kind # "configuration"
+
+(* What other nodes have committed is a part of the state of this one.     *)
+FitsCommittedMembers(e) ==
+    LET c == e.configuration.index
+    IN  /\ c <= e.commitIndex
+        /\ c \in 1..Len(committedLog) /\ committedLog[c].kind # "assumed" =>
+              [committedLog[c] EXCEPT !.term = 0] = ToldConfiguration(e)
+
 ResumeAs(i, e) ==
+    /\ FitsCommittedMembers(e) /\ IsLatestConfiguration(committedLog, e.configuration.index, e.commitIndex)
     /\ Resume(i, e.term, e.votedFor, e.role, e.leader, e.commitIndex, e.commitTerm, Entries(e.entries),
               e.configuration.index, ToldConfiguration(e))
     /\ ResumeRows(i, e.commitIndex, e.digest, ToldTables(e))
@@ -394,6 +407,7 @@ TellsWhatIsKnown(i, e) ==
         /\ Agree(entries, SubSeq(log[i], e.commitIndex + 1, Len(log[i])))
         /\ c \in 0..e.commitIndex
         /\ c > 0 => [log[i][c] EXCEPT !.term = 0] = ToldConfiguration(e)
+        /\ c # configurationIndex[i] => IsLatestConfiguration(log[i], c, e.commitIndex)
         /\ e.role = Leader => e.round = (IF readRound[i].term = e.term THEN readRound[i].number ELSE 0)
         (* The group of a recovered cluster has another name.  A node that joins *)
         (* it has started in the former one.                                     *)
@@ -494,6 +508,33 @@ HistoryAction(i, e) ==
          /\ ApplyToQuotas(i, e.index, ToldIn(e, "quotaChanges"), vms'[i])
          /\ UNCHANGED shardSteps
 
+-----------------------------------------------------------------------------
+(* Why a guest or a lease has ended.                                       *)
+
+KillAction(i, e) ==
+    CASE e.event = "VmEnded"  -> NoteEnd(i, e.vm, e.uuid, e.how)
+      [] e.event = "ReportVm" -> /\ e.observed = "stopped" => StopWasAskedFor(i, e.vm, e.uuid, e.generation)
+                                 /\ killed' = killed \ {Process(i, e.uuid)}
+      [] e.event = "Resume" /\ role[i] = Unknown -> killed' = {p \in killed : p.server # i}
+      [] OTHER                -> UNCHANGED killed
+
+(* The worker has looked at its clock for this step.                       *)
+UsesLease(e) == (e.event = "ReportVm" /\ "holdsLease" \in DOMAIN e) \/ (e.event = "LaunchVm" /\ "once" \in DOMAIN e)
+
+ExpiryAction(i, e) ==
+    CASE e.event = "ExpireLease" -> NoteExpiry(e.worker, e.epoch, e.asserted # "")
+      [] e.event = "HoldLease"   -> MayStillHold(i, e.epoch) /\ UNCHANGED expiries
+      [] e.event = "Apply" /\ "leaseChanges" \in DOMAIN e -> CommitExpiries(e.leaseChanges)
+      [] OTHER                   -> (UsesLease(e) => MayStillHold(i, holding[i])) /\ UNCHANGED expiries
+
+CauseEvents == {"Apply", "Resume", "LaunchVm", "VmEnded", "ReportVm", "HoldLease", "ExpireLease"}
+
+CauseAction(i, e) ==
+    IF e.event = "HandleAppendEntriesRequest" THEN HearCommit(i, e.leaderCommit) /\ UNCHANGED killed
+    ELSE IF e.event \notin CauseEvents \/ role'[i] = Unknown THEN UNCHANGED causeVars
+    ELSE KillAction(i, e) /\ ExpiryAction(i, e)
+
+-----------------------------------------------------------------------------
 Step(line) ==
   LET after == OriginAfter(line)
       e     == IF after.skipped = 0 THEN line
@@ -523,6 +564,7 @@ Step(line) ==
             /\ UNCHANGED <<taskVars, fileVars>>
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
+    /\ CauseAction(e.node, e)
 
 (* Every member has removed its log up to some index: no restart begins    *)
 (* earlier, no leader sends such entries, and nobody can refer to that     *)
@@ -564,6 +606,7 @@ DropUpTo(k) ==
         /\ finished'     = [i \in Server |-> OfVms(finished[i])]
         /\ begun'        = OfVms(begun)
         /\ late'         = OfVms(late)
+        /\ killed'       = OfVms(killed)
         /\ timeouts'     = [uuid \in DOMAIN timeouts \cap named |-> timeouts[uuid]]
         /\ launches'     = [launch \in {l \in DOMAIN launches : l[1] \in named} |-> launches[launch]]
         /\ log'          = [i \in Server |-> Rest(log[i])]
@@ -580,11 +623,11 @@ MayBeServed(grant) ==
 DropHistory ==
     /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll)
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, shardSteps,
-                        log, durable, pending, committedLog>>
+                        killed, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, expiries>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

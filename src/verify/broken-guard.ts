@@ -1,6 +1,7 @@
 /** Names the law behind a condition of `Disks.tla` or `Quotas.tla`, or behind the agreement within a shard. */
 
 import type { TracedDiskChange, TraceLine } from "../trace/event.ts";
+import { brokenCause } from "./broken-cause.ts";
 import type { Facts } from "./state-facts.ts";
 import type { BrokenLaw } from "./verdict.ts";
 
@@ -10,6 +11,8 @@ const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
 
 /** `conjunct` is the false conjunct before which the most others were true. */
 export function brokenGuard(line: TraceLine, facts: Facts, conjunct: string): BrokenLaw | undefined {
+  const ofCause = brokenCause(line, conjunct);
+  if (ofCause !== undefined) return ofCause;
   if (conjunct.includes("MembersAgreeOn") && "index" in line) {
     const entries = line.event === "Apply" ? `an entry up to ${line.index}` : `entry ${line.index}`;
     return law("MembersAgree", `${line.node} and another member of ${line.group} differ in what ${entries} does`);
