@@ -17,12 +17,12 @@ VARIABLES
     heard    \* heard[i]: the last time, by i's clock, at which i is known to have heard a leader, how long it then waits, and until
                  \* when it may have promised a leader to do so
 
-causeVars == <<killed, expiries>>
+causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, shardSteps, origin, trimmed, heard>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ shardSteps = <<>> /\ KillsInit /\ ExpiriesInit
+        /\ quotas = NoQuotas /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -207,7 +207,7 @@ StateAsTold(i, e) ==
 -----------------------------------------------------------------------------
 (* The cluster.                                                            *)
 
-ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "FreeVm", "EndSurvivor",
+ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
@@ -271,6 +271,7 @@ ClusterAction(i, e) ==
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "StopVm"        -> StopVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "KillVm"        -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "VmEnded"       -> NameAsTold(i, e) /\ VmEnded(i, e.uuid)
       [] e.event = "ReportVm"      -> NameAsTold(i, e) /\ ("holdsLease" \in DOMAIN e => HoldsLease(i))
                                                        /\ ReportVm(i, e.vm, e.uuid, e.generation, e.observed)
@@ -467,9 +468,9 @@ WithoutGaps(told, skipped, isVm) ==
         CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
-                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced"} ->
+                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced", "refusals", "leaseTerms"} ->
                  [k \in 1..Len(told[field]) |-> WithoutGaps(told[field][k], skipped, field \in {"vms", "vmChanges"})]
-          [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince"}
+          [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince", "causesSince"}
              \/ field = "move" /\ ~isVm
              \/ field = "epoch" /\ "formerTerm" \notin DOMAIN told ->
                  IF told[field] > skipped THEN told[field] - skipped ELSE told[field] % RecoveryGap
@@ -509,30 +510,56 @@ HistoryAction(i, e) ==
          /\ UNCHANGED shardSteps
 
 -----------------------------------------------------------------------------
-(* Why a guest or a lease has ended.                                       *)
+(* Why a guest or a lease has ended, and why an entry had no effect.       *)
 
 KillAction(i, e) ==
-    CASE e.event = "VmEnded"  -> NoteEnd(i, e.vm, e.uuid, e.how)
-      [] e.event = "ReportVm" -> /\ e.observed = "stopped" => StopWasAskedFor(i, e.vm, e.uuid, e.generation)
-                                 /\ killed' = killed \ {Process(i, e.uuid)}
-      [] e.event = "Resume" /\ role[i] = Unknown -> killed' = {p \in killed : p.server # i}
-      [] OTHER                -> UNCHANGED killed
+    CASE e.event = "LaunchVm"  -> FollowProcess(i, e.uuid, e.generation)
+      [] e.event = "AwaitVm"   -> FollowProcess(i, e.uuid, e.generation + 1)
+      [] e.event = "StopVm"    -> NoteStop(i, e.vm, e.uuid)
+      [] e.event = "KillVm"    -> KillVm(i, e.vm, e.uuid, e.reason)
+      [] e.event = "VmEnded"   -> NoteEnd(i, e.vm, e.uuid, e.how, IF "reason" \in DOMAIN e THEN e.reason ELSE "")
+      [] e.event = "ReportVm"  -> NoteReport(i, e.vm, e.uuid, e.generation, e.observed, "holdsLease" \in DOMAIN e)
+      [] e.event = "HoldLease" -> NoteLease(i)
+      [] e.event = "Restart"   -> ForgetKills(i)
+      [] OTHER                 -> UNCHANGED killVars
 
 (* The worker has looked at its clock for this step.                       *)
 UsesLease(e) == (e.event = "ReportVm" /\ "holdsLease" \in DOMAIN e) \/ (e.event = "LaunchVm" /\ "once" \in DOMAIN e)
 
 ExpiryAction(i, e) ==
-    CASE e.event = "ExpireLease" -> NoteExpiry(e.worker, e.epoch, e.asserted # "")
+    CASE e.event = "ExpireLease" -> WaitsByTerms(i, e.worker, e.leaseMs, e.killBudgetMs) /\ NoteExpiry(e.worker, e.epoch, e.asserted # "")
       [] e.event = "HoldLease"   -> MayStillHold(i, e.epoch) /\ UNCHANGED expiries
-      [] e.event = "Apply" /\ "leaseChanges" \in DOMAIN e -> CommitExpiries(e.leaseChanges)
       [] OTHER                   -> (UsesLease(e) => MayStillHold(i, holding[i])) /\ UNCHANGED expiries
 
-CauseEvents == {"Apply", "Resume", "LaunchVm", "VmEnded", "ReportVm", "HoldLease", "ExpireLease"}
+ApplyCauses(i, e) ==
+    LET raise   == IF "causesSince" \in DOMAIN e THEN e.causesSince ELSE 0
+        granted == ToldIn(e, "leaseChanges")
+    IN  /\ IF raise = 0 THEN SkipsNoRaise(i, e.index) /\ UNCHANGED causes ELSE NoteRaise(i, e.index, raise)
+        /\ ApplyEffects(i, e.index, [changes |-> e.vmChanges, granted |-> granted, booked |-> ToldIn(e, "roomChanges"),
+                                     refused |-> ToldIn(e, "refusals"), since |-> IF raise = 0 THEN causes.since ELSE raise])
+        /\ ApplyTerms(i, e.index, raise, granted, ToldIn(e, "leaseTerms"))
+        /\ IF granted = <<>> THEN UNCHANGED expiries ELSE CommitExpiries(granted)
+        /\ UNCHANGED killVars
+
+StateEvents == {"Resume", "Recover", "RestoreRows", "ApplySnapshot"}
+
+StateCauses(i, e) ==
+    LET n == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
+    IN  /\ NoteLevel(n, "leaseTerms" \in DOMAIN e)
+        /\ IF "leaseTerms" \in DOMAIN e THEN ReadTerms(LeasesIn(e), n, e.leaseTerms) ELSE UNCHANGED terms
+        /\ IF role[i] = Unknown THEN ForgetKills(i) ELSE UNCHANGED killVars
+        /\ UNCHANGED <<refusals, expiries>>
+
+WorkerEvents == {"Restart", "LaunchVm", "AwaitVm", "StopVm", "KillVm", "VmEnded", "ReportVm", "HoldLease", "ExpireLease"}
+
+CauseEvents == {"Apply", "HandleAppendEntriesRequest"} \cup StateEvents \cup WorkerEvents
 
 CauseAction(i, e) ==
-    IF e.event = "HandleAppendEntriesRequest" THEN HearCommit(i, e.leaderCommit) /\ UNCHANGED killed
-    ELSE IF e.event \notin CauseEvents \/ role'[i] = Unknown THEN UNCHANGED causeVars
-    ELSE KillAction(i, e) /\ ExpiryAction(i, e)
+    IF e.event \notin CauseEvents \/ role'[i] = Unknown THEN UNCHANGED causeVars
+    ELSE IF e.event = "HandleAppendEntriesRequest" THEN HearCommit(i, e.leaderCommit) /\ UNCHANGED <<causes, refusals, killVars, terms>>
+    ELSE IF e.event = "Apply" THEN ApplyCauses(i, e)
+    ELSE IF e.event \in StateEvents THEN StateCauses(i, e)
+    ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
 
 -----------------------------------------------------------------------------
 Step(line) ==
@@ -607,6 +634,8 @@ DropUpTo(k) ==
         /\ begun'        = OfVms(begun)
         /\ late'         = OfVms(late)
         /\ killed'       = OfVms(killed)
+        /\ refusals'     = Later(refusals, k)
+        /\ DropTerms(k)
         /\ timeouts'     = [uuid \in DOMAIN timeouts \cap named |-> timeouts[uuid]]
         /\ launches'     = [launch \in {l \in DOMAIN launches : l[1] \in named} |-> launches[launch]]
         /\ log'          = [i \in Server |-> Rest(log[i])]
@@ -623,11 +652,11 @@ MayBeServed(grant) ==
 DropHistory ==
     /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll)
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, shardSteps,
-                        killed, log, durable, pending, committedLog>>
+                        killed, refusals, terms, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, expiries>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -1,5 +1,6 @@
 /** Builds the trace line about applied entries. */
 
+import type { Entry } from "../base/entry.ts";
 import type { Applied } from "../machine/apply.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type {
@@ -10,6 +11,7 @@ import type {
   TracedVmChange,
 } from "../trace/event.ts";
 import type { TracedQuotaChange } from "../trace/traced-quota.ts";
+import { CauseLines } from "./cause-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
 import { tracedChange, tracedRoomChanges } from "./traced.ts";
 
@@ -23,6 +25,12 @@ export class AppliedLine {
   readonly #roomChanges: TracedRoomChange[] = [];
   readonly #diskChanges: TracedDiskChange[] = [];
   readonly #quotaChanges: TracedQuotaChange[] = [];
+  readonly #causes: CauseLines;
+
+  /** `machine` is the state before the first entry. */
+  constructor(machine: MachineState) {
+    this.#causes = new CauseLines(machine);
+  }
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
   add(index: number, applied: Applied, machine: MachineState): boolean {
@@ -39,6 +47,10 @@ export class AppliedLine {
     if (volumeChanges.length === 0) return false;
     for (const change of volumeChanges) this.#diskChanges.push({ index, ...change });
     return true;
+  }
+
+  addCauses(entry: Entry, applied: Applied, machine: MachineState): void {
+    this.#causes.add(entry, applied, machine);
   }
 
   addQuotas(changes: readonly TracedQuotaChange[]): void {
@@ -72,6 +84,7 @@ export class AppliedLine {
       ...rooms,
       ...(this.#diskChanges.length === 0 ? {} : { diskChanges: this.#diskChanges }),
       ...(this.#quotaChanges.length === 0 ? {} : { quotaChanges: this.#quotaChanges }),
+      ...this.#causes.fields,
       configurations,
     };
   }

@@ -14,6 +14,7 @@ import { configurationOf } from "../raft/configuration.ts";
 import type { Row, StoredGroup, AppliedState, HardState } from "../storage/storage.ts";
 import type { TraceEvent } from "../trace/event.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
+import { tracedTerms } from "./cause-lines.ts";
 import { tracedFounding } from "./shard-lines.ts";
 import { recoveredVms, tracedLeases, tracedOffers } from "./traced.ts";
 
@@ -121,6 +122,7 @@ export function foundGroup(
       digest: digest(machine),
       vms: recoveredVms(machine),
       ...tracedLeases(machine),
+      ...tracedTerms(machine),
       ...tracedOffers(machine),
       ...tracedFounding(machine),
       ...state,

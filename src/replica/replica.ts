@@ -25,6 +25,7 @@ import { step } from "../raft/step.ts";
 import type { AppliedState, StoredGroup } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
+import { tracedTerms } from "./cause-lines.ts";
 import { mayApplyLater, type Output } from "./output.ts";
 import type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
 import { PendingWrite } from "./pending-write.ts";
@@ -103,6 +104,7 @@ export class Replica {
       digest: digest(this.#machine),
       vms: tracedVms(this.#machine),
       ...tracedLeases(this.#machine),
+      ...tracedTerms(this.#machine),
     });
     this.#traceState();
   }
@@ -305,6 +307,7 @@ export class Replica {
       digest: digest(this.#machine),
       vms: tracedVms(this.#machine),
       ...tracedLeases(this.#machine),
+      ...tracedTerms(this.#machine),
     });
     this.#lose(0, index, false);
     // The snapshot replaces the log, so entries of this node after `index` will never be committed (Log Matching).
@@ -325,7 +328,7 @@ export class Replica {
   }
 
   #apply(entries: readonly Entry[], nowMs: number): void {
-    const traced = new AppliedLine();
+    const traced = new AppliedLine(this.#machine);
     const rows: RowChange[] = [];
     for (const entry of entries) {
       assert(entry.index === this.#applied.index + 1, "entries are applied in the order of the log, each once");
@@ -380,6 +383,7 @@ export class Replica {
     }
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
+    traced.addCauses(entry, applied, this.#machine);
     traced.addQuotas(this.#quotaLines.changesOf(this.#machine, index, applied));
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });
     return traced.addDisks(index, applied) || changed;

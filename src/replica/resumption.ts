@@ -6,6 +6,7 @@
 import { digest, type MachineState } from "../machine/state/state.ts";
 import { committedConfiguration, type RaftState } from "../raft/state.ts";
 import type { TraceEvent } from "../trace/event.ts";
+import { tracedTerms } from "./cause-lines.ts";
 import { tracedShard } from "./shard-lines.ts";
 import { recoveredVms, tracedConfiguration, tracedEntries, tracedLeases, tracedOffers } from "./traced.ts";
 
@@ -39,6 +40,7 @@ export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
     digest: digest(machine),
     vms: recoveredVms(machine),
     ...tracedLeases(machine),
+    ...tracedTerms(machine),
     ...tracedOffers(machine),
     ...tracedShard(machine),
   };

@@ -3,6 +3,7 @@
  * action in the specification. `trace.schema.json` describes the same format for other tools; a test compares the two.
  */
 
+import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./traced-cause.ts";
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
 import type { TracedQuotaChange, TracedRange } from "./traced-quota.ts";
@@ -157,6 +158,8 @@ export interface TracedRecovery {
     readonly room?: string;
   })[];
   readonly leases?: readonly TracedLease[];
+  /** The terms of all leases. From level 7 on, every line with the whole state of `meta` has this list. */
+  readonly leaseTerms?: readonly TracedTerms[];
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
   /** Only for a shard: its number, and what it has. */
   readonly shard?: number;
@@ -188,6 +191,7 @@ export interface TracedResumption {
   readonly digest: string;
   readonly vms: TracedRecovery["vms"];
   readonly leases?: readonly TracedLease[];
+  readonly leaseTerms?: readonly TracedTerms[];
   readonly offers?: NonNullable<TracedRecovery["offers"]>;
   /** Only for a shard: its number. */
   readonly shard?: number;
@@ -304,6 +308,12 @@ export type TracedClusterStep =
       readonly diskChanges?: readonly TracedDiskChange[];
       /** Changes of projects and of the shares of their VMs; absent if there are none. */
       readonly quotaChanges?: readonly TracedQuotaChange[];
+      /** Index of the entry that has brought the cluster to level 7. The next two fields exist from there on. */
+      readonly causesSince?: number;
+      /** Entries about VMs, leases and workers that were not carried out; absent if there are none. */
+      readonly refusals?: readonly TracedRefusal[];
+      /** New terms of leases, and at `causesSince` those of all leases; absent if there are none. */
+      readonly leaseTerms?: readonly TracedTerms[];
       /** The configuration entries among the applied ones, as the daemon reports them. */
       readonly configurations: readonly ({ readonly index: number } & TracedConfiguration)[];
     }
@@ -315,6 +325,7 @@ export type TracedClusterStep =
       readonly vms: readonly (TracedVm & { readonly vm: string })[];
       /** All leases; absent if there are none. */
       readonly leases?: readonly TracedLease[];
+      readonly leaseTerms?: readonly TracedTerms[];
     }
   /** The rows that were read at a restart, in the same form. */
   | {
@@ -323,6 +334,7 @@ export type TracedClusterStep =
       readonly digest: string;
       readonly vms: readonly (TracedVm & { readonly vm: string })[];
       readonly leases?: readonly TracedLease[];
+      readonly leaseTerms?: readonly TracedTerms[];
     }
   /**
    * The node has removed its log up to `index` from its disk, because the rows on disk contain the effects. Only from
@@ -365,8 +377,17 @@ export type TracedClusterStep =
   | { readonly event: "PauseVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to stop the VM. */
   | { readonly event: "StopVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
-  /** The process has ended; `how` is the reason that the driver reported. */
-  | { readonly event: "VmEnded"; readonly vm: string; readonly uuid: string; readonly how: string }
+  /** The executor is about to end a process, and no `StopVm` says why. From level 7 on. */
+  | { readonly event: "KillVm"; readonly vm: string; readonly uuid: string; readonly reason: KillReason }
+  /** The process has ended; `how` is what the driver reported. */
+  | {
+      readonly event: "VmEnded";
+      readonly vm: string;
+      readonly uuid: string;
+      readonly how: string;
+      /** From level 7 on, if the driver was asked for the end (`host-stop`, `host-kill`). */
+      readonly reason?: EndReason;
+    }
   /** The executor submits a report of what it observed. */
   | {
       readonly event: "ReportVm";

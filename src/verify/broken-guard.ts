@@ -11,7 +11,7 @@ const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
 
 /** `conjunct` is the false conjunct before which the most others were true. */
 export function brokenGuard(line: TraceLine, facts: Facts, conjunct: string): BrokenLaw | undefined {
-  const ofCause = brokenCause(line, conjunct);
+  const ofCause = brokenCause(line, facts, conjunct);
   if (ofCause !== undefined) return ofCause;
   if (conjunct.includes("MembersAgreeOn") && "index" in line) {
     const entries = line.event === "Apply" ? `an entry up to ${line.index}` : `entry ${line.index}`;

@@ -134,5 +134,11 @@ function rowsAt(files: Files, index: number): NewLine {
   );
   const leases = new Map(until("leaseChanges").map(({ node, epoch, held }) => [node, { node, epoch, held }]));
   const digest = until("digests").find((one) => one["index"] === index)?.["digest"];
-  return { event: "RestoreRows", index, digest, vms: [...vms.values()], leases: [...leases.values()] };
+  const rows = { event: "RestoreRows", index, digest, vms: [...vms.values()], leases: [...leases.values()] };
+  if (!applied.some((line) => Number(line["causesSince"]) <= index)) return rows;
+  const terms = applied
+    .flatMap((line) => (line["leaseTerms"] ?? []) as { readonly node: string; readonly since: number }[])
+    .filter(({ since }) => since <= index)
+    .sort((a, b) => a.since - b.since);
+  return { ...rows, leaseTerms: [...new Map(terms.map((one) => [one.node, one])).values()] };
 }

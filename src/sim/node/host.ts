@@ -67,6 +67,8 @@ export interface HostTrouble {
   send?: "fails" | "hangs";
   /** The driver cannot receive the memory of a guest, or never finishes. */
   receive?: "fails" | "hangs";
+  /** Health checks of guests fail. */
+  probe?: "fails";
 }
 
 /** Time until the kernel has written a new directory to the disk. */
@@ -202,7 +204,7 @@ export class Host {
       case "find-addresses":
         return done(null);
       case "probe":
-        return this.#node.later(1, () => done(null));
+        return this.#node.later(1, () => done(this.trouble.probe === "fails" ? "it does not answer" : null));
       default:
         return done();
     }

@@ -204,7 +204,7 @@ export const plantedMigrations: readonly (() => PlantedBug)[] = [
     caughtBy: ["LaunchVm"],
     ...recording((_node, event, record) => {
       if (event.event !== "ContinueVm") return record(event);
-      record({ event: "VmEnded", vm: event.vm, uuid: event.uuid, how: "host-kill" });
+      record({ event: "VmEnded", vm: event.vm, uuid: event.uuid, how: "crash" });
       record({ ...event, event: "LaunchVm" });
     }),
   }),

@@ -2,6 +2,7 @@
 
 import type { VmExit } from "../../machine/model/records.ts";
 import type { TracedEntries, TraceLine } from "../../trace/event.ts";
+import type { KillReason } from "../../trace/traced-cause.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say, seconds } from "../sentence.ts";
@@ -20,6 +21,18 @@ const endings: Readonly<Record<VmExit["how"], string>> = {
   "lease-expired": "the lease of its worker has ended",
   crash: "it has crashed",
   unknown: "the reason is not known",
+};
+
+const killReasons: Readonly<Record<KillReason, string>> = {
+  requested: "that was requested",
+  "lease-ended": "the lease of its worker has ended",
+  "start-failed": "its start has failed",
+  unhealthy: "it is unhealthy",
+  "time-limit": "its time limit has passed",
+  "move-over": "its live migration is over",
+  "reported-ended": "it was reported as ended",
+  "not-owner": "it belongs to another worker",
+  survivor: "it is not bound to this worker",
 };
 
 /**
@@ -45,6 +58,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     return line.how === "lease-expired"
       ? say`${vm} had ended on ${node} with its lease`
       : say`${vm} has ended on ${node}: ${endingText(line.how)}`;
+  if (line.event === "KillVm") return say`${node} ends the process of ${vm}: ${killReasons[line.reason]}`;
   if (line.event === "ReportVm") return say`${node} submits that ${vm} is ${line.observed}`;
   if (line.event === "SyncCopy") return say`${nameOf(line.to)} has a copy of the disk of ${vm} that is in sync`;
   const sentences: Readonly<Record<typeof line.event, Sentence>> = {

@@ -3,6 +3,7 @@
 import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
+import { traceEnd } from "./kill-lines.ts";
 import { removeLeftDirectories } from "./left-directory.ts";
 import { endVm } from "./vm-end.ts";
 import { addProcess, renewProcess } from "./vm-launch.ts";
@@ -29,7 +30,8 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
     else yield* adopt(worker, vm);
     // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
     const isExpected = vm?.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
-    if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true) yield* endVm(worker, vm, true);
+    if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true)
+      yield* endVm(worker, vm, "not-owner", true);
   }
   noteMissing(worker, directories);
   worker.isReady = true;
@@ -51,7 +53,7 @@ function noteMissing(worker: Worker, directories: readonly string[]): void {
     if (directories.includes(uuid) || worker.ended.has(uuid)) continue;
     const exit: VmExit = { how: "unknown", code: null, signal: null };
     worker.ended.set(uuid, { exit, wasUp: false, generation, interruption: "its run directory is gone" });
-    trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: exit.how });
+    traceEnd(worker, { name: spec.name, uuid }, exit);
   }
 }
 
@@ -69,7 +71,7 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       const { exit, wasUp, generation, endedWithMachine } = found;
       const interruption = endedWithMachine === true ? "its machine restarted" : null;
       worker.ended.set(uuid, { exit, wasUp, generation, interruption });
-      return trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: exit.how });
+      return traceEnd(worker, { name: spec.name, uuid }, exit);
     }
     case "running": {
       const { generation, launchedMs, pid, isFree = false } = found;
@@ -107,6 +109,6 @@ function* reportOrphan(worker: Worker, uuid: string): Steps {
       ...{ name, uuid, pid, generation },
     });
   }
-  if (found.kind === "ended") trace(worker, { event: "VmEnded", vm: "unknown", uuid, how: found.exit.how });
+  if (found.kind === "ended") traceEnd(worker, { name: "unknown", uuid }, found.exit);
   log(worker, "warn", "a directory belongs to a VM without a record; it is not changed", { uuid });
 }

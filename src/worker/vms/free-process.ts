@@ -56,5 +56,5 @@ function* endSurvivor(worker: Worker, running: Process): Steps {
     running.isFenced = false;
     log(worker, "error", "a VM could not be ended", { vm, error });
   };
-  yield* stopAtOnce(worker, running, failed);
+  yield* stopAtOnce(worker, running, "survivor", failed);
 }

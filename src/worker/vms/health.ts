@@ -69,6 +69,6 @@ function* conclude(worker: Worker, read: VmRecord, failure: string | null): Step
 /** Stops a VM that runs but is unhealthy, so that its restart policy takes effect. */
 function* endUnhealthy(worker: Worker, vm: VmRecord, running: Process, detail: string): Steps {
   if (!worker.mayRun || isSuperseded(worker.machine, vm) || worker.processes.get(vm.uuid) !== running) return;
-  const exit = yield* endVm(worker, vm, false);
+  const exit = yield* endVm(worker, vm, "unhealthy", false);
   if (worker.mayRun) yield* reportVm(worker, vm, "failed", exit, `it was unhealthy: ${detail}`);
 }

@@ -31,7 +31,7 @@ function* endLateTask(worker: Worker, task: VmRecord): Steps {
   const { uuid, generation, spec } = task;
   if (isSuperseded(worker.machine, task)) return;
   trace(worker, { event: "TimeOutTask", vm: spec.name, uuid, generation, atMs: Math.floor(worker.nowMs) });
-  const exit = yield* endVm(worker, task, false);
+  const exit = yield* endVm(worker, task, "time-limit", false);
   if (!worker.mayRun) return;
   const ended = { how: "timed-out", code: exit?.code ?? null, signal: exit?.signal ?? null } as const;
   yield* reportVm(worker, task, "failed", ended, `it took longer than ${spec.timeoutMs ?? 0} ms`);

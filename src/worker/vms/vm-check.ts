@@ -81,7 +81,7 @@ function stepsFor(worker: Worker, { kind, vm }: WorkerAction): Steps {
 }
 
 function* endStray(worker: Worker, vm: VmRecord): Steps {
-  yield* endVm(worker, vm, true);
+  yield* endVm(worker, vm, "reported-ended", true);
 }
 
 /** Pauses a VM. If the VM has ended, its end is reported. If it does not respond, the request is repeated later. */

@@ -4,20 +4,22 @@ import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { WorkerAction, VmExit, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import type { KillReason } from "../../trace/traced-cause.ts";
 import type { VmEvent } from "./event.ts";
+import { traceEnd, traceKill } from "./kill-lines.ts";
 import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { isTracked, traceDisk } from "./volume.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {
-  const exit = yield* endVm(worker, vm, vm.forceStop);
+  const exit = yield* endVm(worker, vm, "requested", vm.forceStop);
   yield* reportVm(worker, vm, "stopped", exit);
 }
 
 export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   const { uuid, spec } = vm;
-  yield* endVm(worker, vm, true);
+  yield* endVm(worker, vm, "requested", true);
   if (isTracked(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
   yield* request(worker, { kind: "remove-directory", uuid, spec });
   worker.seen.delete(uuid);
@@ -28,12 +30,16 @@ export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
 }
 
 /** Stops the process of the VM, if there is one. Returns how it ended, or null if it never ran. */
-export function* endVm(worker: Worker, vm: VmRecord, force: boolean): Steps<VmExit | null> {
+export function* endVm(worker: Worker, vm: VmRecord, reason: KillReason, force: boolean): Steps<VmExit | null> {
   const { uuid, generation, spec } = vm;
   const running = worker.processes.get(uuid);
   if (running === undefined) return lastExit(worker, vm);
-  if (!running.isSuspended && isUnwanted(worker.machine, vm, running))
+  if (!running.isSuspended && isUnwanted(worker.machine, vm, running)) {
     trace(worker, { event: "StopVm", vm: spec.name, uuid, generation });
+    running.killReason = "requested";
+  } else {
+    traceKill(worker, running, reason);
+  }
   // A suspended guest does not respond to requests.
   yield* stop(worker, running, vm.graceMs ?? worker.options.stopGraceMs, force || running.isSuspended);
   return lastExit(worker, vm);
@@ -55,8 +61,9 @@ function isUnwanted(machine: MachineState, { spec, uuid, generation }: VmRecord,
   return vm.desired !== "running" || running.generation < (vm.freshFrom ?? 0);
 }
 
-/** Stops a process that is not needed any more. */
+/** Stops a process that a live migration has left behind. */
 export function discard(worker: Worker, running: Process): Steps {
+  traceKill(worker, running, "move-over");
   return stop(worker, running, 0, true);
 }
 
@@ -77,7 +84,7 @@ export function forceStop(worker: Worker, { kind, vm }: WorkerAction): void {
     running.isForced = false;
     log(worker, "warn", "a VM could not be ended", { vm: vm.spec.name, error });
   };
-  workBeside(worker, stopAtOnce(worker, running, failed));
+  workBeside(worker, stopAtOnce(worker, running, "requested", failed));
 }
 
 /** Stops every process with a deadline because the lease has expired. */
@@ -89,11 +96,18 @@ export function endAll(worker: Worker): void {
       running.isFenced = false;
       log(worker, "error", "a VM could not be ended with its lease", { vm: running.name, error });
     };
-    workBeside(worker, stopAtOnce(worker, running, failed));
+    workBeside(worker, stopAtOnce(worker, running, "lease-ended", failed));
   }
 }
 
-export function* stopAtOnce(worker: Worker, { uuid }: Process, failed: (error: string) => void): Steps {
+export function* stopAtOnce(
+  worker: Worker,
+  running: Process,
+  reason: KillReason,
+  failed: (error: string) => void,
+): Steps {
+  const { uuid } = running;
+  traceKill(worker, running, reason);
   try {
     yield* request(worker, { kind: "stop", uuid, graceMs: 0, force: true });
   } catch (error) {
@@ -109,7 +123,7 @@ export function noteEnd(worker: Worker, { uuid, exit, wasUp, lostGuard }: Extrac
   const { name: vm, generation, isFenced } = running;
   worker.processes.delete(uuid);
   worker.ended.set(uuid, { exit, wasUp, generation, interruption: isFenced ? "its worker lost its lease" : null });
-  trace(worker, { event: "VmEnded", vm, uuid, how: exit.how });
+  traceEnd(worker, running, exit);
   log(worker, "info", "VM ended", { vm, uuid, ...exit });
   if (lostGuard === true) log(worker, "warn", "the guard of a VM was killed, and the VM with it", { vm, uuid });
   worker.isDue = true;

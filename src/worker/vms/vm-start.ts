@@ -62,7 +62,7 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
   if (running === undefined) return yield* launch(worker, vm);
   // A process that is suspended for a move may have been stopped in the meantime, which its owner learns only later.
   if (running.isSuspended || running.generation < (vm.freshFrom ?? 0)) {
-    yield* endVm(worker, vm, vm.forceStop);
+    yield* endVm(worker, vm, "move-over", vm.forceStop);
     return yield* launch(worker, vm);
   }
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))
@@ -114,7 +114,7 @@ function* reportFailedStart(
   // If a short program has already exited, its exit code says more than the failed start.
   const ended = worker.ended.get(vm.uuid);
   if (ended !== before && ended?.exit.how === "exited") return yield* handleOwnEnd(worker, vm);
-  const exit = yield* endVm(worker, vm, true);
+  const exit = yield* endVm(worker, vm, "start-failed", true);
   yield* reportVm(worker, vm, "failed", exit === null || how === undefined ? exit : { ...exit, how }, failure);
 }
 

@@ -7,6 +7,7 @@ import { GrowingPauses } from "../../base/growing-pauses.ts";
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import type { KillReason } from "../../trace/traced-cause.ts";
 import type { ProcessEnd, Result, VmEffect } from "./event.ts";
 
 export interface WorkerOptions {
@@ -55,6 +56,8 @@ export interface Process {
   isFenced: boolean;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
+  /** The last reason for its end that is in the trace. */
+  killReason?: KillReason;
   /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
   mayBeLinked: boolean;
   hasCopyWork: boolean;

@@ -161,6 +161,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   ReceiveVm: { event: "ReceiveVm", ...vmProcess, move: 9 },
   AskHandOver: { event: "AskHandOver", ...vmProcess, move: 9 },
   ContinueVm: { event: "ContinueVm", ...vmProcess },
+  KillVm: { event: "KillVm", vm: "web-1", uuid: "u-1", reason: "unhealthy" },
   VmEnded: { event: "VmEnded", vm: "web-1", uuid: "u-1", how: "guest-shutdown" },
   ReportVm: { event: "ReportVm", ...vmProcess, observed: "running" },
   AskLease: { event: "AskLease", epoch: 0 },

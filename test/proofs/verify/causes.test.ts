@@ -1,0 +1,192 @@
+/** The lines of level 7: terms of leases, reasons of kills, refusals (`Expiries.tla`, `Kills.tla`, `Effects.tla`). */
+
+import { describe, expect, test } from "vitest";
+import type { TraceLine } from "../../../src/trace/event.ts";
+import { redaction } from "../../../src/trace/redaction.ts";
+import { readSchema } from "../../../src/trace/schema-file.ts";
+import { lineProblem } from "../../../src/trace/schema.ts";
+import { append, type Files, find, isEvent, type Line, type NewLine } from "../../conformance/sample-files.ts";
+import { play, stories } from "../simulation/stories.ts";
+import { applied, lawBrokenBy } from "./changed-run.ts";
+
+type StoryName = keyof typeof stories;
+
+const played = new Map(Object.entries(stories).map(([name, story]) => [name as StoryName, play(story)]));
+const copyOf = (name: StoryName): Files => structuredClone(played.get(name)!);
+const linesOf = (files: Files): Line[] => [...files.values()].flat().sort((one, other) => one.clock - other.clock);
+
+test.each([...played.keys()])("the story %s is accepted", async (name) => {
+  expect(linesOf(copyOf(name)).flatMap((line) => lineProblem(line) ?? [])).toEqual([]);
+  expect(await lawBrokenBy(copyOf(name))).toBe("accepted");
+});
+
+test.each(["refusals", "kills", "long-lease"] as const)("the story %s is accepted after redaction", async (name) => {
+  const redact = redaction();
+  const redacted = (lines: Line[]) => (lines as unknown as TraceLine[]).map(redact) as unknown as Line[];
+  expect(await lawBrokenBy(new Map([...copyOf(name)].map(([node, lines]) => [node, redacted(lines)])))).toBe(
+    "accepted",
+  );
+});
+
+test.each(["kills", "live-migrations"] as const)(
+  "at level 6, the story %s has no line or field of level 7",
+  async (name) => {
+    const files = play({ ...stories[name], options: { level: 6 } });
+    expect(JSON.stringify(linesOf(files))).not.toMatch(/KillVm|"reason"|refusals|leaseTerms|causesSince/);
+    expect(await lawBrokenBy(files)).toBe("accepted");
+  },
+);
+
+describe("terms of leases", () => {
+  test.each([
+    ["the former lease", { leaseMs: 3_000, killBudgetMs: 500, failoverAfterMs: 4_250, silentMs: 4_300 }],
+    ["no kill budget", { killBudgetMs: 0 }],
+  ])("a leader that waits for %s is rejected", async (_what, terms) => {
+    const files = copyOf("long-lease");
+    const { line } = find(files, isEvent("ExpireLease"));
+    expect(line["leaseMs"]).toBe(9_000);
+    Object.assign(line, terms);
+    expect(await lawBrokenBy(files)).toBe("AtMostOneOwnerRunning");
+  });
+
+  test.each<[string, (line: Line, files: Files) => boolean]>([
+    ["a follower ignores longer terms", (line, files) => line.node !== linesOf(files)[0]!.node && isLong(line)],
+    ["all nodes leave out the terms when the level is raised", (line) => "causesSince" in line],
+    ["all nodes leave out the terms of a new lease", (line) => "leaseChanges" in line],
+  ])("%s", async (_what, isMeant) => {
+    const files = copyOf("long-lease");
+    for (const line of linesOf(files)) if (line.event === "Apply" && isMeant(line, files)) delete line["leaseTerms"];
+    expect(await lawBrokenBy(files)).toBe("VmsAgree");
+  });
+
+  const isLong = (line: Line): boolean => JSON.stringify(line["leaseTerms"] ?? []).includes('"leaseMs":9000');
+});
+
+describe("kills", () => {
+  const web = { vm: "web", uuid: "uuid-of-web" };
+  const ended = (more: object = {}): NewLine => ({ event: "VmEnded", ...web, how: "host-kill", ...more });
+  const killed = (reason: string): NewLine[] => [{ event: "KillVm", ...web, reason }, ended({ reason })];
+  const failed = { event: "ReportVm", ...web, generation: 1, observed: "failed", holdsLease: true };
+
+  /** The owner writes these lines when it has applied that its VM has this state. */
+  function lawWith(lines: readonly NewLine[], observed = "running"): Promise<string> {
+    const files = copyOf("requests");
+    const { node } = find(files, isEvent("LaunchVm")).line;
+    const isApplied = (line: Line) => JSON.stringify(line["vmChanges"] ?? []).includes(`"toObserved":"${observed}"`);
+    append(
+      files,
+      find(files, (line) => line.node === node && isApplied(line)),
+      lines,
+    );
+    return lawBrokenBy(files);
+  }
+
+  test("each kill of the stories has its reason", () => {
+    const kills = [...played.values()].flatMap(linesOf).filter(({ event }) => event === "KillVm");
+    expect(new Set(kills.map((line) => line["reason"]))).toEqual(
+      new Set(["requested", "unhealthy", "start-failed", "time-limit", "lease-ended", "move-over"]),
+    );
+  });
+
+  test.each<[string, NewLine[]]>([
+    ["without a reason", [ended(), failed]],
+    ["gently, without a reason", [ended({ how: "host-stop" }), failed]],
+    ["and names a reason only afterwards", [ended({ reason: "unhealthy" }), failed]],
+    ["as if its lease had ended", [...killed("lease-ended"), failed]],
+    ["as if its machine shut down", [ended({ reason: "outside" }), failed]],
+    ...["requested", "start-failed", "time-limit", "move-over", "reported-ended", "not-owner"].map(
+      (reason): [string, NewLine[]] => [`with the false reason ${reason}`, killed(reason)],
+    ),
+  ])("a worker with a lease ends a guest %s", async (_how, lines) => {
+    expect(await lawWith(lines)).toBe("NoVmChangeWithoutCommit");
+  });
+
+  test("a worker ends a guest that has a deadline as if it had survived an assertion", async () => {
+    expect(await lawWith(killed("survivor"))).toBe("NoVmChangeWithoutCommit");
+  });
+
+  test("a pause is no reason to stop a guest", async () => {
+    expect(await lawWith([{ event: "StopVm", ...web, generation: 2 }], "paused")).toBe("NoVmChangeWithoutCommit");
+  });
+
+  test.each<[string, NewLine[]]>([
+    ["crashes", [ended({ how: "crash" }), failed]],
+    ["is unhealthy", [...killed("unhealthy"), failed]],
+    ["ends with the shutdown of its machine", [ended({ how: "host-stop", reason: "outside" })]],
+  ])("a guest that %s is accepted", async (_what, lines) => {
+    expect(await lawWith(lines)).toBe("accepted");
+  });
+});
+
+describe("committed entries take effect", () => {
+  const lists = ["vmChanges", "leaseChanges", "roomChanges", "diskChanges", "quotaChanges", "leaseTerms"];
+  const schema = readSchema() as { $defs: { vmCommand: { properties: { op: { enum: string[] } } } } };
+
+  /** Returns the indices of the entries with this command. */
+  function entriesWith(files: Files, op: string): number[] {
+    return linesOf(files).flatMap((line) => {
+      const entries = line.event === "ClientRequest" ? (line["entries"] as { command?: { op: string } }[]) : [];
+      const first = Number(line["lastLogIndex"]) - entries.length + 1;
+      return entries.flatMap(({ command }, at) => (command?.op === op ? [first + at] : []));
+    });
+  }
+
+  /** Returns a run that ends when the leader applies such a command without its effect. */
+  function ignoring(op: string, refusal?: object): Files {
+    for (const name of played.keys()) {
+      const files = copyOf(name);
+      const items = (line: Line, list: string) => (line[list] ?? []) as { index?: number; since?: number }[];
+      const changed = lists.flatMap((list) => applied<{ index?: number }>(files, list).map(({ index }) => index));
+      const index = entriesWith(files, op).find((one) => changed.includes(one));
+      if (index === undefined || name === "long-lease") continue;
+      const line = linesOf(files).find((one) => one.event === "Apply" && Number(one["index"]) >= index)!;
+      for (const list of lists) {
+        line[list] = items(line, list).filter((item) => (item.index ?? item.since) !== index);
+        if (list !== "vmChanges" && items(line, list).length === 0) delete line[list];
+      }
+      if (refusal !== undefined) line["refusals"] = [{ index, ...refusal }];
+      append(
+        files,
+        find(files, (one) => one === line),
+        [],
+      );
+      return files;
+    }
+    throw new Error(`no story has a ${op} with an effect`);
+  }
+
+  test.each(schema.$defs.vmCommand.properties.op.enum)("%s may not be ignored", async (op) => {
+    expect(await lawBrokenBy(ignoring(op))).toBe("CommittedEntriesTakeEffect");
+  });
+
+  test.each<[string, object]>([
+    ["vm-stop", { code: "WRONG_STATE" }],
+    ["vm-stop", { code: "NOT_FOUND" }],
+    ["vm-stop", { since: 15 }],
+    ["vm-delete", { code: "NOT_FOUND" }],
+    ["vm-delete", { code: "NOT_FOUND", uuid: "uuid-of-web" }],
+    ["vm-restart", { code: "NO_CAPACITY" }],
+    ["vm-report", { code: "CONFLICT" }],
+    ["lease-expire", { code: "CONFLICT" }],
+  ])("%s may not be refused with %j", async (op, refusal) => {
+    expect(await lawBrokenBy(ignoring(op, refusal))).toBe("CommittedEntriesTakeEffect");
+  });
+
+  test("each refusal and each repeated request has a line", () => {
+    const refusals = applied<object>(new Map([["n1", copyOf("refusals").get("n1")!]]), "refusals");
+    expect(refusals).toMatchObject([
+      { code: "NOT_FOUND" },
+      { since: expect.any(Number) },
+      { code: "REQUEST_ID_REUSED" },
+      { code: "WRONG_STATE" },
+      { code: "NOT_FOUND", uuid: "uuid-of-a-former-web" },
+    ]);
+  });
+
+  test("a follower may not have another reason than the leader", async () => {
+    const files = copyOf("refusals");
+    const line = linesOf(files).findLast((one) => "refusals" in one)!;
+    (line["refusals"] as { code: string }[])[0]!.code = "SESSION_EXPIRED";
+    expect(await lawBrokenBy(files)).toBe("VmsAgree");
+  });
+});

@@ -1,0 +1,45 @@
+/** The reasons of kills that follow a restart of the daemon, or that the executor has not asked for. */
+
+import { expect, test } from "vitest";
+import { causeTraceLevel } from "../../../../src/machine/model/cause-level.ts";
+import { create, name } from "../../machine/machine-log.ts";
+import { exited, Scenario } from "./scenario.ts";
+
+const found = { kind: "running", name: "web", generation: 1, pid: 7, launchedMs: 0 } as const;
+
+/** Returns the lines about ends, each as its event and its reason. */
+function ends({ traced }: Scenario): readonly string[] {
+  return traced.flatMap((line) =>
+    line.event === "KillVm" || line.event === "VmEnded" ? [`${line.event} ${line.reason ?? "without reason"}`] : [],
+  );
+}
+
+test.each([
+  ["not-owner", "n2", found],
+  ["survivor", "n1", { ...found, isFree: true }],
+])("an adopted process is ended with the reason %s", (reason, node, process) => {
+  const run = new Scenario("n1", causeTraceLevel);
+  run.log.accept(create("web", { node }));
+  run.restart("web", process);
+  expect(ends(run)).toEqual([`KillVm ${reason}`, `VmEnded ${reason}`]);
+});
+
+test("a guest that an earlier daemon has reported as ended is ended with that reason", () => {
+  const run = new Scenario("n1", causeTraceLevel);
+  run.ask(create("web", { node: "n1" }));
+  const { uuid, generation } = run.log.state.vms.get(name("web"))!;
+  const report = { kind: "vm-report", name: name("web"), uuid, node: "n1", generation, observed: "failed" } as const;
+  run.ask({ ...report, exit: null, failure: "it has crashed" });
+  expect(ends(run)).toEqual(["KillVm reported-ended", "VmEnded reported-ended"]);
+});
+
+test.each([
+  [causeTraceLevel, "host-stop", "VmEnded outside"],
+  [causeTraceLevel, "crash", "VmEnded without reason"],
+  [causeTraceLevel - 1, "host-stop", "VmEnded without reason"],
+] as const)("at level %i, an end by %s that the executor has not asked for is %s", (level, how, line) => {
+  const run = new Scenario("n1", level);
+  run.ask(create("web", { node: "n1" }));
+  run.end("web", exited(how));
+  expect(ends(run)).toEqual([line]);
+});
