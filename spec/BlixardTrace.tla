@@ -512,8 +512,11 @@ HistoryAction(i, e) ==
 -----------------------------------------------------------------------------
 (* Why a guest or a lease has ended, and why an entry had no effect.       *)
 
+(* Without either field, the rules of a lower level would apply.           *)
+StartsOnce(i, e) == HasCauses(applied[i]) => ("once" \in DOMAIN e) # ("atMs" \in DOMAIN e)
+
 KillAction(i, e) ==
-    CASE e.event = "LaunchVm"  -> FollowProcess(i, e.uuid, e.generation)
+    CASE e.event = "LaunchVm"  -> StartsOnce(i, e) /\ FollowProcess(i, e.uuid, e.generation)
       [] e.event = "AwaitVm"   -> FollowProcess(i, e.uuid, e.generation + 1)
       [] e.event = "StopVm"    -> NoteStop(i, e.vm, e.uuid)
       [] e.event = "KillVm"    -> KillVm(i, e.vm, e.uuid, e.reason)
@@ -538,6 +541,8 @@ ApplyCauses(i, e) ==
         /\ ApplyEffects(i, e.index, [changes |-> e.vmChanges, granted |-> granted, booked |-> ToldIn(e, "roomChanges"),
                                      refused |-> ToldIn(e, "refusals"), since |-> IF raise = 0 THEN causes.since ELSE raise])
         /\ ApplyTerms(i, e.index, raise, granted, ToldIn(e, "leaseTerms"))
+        /\ "diskChanges" \in DOMAIN e =>
+              \A m \in 1..Len(e.diskChanges) : HasCauses(e.diskChanges[m].index) => KeepsCopyOrder(e.diskChanges[m])
         /\ IF granted = <<>> THEN UNCHANGED expiries ELSE CommitExpiries(granted)
         /\ UNCHANGED killVars
 

@@ -213,6 +213,12 @@ NoFillOfNewer(s) ==
           IF ~HasAllData(s.before, x.node) THEN x.index = SyncedAt(s.before, x.node)
           ELSE x.index = s.index \/ (HasAllData(s.after, x.node) /\ x.index = SyncedAt(s.before, x.node))
 
+(* From level 7 on, no copy with data loses its place in this order.       *)
+KeepsCopyOrder(s) ==
+    \A c \in CopiesOf(s.after) :
+        c.state \in {"behind", "kept", "only"} /\ ~HasAllData(s.after, c.node) =>
+            SyncedAt(s.after, c.node) = (IF HasAllData(s.before, c.node) THEN s.index ELSE SyncedAt(s.before, c.node))
+
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
               "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace"}
 

@@ -148,6 +148,10 @@ RefusedChangeNothing(vmAt, told) ==
         IN  /\ k \in vmAt /\ told.since \in 1..(k - 1) /\ ChangesAt(told.refused, k) = {m}
             /\ ~HasEffect(k, told) /\ ChangesAt(told.booked, k) = {}
 
+(* A VM without a size would have no reservation to check.                 *)
+NewVmsHaveSizes(i, vmAt, since) ==
+    \A k \in vmAt : since \in 1..(k - 1) /\ log[i][k].command.op = "vm-create" => Has(log[i][k].command, "size")
+
 RefusalsAgree(vmAt, refused) ==
     \A k \in vmAt : k \in DOMAIN outcomes => TellAt(refused, k) = (IF Has(refusals, k) THEN <<refusals[k]>> ELSE <<>>)
 
@@ -159,6 +163,7 @@ ApplyEffects(i, n, told) ==
     IN  IF vmAt = {} /\ told.refused = <<>> THEN UNCHANGED refusals
         ELSE /\ RefusedChangeNothing(vmAt, told)
              /\ RefusalsAgree(vmAt, told.refused)
+             /\ NewVmsHaveSizes(i, vmAt, told.since)
              /\ CommittedEntriesTakeEffect(i, vmAt, told)
              /\ refusals' = IF told.refused = <<>> THEN refusals
                             ELSE [k \in {told.refused[m].index : m \in 1..Len(told.refused)} |-> TellAt(told.refused, k)[1]] @@ refusals

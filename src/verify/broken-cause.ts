@@ -46,6 +46,7 @@ function ofAgreement(line: TraceLine, conjunct: string): BrokenLaw | undefined {
     );
   if (/TermsAgree|SkipsNoTerms|AreTermsOf|TermsFitEntries/.test(conjunct))
     return law("VmsAgree", `${node} has other terms for a lease than the entries have set`);
+  if (conjunct.includes("KeepsCopyOrder")) return law("NoFillOfNewer", `${node} misstates the age of a copy of a disk`);
   if (conjunct.includes("RefusalsAgree"))
     return law("VmsAgree", `${node} and another node differ in why an entry has no effect`);
   if (conjunct.includes("RefusedChangeNothing"))

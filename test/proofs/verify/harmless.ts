@@ -1,7 +1,10 @@
 /**
- * Damages of a trace that the verifier accepts, with the reason why each hides no violation. In general, the damaged
- * trace is a behaviour that the specification allows, so all invariants hold for it. The reasons explain which facts
- * about the real run may be lost.
+ * The edits of a trace that the verifier accepts, each with the reason why it is harmless or cannot be seen. In general,
+ * the edited trace is a behaviour that the specification allows, so all invariants hold for it. The reasons explain
+ * which facts about the real run may be lost. `damage.test.ts` and `blind-spots` make the edits.
+ *
+ * `field` changes a field and `omit` leaves it out. `hidden` drops, repeats or swaps lines, and numbers them anew. `all`
+ * makes the edit in all lines that say the same; for an item of a list, the name then has no event.
  */
 
 import type { AcceptedDamage } from "../../unit/verify/damage.ts";
@@ -28,6 +31,33 @@ const heardThen =
 const repeated =
   "the line repeats the state that follows from earlier lines, so without it the check knows the same; another term, vote, log, commit index or digest is refused";
 const forPeople = "for people only: no step, no law and no order depends on it";
+const unusedField = "this command does not use the field, or the entry changes nothing with either value";
+const askedFor =
+  "cannot be seen: the command is the only record of what a client has asked for, and the effect fits this request, too";
+const ownChoice =
+  "cannot be seen: the state chooses the value, no command has it, and all nodes agree; a value that breaks a law is refused";
+const foundingState =
+  "cannot be seen: a recovery begins a run, and no line says what came before; later lines are held to this state";
+const ofProjects =
+  "cannot be seen: no line has the commands about projects, so the limits and shares on which all nodes agree are believed; a share beyond the limit that it names is refused";
+const onlyForbids =
+  "cannot be seen: the line announces what a worker does with a file, and no later line rests on it; the check can only refuse such a line";
+const unknownDisk =
+  "cannot be seen: a disk that has not changed since the history began may have any uuid, and its steps are believed";
+const waitedForStart = "the leader has still waited for the whole time of the start; a shorter time is refused";
+const withinPromises = "the read still lies within the promises of a quorum; one that does not is refused";
+
+/** Gives several edits the same reason. */
+function because(reason: string, ...names: readonly string[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(names.map((name) => [name, reason]));
+}
+
+/** Returns the names of an edit for these fields of an item. */
+function each(edit: string, ...fields: readonly string[]): readonly string[] {
+  return fields.map((field) => `${edit}.${field}`);
+}
+
+const amounts = ["cpus", "memoryMib", "diskMib", "vms"];
 
 /** Reasons by kind, event and field. Damages with `same` lead to exactly the same state as the original trace. */
 const reasons: Readonly<Record<string, string>> = {
@@ -144,13 +174,144 @@ const reasons: Readonly<Record<string, string>> = {
   "field TimeOutTask.atMs": inTime,
 
   "hidden drop StopVm":
-    "it asks the VM to end; what counts is VmEnded, without which no end is reported and nobody else starts it",
+    "cannot be seen below level 7, where an end needs no reason, or if the guest ends by itself before the request reaches it",
   "hidden drop AdoptVm": "the process was certain to run: no report may follow of one that is in doubt",
   "field AdoptVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
   "hidden drop FreeVm":
     "the process then counts as one under the lease, which asks more of it: to lose the lease while it runs is refused",
   "field FreeVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
-  "field VmEnded.how": forPeople,
+  "field VmEnded.how":
+    "cannot be seen: only the driver knows it. From level 7 on, an end that it was asked for needs a reason, and no failure may be reported as a stop",
+
+  ...because(
+    sentAndLost,
+    "omit AppendEntries.entries[]",
+    "field TransferLeadership.event",
+    "field OfferSnapshot.event",
+  ),
+  ...because(otherMessage, "omit HandleAppendEntriesRequest.entries[]"),
+  "field InstallSnapshot.leader": `it names who gets the answer; ${sentAndLost}`,
+  ...because(
+    "the node had waited for the whole election timeout anyway; if it had not, the line is refused",
+    "omit HandlePreVoteRequest.leaderGone",
+    "omit HandleRequestVoteRequest.leaderGone",
+  ),
+  ...because(
+    withinPromises,
+    ...each("field ServeLeaseRead", "localMs", "driftPpm"),
+    "field AcknowledgeRound.promiseMs",
+  ),
+  "hidden drop ServeLeaseRead": "a read changes nothing, and no line rests on it",
+  "hidden drop Trim": "the check then keeps the history that it could have dropped",
+  "field Resume.leader": "the node did not know the leader yet, and this one leads the term; any other node is refused",
+  ...because(
+    `${repeated}; the number of a shard counts only after removed lines`,
+    "field Resume.shard",
+    "omit Resume.shard",
+  ),
+  ...because(
+    "both events give the node the rows of an index, which are checked in the same way",
+    "field RestoreRows.event",
+    "field ApplySnapshot.event",
+  ),
+  ...because(
+    "cannot be seen: the check does not compute digests, it compares those of the nodes at the same index; each change of a VM has one",
+    ...each("field Apply.digests[]", "digest", "index"),
+    "omit Apply.digests[]",
+  ),
+
+  ...because(
+    unusedField,
+    ...each("all field entries[].command", "vm", "uuid", "node", "start", "generation", "observed"),
+  ),
+  ...because(
+    askedFor,
+    ...each("all field entries[].command", "op", "timeoutMs"),
+    ...each("all field entries[].command.size", "cpus", "memoryMib", "priority", "ttlMs"),
+    "all omit entries[].command.timeoutMs",
+  ),
+  "all omit entries[].command.size":
+    "cannot be seen below level 7: the first clusters had no reservations, so a VM may have no size",
+  ...because(forPeople, "all field entries[].command.asserted", "all omit entries[].command.asserted"),
+  ...because(
+    ownChoice,
+    ...each("all field vmChanges[].size", "cpus", "memoryMib", "ttlMs"),
+    "all omit vmChanges[].size.ttlMs",
+    ...each("all field vmChanges[].ranges[]", "first[]", "last[]"),
+  ),
+  "all omit vmChanges[].ranges": "a redacted trace has no ranges, and must be accepted",
+  "all omit Apply.diskChanges":
+    "cannot be seen: no line has the commands about disks alone; a step of a worker that needs the change is refused",
+  "all omit diskChanges[]": "cannot be seen, like a line without any changes of disks",
+  ...because(unusedField, ...each("all field diskChanges[]", "node", "since")),
+  "all field diskChanges[].op": askedFor,
+  ...because(
+    ofProjects,
+    "all omit Apply.quotaChanges",
+    "all omit quotaChanges[]",
+    ...each("all field quotaChanges[]", "project", "vm", "uuid"),
+    ...each("all omit quotaChanges[]", "uuid", "joins"),
+    ...each("all field quotaChanges[].limits", ...amounts),
+    ...each("all omit quotaChanges[].limits", ...amounts),
+    ...each("all field quotaChanges[].share", "diskMib", "vms"),
+  ),
+  ...because(
+    "the entry is not due, so it needs no refusal; or the other refusal is one that its command allows, too",
+    "all omit Apply.refusals",
+    "all omit refusals[]",
+    ...each("all field refusals[]", "code", "uuid"),
+  ),
+  ...because(
+    "cannot be seen: no command in a line has the terms that a worker asks for; a leader that waits by other terms than the listed ones is refused",
+    ...each("all field leaseTerms[]", "leaseMs", "killBudgetMs"),
+    "all omit leaseTerms[]",
+    "all omit Apply.leaseTerms",
+  ),
+  ...because(
+    foundingState,
+    ...each("field Recover", "epoch", "formerTerm", "vms[].size.ttlMs"),
+    ...each("all field vms[].size", "cpus", "memoryMib", "priority", "ttlMs"),
+    ...each("all field offers[]", "cpus", "memoryMib"),
+  ),
+
+  "omit LaunchVm.once":
+    "cannot be seen below level 7, where the line may be of a cluster that starts a generation again",
+  "omit ReportVm.holdsLease":
+    "cannot be seen: only the worker's clock says whether it holds its lease; `starting` and `running` need one in any case",
+  "omit ReportVm.timedOut": "the attempt then counts as failed for another reason, which has the same effect",
+  "hidden drop ReportVm":
+    "no entry has this report, or it was made again; an entry that nobody has reported is refused",
+  ...because(
+    "the process then counts as one that has not ended, which asks more of its worker: a report, a start or a new lease is refused while it runs",
+    "hidden drop VmEnded",
+    "field VmEnded.uuid",
+  ),
+  ...because(
+    "the watchdog or the guest itself has ended the process first, so no end rests on the request; a reason that does not hold is refused",
+    "hidden drop KillVm",
+    "field KillVm.reason",
+  ),
+  ...because(
+    "the other step is allowed there, too, and no line rests on the step that is missing then",
+    ...["AdoptVm", "FreeVm", "StopVm", "OpenDisk", "UnlinkCopy", "DeleteDisk"].map((event) => `field ${event}.event`),
+  ),
+  ...because(waitedForStart, ...each("field LapseReservation", "waitedMs", "ttlMs")),
+  ...because(
+    onlyForbids,
+    ...["OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"].map((event) => `hidden drop ${event}`),
+  ),
+  ...because(unknownDisk, ...["OpenDisk", "UnlinkCopy", "DeleteDisk"].map((event) => `field ${event}.uuid`)),
+
+  ...because(
+    "cannot be seen: only the first write to a slot since a start has a line, and no line rests on it",
+    "hidden drop WriteKeys",
+    "omit WriteKeys.slots[]",
+  ),
+  ...because(
+    "cannot be seen: the step cleans up, and the check does not require that anything ever happens",
+    "all drop DropKeys",
+    "all drop EndBatch",
+  ),
 
   "field WriteKeys.slots[]": "the group has this slot, too; one that it has given away, or never had, is refused",
   "field Recover.share.batchesUpTo":
@@ -170,9 +331,17 @@ export function argumentFor({ kind, hidden, name, same, isRepeated }: AcceptedDa
     return "the first line about an entry is its step; that the other members apply the same entry is checked by their digests";
   if (same && hidden && kind === "swap")
     return "the two steps of the node do not touch each other: the other order is a behaviour too, and ends in the same state";
-  if (same && hidden && kind === "duplicate")
-    return "the step changes nothing when it is done again: the state is the same, and so is all that follows";
   if (same && name.endsWith(".clock"))
     return "clocks put the lines of nodes in an order; in this order, too, each line is a step, and the state is the same in the end";
-  return reasons[name];
+  return reasonFor({ name, same });
+}
+
+/** Returns the reason for an edit by its name. An edit that is harmless in each line is harmless in all of them. */
+export function reasonFor({ name, same }: { readonly name: string; readonly same: boolean }): string | undefined {
+  if (same && /^(hidden|all) duplicate /.test(name))
+    return "the step changes nothing when it is done again: the state is the same, and so is all that follows";
+  if (!name.startsWith("all ")) return reasons[name];
+  const ofItem = name.replace(/ [A-Z]\w+\.(?=\w+\[\])/, " ");
+  const ofOneLine = name.replace(/^all (?=field|omit)/, "").replace(/^all /, "hidden ");
+  return reasons[name] ?? reasons[ofItem] ?? reasons[ofOneLine];
 }

@@ -58,7 +58,7 @@ function otherClocks(clock: number): readonly number[] {
   return [clock + 2, clock - 2, clock + 12];
 }
 
-function otherValues(value: unknown, nodes: readonly string[]): readonly unknown[] {
+export function otherValues(value: unknown, nodes: readonly string[]): readonly unknown[] {
   if (typeof value === "number") return value > 0 ? [value + 1, value - 1] : [value + 1];
   if (typeof value === "boolean") return [!value];
   if (typeof value !== "string") return [];

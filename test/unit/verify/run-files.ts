@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import type { Line } from "./line-change.ts";
 
@@ -21,7 +22,8 @@ export type Files = readonly RunFile[];
 export function filesOf(run: string): Files {
   return findRuns([run]).flatMap(({ files }) =>
     files.map((path) => {
-      const texts = readFileSync(path, "utf8").split("\n").slice(0, -1);
+      const bytes = path.endsWith(".gz") ? gunzipSync(readFileSync(path)) : readFileSync(path);
+      const texts = bytes.toString("utf8").split("\n").slice(0, -1);
       const lines = texts.map((text) => JSON.parse(text) as Line).map((line) => ({ ...line, clock: line.clock * 2 }));
       return { path: relative(run, path), lines };
     }),
