@@ -245,6 +245,9 @@ WaitedForConfirmation(i, e) ==
 (* A process is told by the name that its VM has.                          *)
 NameAsTold(i, e) == \A vm \in DOMAIN vms[i] : vms[i][vm].uuid = e.uuid => vm = e.vm
 
+(* A guest that is up cannot stand for one that is paused.                 *)
+IsStarted(i, e) == HasCauses(applied[i]) /\ IsOwn(i, e.vm, e.uuid, e.generation) => vms[i][e.vm].desired = "running"
+
 (* Only what i has applied can be in its rows.                             *)
 (* After a crash, i may trim its log to the same index again.              *)
 TrimmedAsTold(e) ==
@@ -265,7 +268,7 @@ ClusterAction(i, e) ==
                                       /\ RestoreOwn(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
-      [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
+      [] e.event = "VmReady"       -> NameAsTold(i, e) /\ IsStarted(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
       [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)

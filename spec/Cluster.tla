@@ -246,7 +246,7 @@ IsOutcome(c, table, held, change) ==
             /\ c.node # "" => change.owner = c.node
             /\ change.toDesired = (IF c.start THEN "running" ELSE "stopped")
             /\ change.toObserved = "pending" /\ MoveIn(change) = NoMove
-            /\ BondIn(change) = (IF Has(c, "failover") THEN "never" ELSE "")
+            /\ BondIn(change) = (IF Has(c, "failover") /\ c.failover = "never" THEN "never" ELSE "")
        ELSE /\ Has(table, c.vm)
             /\ LET vm == table[c.vm]
                IN  /\ change.uuid = vm.uuid /\ (c.op \notin {"vm-reassign", "vm-switch", "vm-retry", "vm-hand-over", "vm-admit"} => change.owner = vm.owner)

@@ -26,9 +26,10 @@ NoteLevel(n, hasCauses) ==
     /\ causes' = IF hasCauses /\ ~HasCauses(n) THEN [since |-> n, isRaise |-> FALSE] ELSE causes
 
 (* i applies the entries up to n, of which that at k raises the level.     *)
+(* Every node that has applied this entry before has said so, too.         *)
 NoteRaise(i, n, k) ==
     /\ k \in (applied[i] + 1)..n /\ log[i][k].kind \in {"command", "assumed"}
-    /\ IF causes.isRaise THEN k = causes.since ELSE ~HasCauses(k - 1)
+    /\ IF causes.isRaise THEN k = causes.since ELSE ~HasCauses(k - 1) /\ k \notin (diskSpan.from + 1)..diskSpan.upTo
     /\ causes' = [since |-> k, isRaise |-> TRUE]
 
 (* No node passes the first entry with causes and says nothing.            *)

@@ -239,6 +239,18 @@ const reasons: Readonly<Record<string, string>> = {
     "all omit vmChanges[].size.ttlMs",
     ...each("all field vmChanges[].ranges[]", "first[]", "last[]"),
   ),
+  ...because(
+    "cannot be seen: no command has the ports that a client asks for; a port that two VMs have is refused",
+    "all omit vmChanges[].claims.ports[]",
+    ...each("all field vmChanges[].claims.ports[]", "port", "protocol"),
+  ),
+  ...because(
+    "the next line with the whole state shows the level and the terms, and the rules of level 7 hold from there on",
+    "all omit Apply.causesSince",
+    "omit Recover.leaseTerms",
+  ),
+  "hidden drop SuspendVm":
+    "the migration has failed, and the guest then counts as running all the time; without the line, no target has its memory",
   "all omit vmChanges[].ranges": "a redacted trace has no ranges, and must be accepted",
   "all omit Apply.diskChanges":
     "cannot be seen: no line has the commands about disks alone; a step of a worker that needs the change is refused",
@@ -271,7 +283,9 @@ const reasons: Readonly<Record<string, string>> = {
     foundingState,
     ...each("field Recover", "epoch", "formerTerm", "vms[].size.ttlMs"),
     ...each("all field vms[].size", "cpus", "memoryMib", "priority", "ttlMs"),
-    ...each("all field offers[]", "cpus", "memoryMib"),
+    ...each("all field offers[]", "node", "cpus", "memoryMib"),
+    ...each("all field Recover", "vms[].seen", "vms[].room", "leaseTerms[].since"),
+    ...each("all omit Recover", "vms[].size", "vms[].room", "offers[]"),
   ),
 
   "omit LaunchVm.once":

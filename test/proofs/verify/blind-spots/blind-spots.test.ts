@@ -48,8 +48,11 @@ test("each edit is rejected, or has a reason", { timeout: 1_200_000 }, async () 
   expect(new Set(results.map(({ name }) => name)).size).toBeGreaterThan(2_000);
 });
 
-// The reasons for these edits hold only below level 7, so the table would hide a law that is lost.
+// The sample may draw a place below level 7, where most of these edits have a reason.
 test.each([
+  ["requests", /^field PauseVm\.event$/],
+  ["recovery", /^omit Apply\.causesSince$/],
+  ["assertion", /^all field ClientRequest\.entries\[\]\.command\.failover$/],
   ["requests", /^(all )?omit LaunchVm\.once$/],
   ["requests", /^(hidden|all) drop StopVm$/],
   ["requests", /^all omit ClientRequest\.entries\[\]\.command\.size$/],
