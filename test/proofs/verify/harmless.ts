@@ -326,6 +326,16 @@ const reasons: Readonly<Record<string, string>> = {
     "all drop DropKeys",
     "all drop EndBatch",
   ),
+  ...because(
+    "the shard still has at least as many sessions as its parent had when the keys left; fewer are refused",
+    "all field PartKeys.sessions",
+    "field Recover.share.sessions",
+  ),
+  "all field DropKeys.shard":
+    "the group then drops only the keys of an earlier shard, which is open; keys of a shard that is not open are refused",
+  "hidden drop CommitBatch": "the node applies the entry again after a restart, and its earlier line has said the same",
+  "hidden drop FinishBatch":
+    "cannot be seen in a recovered shard with one member: what it has of the batches before its recovery is believed",
 
   "field WriteKeys.slots[]": "the group has this slot, too; one that it has given away, or never had, is refused",
   "field Recover.share.batchesUpTo":
