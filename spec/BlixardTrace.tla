@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Quotas, Reads
+EXTENDS Expiries, Reads
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -17,10 +17,12 @@ VARIABLES
     heard    \* heard[i]: the last time, by i's clock, at which i is known to have heard a leader, how long it then waits, and until
                  \* when it may have promised a leader to do so
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, quotas, shardSteps, origin, trimmed, heard>>
+causeVars == <<causes, refusals, killVars, expiries, terms>>
+
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, shardSteps, origin, trimmed, heard>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ shardSteps = <<>>
+        /\ quotas = NoQuotas /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -205,7 +207,7 @@ StateAsTold(i, e) ==
 -----------------------------------------------------------------------------
 (* The cluster.                                                            *)
 
-ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "FreeVm", "EndSurvivor",
+ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
@@ -243,6 +245,9 @@ WaitedForConfirmation(i, e) ==
 (* A process is told by the name that its VM has.                          *)
 NameAsTold(i, e) == \A vm \in DOMAIN vms[i] : vms[i][vm].uuid = e.uuid => vm = e.vm
 
+(* A guest that is up cannot stand for one that is paused.                 *)
+IsStarted(i, e) == HasCauses(applied[i]) /\ IsOwn(i, e.vm, e.uuid, e.generation) => vms[i][e.vm].desired = "running"
+
 (* Only what i has applied can be in its rows.                             *)
 (* After a crash, i may trim its log to the same index again.              *)
 TrimmedAsTold(e) ==
@@ -263,12 +268,13 @@ ClusterAction(i, e) ==
                                       /\ RestoreOwn(i, e.index, e.digest, TableOf(e.vms), LeasesIn(e))
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
-      [] e.event = "VmReady"       -> NameAsTold(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
+      [] e.event = "VmReady"       -> NameAsTold(i, e) /\ IsStarted(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
       [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "StopVm"        -> StopVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "KillVm"        -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "VmEnded"       -> NameAsTold(i, e) /\ VmEnded(i, e.uuid)
       [] e.event = "ReportVm"      -> NameAsTold(i, e) /\ ("holdsLease" \in DOMAIN e => HoldsLease(i))
                                                        /\ ReportVm(i, e.vm, e.uuid, e.generation, e.observed)
@@ -374,7 +380,18 @@ ToldTables(e) ==
 ToldConfiguration(e) ==
     Configuration(0, ToSet(e.configuration.voters), ToSet(e.configuration.learners), OutgoingIn(e.configuration))
 
+(* No entry of l after index c sets the members, up to index `commit`.     *)
+IsLatestConfiguration(l, c, commit) == \A k \in (c + 1)..Min(commit, Len(l)) : l[k].kind # "configuration"
+
+(* What other nodes have committed is a part of the state of this one.     *)
+FitsCommittedMembers(e) ==
+    LET c == e.configuration.index
+    IN  /\ c <= e.commitIndex
+        /\ c \in 1..Len(committedLog) /\ committedLog[c].kind # "assumed" =>
+              [committedLog[c] EXCEPT !.term = 0] = ToldConfiguration(e)
+
 ResumeAs(i, e) ==
+    /\ FitsCommittedMembers(e) /\ IsLatestConfiguration(committedLog, e.configuration.index, e.commitIndex)
     /\ Resume(i, e.term, e.votedFor, e.role, e.leader, e.commitIndex, e.commitTerm, Entries(e.entries),
               e.configuration.index, ToldConfiguration(e))
     /\ ResumeRows(i, e.commitIndex, e.digest, ToldTables(e))
@@ -394,6 +411,7 @@ TellsWhatIsKnown(i, e) ==
         /\ Agree(entries, SubSeq(log[i], e.commitIndex + 1, Len(log[i])))
         /\ c \in 0..e.commitIndex
         /\ c > 0 => [log[i][c] EXCEPT !.term = 0] = ToldConfiguration(e)
+        /\ c # configurationIndex[i] => IsLatestConfiguration(log[i], c, e.commitIndex)
         /\ e.role = Leader => e.round = (IF readRound[i].term = e.term THEN readRound[i].number ELSE 0)
         (* The group of a recovered cluster has another name.  A node that joins *)
         (* it has started in the former one.                                     *)
@@ -453,9 +471,9 @@ WithoutGaps(told, skipped, isVm) ==
         CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
-                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced"} ->
+                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced", "refusals", "leaseTerms"} ->
                  [k \in 1..Len(told[field]) |-> WithoutGaps(told[field][k], skipped, field \in {"vms", "vmChanges"})]
-          [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince"}
+          [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince", "causesSince"}
              \/ field = "move" /\ ~isVm
              \/ field = "epoch" /\ "formerTerm" \notin DOMAIN told ->
                  IF told[field] > skipped THEN told[field] - skipped ELSE told[field] % RecoveryGap
@@ -494,6 +512,64 @@ HistoryAction(i, e) ==
          /\ ApplyToQuotas(i, e.index, ToldIn(e, "quotaChanges"), vms'[i])
          /\ UNCHANGED shardSteps
 
+-----------------------------------------------------------------------------
+(* Why a guest or a lease has ended, and why an entry had no effect.       *)
+
+(* Without either field, the rules of a lower level would apply.           *)
+StartsOnce(i, e) == HasCauses(applied[i]) => ("once" \in DOMAIN e) # ("atMs" \in DOMAIN e)
+
+KillAction(i, e) ==
+    CASE e.event = "LaunchVm"  -> StartsOnce(i, e) /\ FollowProcess(i, e.uuid, e.generation)
+      [] e.event = "AwaitVm"   -> FollowProcess(i, e.uuid, e.generation + 1)
+      [] e.event = "StopVm"    -> NoteStop(i, e.vm, e.uuid)
+      [] e.event = "KillVm"    -> KillVm(i, e.vm, e.uuid, e.reason)
+      [] e.event = "VmEnded"   -> NoteEnd(i, e.vm, e.uuid, e.how, IF "reason" \in DOMAIN e THEN e.reason ELSE "")
+      [] e.event = "ReportVm"  -> NoteReport(i, e.vm, e.uuid, e.generation, e.observed, "holdsLease" \in DOMAIN e)
+      [] e.event = "HoldLease" -> NoteLease(i)
+      [] e.event = "Restart"   -> ForgetKills(i)
+      [] OTHER                 -> UNCHANGED killVars
+
+(* The worker has looked at its clock for this step.                       *)
+UsesLease(e) == (e.event = "ReportVm" /\ "holdsLease" \in DOMAIN e) \/ (e.event = "LaunchVm" /\ "once" \in DOMAIN e)
+
+ExpiryAction(i, e) ==
+    CASE e.event = "ExpireLease" -> WaitsByTerms(i, e.worker, e.leaseMs, e.killBudgetMs) /\ NoteExpiry(e.worker, e.epoch, e.asserted # "")
+      [] e.event = "HoldLease"   -> MayStillHold(i, e.epoch) /\ UNCHANGED expiries
+      [] OTHER                   -> (UsesLease(e) => MayStillHold(i, holding[i])) /\ UNCHANGED expiries
+
+ApplyCauses(i, e) ==
+    LET raise   == IF "causesSince" \in DOMAIN e THEN e.causesSince ELSE 0
+        granted == ToldIn(e, "leaseChanges")
+    IN  /\ IF raise = 0 THEN SkipsNoRaise(i, e.index) /\ UNCHANGED causes ELSE NoteRaise(i, e.index, raise)
+        /\ ApplyEffects(i, e.index, [changes |-> e.vmChanges, granted |-> granted, booked |-> ToldIn(e, "roomChanges"),
+                                     refused |-> ToldIn(e, "refusals"), since |-> IF raise = 0 THEN causes.since ELSE raise])
+        /\ ApplyTerms(i, e.index, raise, granted, ToldIn(e, "leaseTerms"))
+        /\ "diskChanges" \in DOMAIN e =>
+              \A m \in 1..Len(e.diskChanges) : HasCauses(e.diskChanges[m].index) => KeepsCopyOrder(e.diskChanges[m])
+        /\ IF granted = <<>> THEN UNCHANGED expiries ELSE CommitExpiries(granted)
+        /\ UNCHANGED killVars
+
+StateEvents == {"Resume", "Recover", "RestoreRows", "ApplySnapshot"}
+
+StateCauses(i, e) ==
+    LET n == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
+    IN  /\ NoteLevel(n, "leaseTerms" \in DOMAIN e)
+        /\ IF "leaseTerms" \in DOMAIN e THEN ReadTerms(LeasesIn(e), n, e.leaseTerms) ELSE UNCHANGED terms
+        /\ IF role[i] = Unknown THEN ForgetKills(i) ELSE UNCHANGED killVars
+        /\ UNCHANGED <<refusals, expiries>>
+
+WorkerEvents == {"Restart", "LaunchVm", "AwaitVm", "StopVm", "KillVm", "VmEnded", "ReportVm", "HoldLease", "ExpireLease"}
+
+CauseEvents == {"Apply", "HandleAppendEntriesRequest"} \cup StateEvents \cup WorkerEvents
+
+CauseAction(i, e) ==
+    IF e.event \notin CauseEvents \/ role'[i] = Unknown THEN UNCHANGED causeVars
+    ELSE IF e.event = "HandleAppendEntriesRequest" THEN HearCommit(i, e.leaderCommit) /\ UNCHANGED <<causes, refusals, killVars, terms>>
+    ELSE IF e.event = "Apply" THEN ApplyCauses(i, e)
+    ELSE IF e.event \in StateEvents THEN StateCauses(i, e)
+    ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
+
+-----------------------------------------------------------------------------
 Step(line) ==
   LET after == OriginAfter(line)
       e     == IF after.skipped = 0 THEN line
@@ -523,6 +599,7 @@ Step(line) ==
             /\ UNCHANGED <<taskVars, fileVars>>
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
+    /\ CauseAction(e.node, e)
 
 (* Every member has removed its log up to some index: no restart begins    *)
 (* earlier, no leader sends such entries, and nobody can refer to that     *)
@@ -564,6 +641,9 @@ DropUpTo(k) ==
         /\ finished'     = [i \in Server |-> OfVms(finished[i])]
         /\ begun'        = OfVms(begun)
         /\ late'         = OfVms(late)
+        /\ killed'       = OfVms(killed)
+        /\ refusals'     = Later(refusals, k)
+        /\ DropTerms(k)
         /\ timeouts'     = [uuid \in DOMAIN timeouts \cap named |-> timeouts[uuid]]
         /\ launches'     = [launch \in {l \in DOMAIN launches : l[1] \in named} |-> launches[launch]]
         /\ log'          = [i \in Server |-> Rest(log[i])]
@@ -580,11 +660,11 @@ MayBeServed(grant) ==
 DropHistory ==
     /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll)
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, shardSteps,
-                        log, durable, pending, committedLog>>
+                        killed, refusals, terms, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==
