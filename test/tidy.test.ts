@@ -96,7 +96,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   sim: ["world", "disk", "node", "upgrade", "faults", "clients", "shards", "", "planted"],
   storage: ["disk", "log", "rows", ""],
   tla: ["values", "parse", "compile", "builtins", "generate", "search", ""],
-  verify: ["history", "objects", "report", "", "follow", "model"],
+  verify: ["history", "objects", "", "report", "follow", "model"],
   vm: ["images", "", "network", "qemu"],
   web: ["", "timeline", "views", "api", "server", "page"],
 };

@@ -66,6 +66,7 @@ const codes = {
   TRACE_REFUSED: { exit: exitStatus.verificationFailed, retrySafe: false },
   INVARIANT_VIOLATED: { exit: exitStatus.verificationFailed, retrySafe: false },
   UNDECIDED: { exit: exitStatus.verificationFailed, retrySafe: false },
+  NOT_EXERCISED: { exit: exitStatus.verificationFailed, retrySafe: false },
   SPEC_INVALID: { exit: exitStatus.failed, retrySafe: false },
 } as const satisfies Record<string, { exit: ExitStatus; retrySafe: boolean }>;
 

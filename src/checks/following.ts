@@ -11,6 +11,7 @@ import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
+import { refuseUnknownLaws } from "../verify/unexercised.ts";
 import { type Followed, type FollowState, followTraces } from "../verify/follow/follow.ts";
 import type { SkippingCheckpoint } from "../verify/follow/skipped-lines.ts";
 import { verdictJson } from "../verify/report/report.ts";
@@ -20,7 +21,14 @@ import { keepEvidence } from "./cluster-evidence.ts";
 import { ClusterTraces, violatingLine } from "./cluster-traces.ts";
 import { attachToDaemon, daemonTimes, daemonWorkShare, mostCopiesBytes, shrinkCopies } from "./daemon-check.ts";
 import { Interruption } from "./interruption.ts";
-import { formatOf, type VerificationOptions, statesOnPage, textOf, writePage } from "./trace-verification.ts";
+import {
+  failureOf,
+  formatOf,
+  type VerificationOptions,
+  statesOnPage,
+  textOf,
+  writePage,
+} from "./trace-verification.ts";
 
 export type FollowOptions = Pick<
   VerificationOptions,
@@ -36,6 +44,8 @@ export type FollowOptions = Pick<
   | "checkpoint"
   | "fromStart"
   | "lost"
+  | "details"
+  | "required"
 > & {
   /** Connects to a daemon, which records violations and checkpoints. Without `paths`, it sends the traces. */
   readonly connect?: (() => DaemonSession) | undefined;
@@ -68,6 +78,7 @@ interface Parts {
 /** Prints the state until a violation or until it is stopped, then the verdict. Resolves to the exit status. */
 export async function follow(options: FollowOptions): Promise<number> {
   const { connect, checkpoint, fromStart = false } = options;
+  refuseUnknownLaws(options.required ?? [], options.specDirectory);
   if (options.isOfDaemon === true) attachToDaemon();
   const cluster = connect === undefined ? undefined : new ClusterTraces(connect);
   const continuation =
@@ -191,19 +202,24 @@ async function conclude(
   const verdict = somethingChecked({ ...followed.verdict, warnings }, root, group);
   const evidence = verdict.kind === "rejected" ? evidenceOf(verdict, state, options, copies) : "";
   const allowedMs = mostBehindMs + 2 * (copies?.roundMs ?? 0);
-  const error = errorOf(verdict) ?? uncheckedError(state, interruption, once ? 0 : allowedMs);
+  const unchecked = uncheckedError(state, interruption, once ? 0 : allowedMs);
+  const error = errorOf(verdict) ?? unchecked ?? failureOf(verdict, options);
+  // The lines without a verdict may exercise a required law.
+  const shown = unchecked === undefined ? options : { ...options, required: [] };
   if (format === "json") await writeLine(jsonOf(verdict, state, error, evidence));
-  else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format));
+  else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format, shown));
   if (verdict.kind !== "accepted") {
     if (html !== undefined) writePage(html, { paths }, verdict);
     if (verdict.kind === "rejected") await cluster?.report(verdict, state.cluster, options.isOfDaemon === true);
     if (options.metrics !== undefined) await showVerdict(metrics, verdict, state.lines, interruption.signal);
     return exitStatus.verificationFailed;
   }
-  if (error !== undefined) notify(error.message);
-  else if (!once) notify(`${interruption.reason}: all lines so far were checked`);
-  if (error === undefined) return exitStatus.ok;
-  return interruption.signal.aborted ? interruption.exit : error.exit;
+  if (unchecked !== undefined) {
+    notify(unchecked.message);
+    return interruption.signal.aborted ? interruption.exit : unchecked.exit;
+  }
+  if (!once) notify(`${interruption.reason}: all lines so far were checked`);
+  return error?.exit ?? exitStatus.ok;
 }
 
 /** Returns the error of a check that has ended while lines were waiting. */

@@ -18,6 +18,7 @@ import { findRuns, runBytes } from "../trace/trace-files.ts";
 import { type VerifyProgress, type VerifyResult, errorOf, verifyRuns } from "../verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
+import { refuseUnknownLaws, unmetError, unmetLaws } from "../verify/unexercised.ts";
 import { findingPage } from "../verify/report/page.ts";
 import { githubAnnotations } from "../verify/report/report-github.ts";
 import { junitXml } from "../verify/report/report-junit.ts";
@@ -30,7 +31,14 @@ import type { VerifyOptions } from "../verify/check-options.ts";
 const verdictFormats = ["text", "json", "junit", "github"] as const;
 export type VerdictFormat = (typeof verdictFormats)[number];
 
-export interface VerificationOptions {
+export interface ReportOptions {
+  /** The text of an accepted verdict has all laws, counts and runs. */
+  readonly details?: boolean;
+  /** Laws that the traces must exercise. */
+  readonly required?: readonly string[];
+}
+
+export interface VerificationOptions extends ReportOptions {
   readonly paths: readonly string[];
   readonly specDirectory: string;
   /** The specification comes from the user, so its evaluation may not end. It runs in a thread that can be stopped. */
@@ -68,6 +76,7 @@ const bytesForEachThread = 32 << 20;
 export async function runTraceVerification(options: VerificationOptions): Promise<number> {
   const { paths, specDirectory, allowTorn, group, bound, timeout, html } = options;
   const format = formatOf(options);
+  refuseUnknownLaws(options.required ?? [], specDirectory);
   // A report for a build server contains every run.
   const keepGoing = options.keepGoing || format === "junit" || format === "github";
   const watch = new Watch(keepGoing);
@@ -95,9 +104,9 @@ export async function runTraceVerification(options: VerificationOptions): Promis
   watch.end();
   interruption.end();
   if (result.unjudged !== undefined) return printInterrupted(result, interruption, watch.lines, format);
-  await writeLine(textOf(result, format));
+  await writeLine(textOf(result, format, options));
   if (html !== undefined) writePage(html, options, result.verdict);
-  return result.verdict.kind === "accepted" ? exitStatus.ok : exitStatus.verificationFailed;
+  return failureOf(result.verdict, options) === undefined ? exitStatus.ok : exitStatus.verificationFailed;
 }
 
 function continuationOf({ paths, checkpoint, fromStart = false }: VerificationOptions): Continuation | undefined {
@@ -141,7 +150,7 @@ async function printInterrupted(
     await writeLine(JSON.stringify({ ...found, ok: false, kind, unjudged, error: detailOf(error) }, null, 2));
     return exit;
   }
-  if (rejected || format === "junit") await writeLine(textOf(result, format));
+  if (rejected || format === "junit") await writeLine(textOf(result, format, {}));
   if (format !== "junit") await writeLine(lineByLine(partialText(runs, unjudged)));
   notify(error.message);
   return exit;
@@ -160,20 +169,38 @@ function worthwhileJobs(bytes: number): number {
   return Math.max(1, Math.min(availableParallelism(), Math.floor(bytes / bytesForEachThread)));
 }
 
-export function textOf(result: VerifyResult, format: VerdictFormat): string {
-  const { verdict, runs, unchecked } = result;
-  const text = (): string =>
-    [verdictText(verdict), runsText(runs, unchecked)].filter((part) => part !== "").join("\n\n");
+export function textOf(result: VerifyResult, format: VerdictFormat, options: ReportOptions): string {
+  const { required } = options;
   switch (format) {
     case "text":
-      return lineByLine(text());
+      return lineByLine(plainText(result, options));
     case "json":
-      return withError(result);
+      return withError(result, options);
     case "junit":
-      return junitXml(result);
-    case "github":
-      return lineByLine([githubAnnotations(result, process.cwd()), withoutCommands(text())].join("\n"));
+      return junitXml(result, required);
+    case "github": {
+      const annotations = githubAnnotations(result, process.cwd(), required);
+      return lineByLine([annotations, withoutCommands(plainText(result, options))].join("\n"));
+    }
   }
+}
+
+function plainText(
+  { verdict, runs, unchecked }: VerifyResult,
+  { details = false, required = [] }: ReportOptions,
+): string {
+  const unmet = unmetError(unmetLaws(verdict, required));
+  const parts = [
+    verdictText(verdict, details),
+    details || verdict.kind !== "accepted" ? runsText(runs, unchecked) : "",
+    unmet === undefined ? "" : `Not exercised (${unmet.code}): ${unmet.message}.\n  ${unmet.place.next}`,
+  ];
+  return parts.filter((part) => part !== "").join("\n\n");
+}
+
+/** Returns the error with which the command ends, or undefined if the verdict is all that was asked for. */
+export function failureOf(verdict: Verdict, { required = [] }: ReportOptions): UserError | undefined {
+  return errorOf(verdict) ?? unmetError(unmetLaws(verdict, required));
 }
 
 /**
@@ -191,10 +218,10 @@ function lineByLine(text: string): string {
 }
 
 /** The verdict as JSON, with the error in the form that all commands use. */
-function withError({ verdict, runs }: VerifyResult): string {
+function withError({ verdict, runs }: VerifyResult, options: ReportOptions): string {
   const json = verdictJson(verdict, runs);
-  const error = userErrorOf(errorOf(verdict));
-  return error === null ? json : JSON.stringify({ ...JSON.parse(json), error: detailOf(error) }, null, 2);
+  const error = userErrorOf(failureOf(verdict, options));
+  return error === null ? json : JSON.stringify({ ...JSON.parse(json), ok: false, error: detailOf(error) }, null, 2);
 }
 
 export function writePage(path: string, { paths }: Pick<VerificationOptions, "paths">, verdict: Verdict): void {

@@ -13,6 +13,7 @@ const onlyForTraces = [
   "bound",
   "checkpoint",
   "copies",
+  "details",
   "follow",
   "from-start",
   "group",
@@ -20,6 +21,7 @@ const onlyForTraces = [
   "jobs",
   "keep-going",
   "lost",
+  "require",
   "spec",
 ];
 
@@ -35,13 +37,14 @@ function refuseTogether(given: string, flags: Readonly<Record<string, unknown>>,
 export default class Verify extends TraceCommand {
   static override summary = "Check traces against the TLA+ specification: every line, every invariant.";
   static override description =
-    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, and if there is nothing to check. Each cluster under the paths is a separate run, and so is each directory with a verdict.json. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
+    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, if there is nothing to check, and if a law of --require was not exercised. Each cluster under the paths is a separate run, and so is each directory with a verdict.json. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
   static override examples = [
     "<%= config.bin %> verify ./n1/trace ./n2/trace ./n3/trace",
     "<%= config.bin %> verify --follow ./n1/traces ./n2/traces ./n3/traces",
     "<%= config.bin %> verify --follow --context prod",
     "<%= config.bin %> verify --checkpoint ./checked --addr 127.0.0.1:7100",
     "<%= config.bin %> verify traces/accepted --json",
+    "<%= config.bin %> verify runs --require OneLeaderPerTerm,AtMostOneOwnerRunning --details",
     "<%= config.bin %> verify --interpret ./unpacked",
     "<%= config.bin %> verify runs --format junit > report.xml",
     "<%= config.bin %> verify runs/7 --html finding.html",
@@ -79,6 +82,15 @@ export default class Verify extends TraceCommand {
       description:
         "Keep the traces that the cluster sends in this directory. [default: `traces` in that of --checkpoint, or a temporary one]",
       helpValue: "DIR",
+    }),
+    details: Flags.boolean({
+      description: "List all laws, actions, nodes and runs of an accepted verdict, also those that never came up.",
+    }),
+    require: Flags.string({
+      description: "Exit with 8 if no step could have broken one of these laws. --details lists their names.",
+      helpValue: "LAW,...",
+      multiple: true,
+      multipleNonGreedy: true,
     }),
     metrics: Flags.custom<string>({ parse: async (text) => metricsAddress(text) })({
       description:
@@ -155,6 +167,7 @@ export default class Verify extends TraceCommand {
       return runHistoryVerification({ ...flags, history: flags.history });
     }
     const specDirectory = flags.spec ?? join(this.config.root, "spec");
+    const required = [...new Set(flags.require?.flatMap((laws) => laws.split(",").map((law) => law.trim())))];
     if (flags.follow || isOfCluster) {
       const { follow } = await import("../checks/following.ts");
       return follow({
@@ -164,6 +177,7 @@ export default class Verify extends TraceCommand {
         isOfDaemon: flags["of-daemon"],
         paths: argv as string[],
         specDirectory,
+        required,
         fromStart: flags["from-start"],
         checkpointEvery: flags["checkpoint-every"],
       });
@@ -173,6 +187,7 @@ export default class Verify extends TraceCommand {
       ...flags,
       paths: argv as string[],
       specDirectory,
+      required,
       apart: flags.spec !== undefined,
       allowTorn: flags["allow-torn"],
       keepGoing: flags["keep-going"],

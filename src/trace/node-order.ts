@@ -10,6 +10,8 @@ export class NodeOrder {
   #incarnation = 0;
   #seq: number;
   #clock = 0;
+  /** The name in the last header. */
+  #name = "";
 
   /** `seq` is the number of the line before the first one. */
   constructor(node: string, seq = 0) {
@@ -33,6 +35,7 @@ export class NodeOrder {
     if (header && line.incarnation >= this.#incarnation) this.#incarnation = line.incarnation;
     if (line.incarnation !== this.#incarnation)
       refuse(`the line is of incarnation ${line.incarnation}, after lines of incarnation ${this.#incarnation}`);
+    if (header) this.#name = line.name;
     if (line.seq !== this.#seq + 1) throw this.#gap(line.seq, file, number);
     if (line.clock <= this.#clock) refuse(`the clock must grow, but ${line.clock} follows ${this.#clock}`);
     this.#seq = line.seq;
@@ -49,7 +52,7 @@ export class NodeOrder {
       "TRACE_GAP",
       file,
       number,
-      what,
+      `${what} in the trace of ${this.#name || this.#node}`,
       "Check that every file of the node is there, and each only once.",
     );
   }

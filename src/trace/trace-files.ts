@@ -210,7 +210,7 @@ function nodeTrace(node: string, files: TraceFile[], readUpTo: number): NodeTrac
 /** Throws if two files of a node begin with the same line, because one of them is a copy or is of another run. */
 export function checkFollows(former: TraceFile | undefined, { path, header }: TraceFile): void {
   if (former?.header.seq !== header.seq) return;
-  const what = `${former.path} begins with the same line ${header.seq} of node ${header.node}`;
+  const what = `${former.path} begins with the same line ${header.seq} of node ${header.node}, which has the name ${header.name}`;
   const next =
     "Keep the one that the node wrote, and move the other away. If two runs have a node with this id, check each by itself.";
   throw new TraceFault("TRACE_GAP", path, 1, what, next);

@@ -62,6 +62,7 @@ const statusOf: Readonly<Record<ErrorCode, status>> = {
   TRACE_REFUSED: status.DATA_LOSS,
   INVARIANT_VIOLATED: status.DATA_LOSS,
   UNDECIDED: status.UNKNOWN,
+  NOT_EXERCISED: status.FAILED_PRECONDITION,
   SPEC_INVALID: status.INVALID_ARGUMENT,
 };
 

@@ -113,10 +113,8 @@ function ownerAt(
   { vm, uuid }: { readonly vm: string; readonly uuid: string },
   facts: Facts,
 ): Value | undefined {
-  for (let at = index; at > 0; at--) {
-    const change = firstOf(facts.of("outcomes", at));
-    if (field(change, "uuid") === uuid) return field(change, "owner");
-  }
+  const change = facts.lastChange(uuid, index);
+  if (change !== undefined) return field(change, "owner");
   const first = facts.of("outcomes", 0);
   return Number(field(first, "upTo") ?? 0) > index ? undefined : field(field(field(first, "table"), vm), "owner");
 }

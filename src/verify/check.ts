@@ -115,7 +115,7 @@ export function somethingChecked(verdict: Verdict, where: string, group: string 
     what,
     "Name the directory that holds the .jsonl files of a run.",
   );
-  const { kind: _kind, ...examined } = verdict;
+  const { kind: _kind, exercised: _exercised, ...examined } = verdict;
   return { ...faultVerdict(fault, new Examination()), ...examined };
 }
 

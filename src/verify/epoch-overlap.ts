@@ -34,6 +34,11 @@ export class EpochOverlap {
   /** By epoch and sender: the latest header after which a node has received a message of it. */
   readonly #heardMs = new Map<string, number>();
 
+  /** Number of recoveries of which the lines also have the former epoch. */
+  get recoveries(): number {
+    return this.#recoveries.length;
+  }
+
   add(placed: PlacedLine): void {
     const { line } = placed;
     const { node } = line;

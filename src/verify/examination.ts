@@ -1,7 +1,14 @@
 import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
-import { type CheckpointReference, type ContextLine, type Examined, referenceTo } from "./verdict.ts";
+import { Coverage } from "./coverage.ts";
+import {
+  type AcceptedVerdict,
+  type CheckpointReference,
+  type ContextLine,
+  type Examined,
+  referenceTo,
+} from "./verdict.ts";
 
 const contextLines = 10;
 
@@ -14,6 +21,7 @@ export interface RememberedState {
 /** Collects the data for the verdict of a run: counters, and the last lines. */
 export class Examination {
   readonly warnings: string[] = [];
+  readonly coverage = new Coverage();
   lines = 0;
   steps = 0;
   widest = 1;
@@ -80,6 +88,11 @@ export class Examination {
 
   get seconds(): number {
     return (performance.now() - this.#startedMs) / 1000;
+  }
+
+  /** Returns the verdict for the case that all lines are allowed. */
+  acceptance(): AcceptedVerdict {
+    return { kind: "accepted", ...this.summary(), exercised: this.coverage.exercised };
   }
 
   summary(): Examined {

@@ -5,6 +5,7 @@ import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { brokenLaw } from "./broken-law.ts";
 import type { Examination } from "./examination.ts";
+import { explain } from "./explanation.ts";
 import type { Objection } from "./group-checker.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type {
@@ -52,11 +53,15 @@ export function verdictOf(
         ...undecided(objection.found),
         stateBefore: stateText(objection.states[0], line.node),
       };
-    case "broken":
-      return { kind: "rejected", code: "INVARIANT_VIOLATED", ...examined, ...place, ...broken(objection, line) };
+    case "broken": {
+      const finding = broken(objection, line);
+      const explanation = explain({ line, objection, finding, specification }, examination);
+      return { kind: "rejected", code: "INVARIANT_VIOLATED", ...examined, ...place, ...finding, explanation };
+    }
     case "refused": {
       const finding = refused(objection, line, value, specification);
-      return { kind: "rejected", code: "TRACE_REFUSED", ...examined, ...place, ...finding };
+      const explanation = explain({ line, objection, finding, specification }, examination);
+      return { kind: "rejected", code: "TRACE_REFUSED", ...examined, ...place, ...finding, explanation };
     }
   }
 }

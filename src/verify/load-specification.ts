@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { UserError } from "../base/errors.ts";
@@ -94,11 +94,29 @@ export async function loadTraceSpecification(
     loaded.check();
     return remember(key, loaded);
   } catch (error) {
-    if (error instanceof TlaError) throw invalid(directory, mistakeText(error, directory));
-    if (error instanceof ConfigurationError || (error as NodeJS.ErrnoException).code === "ENOENT")
-      throw invalid(directory, (error as Error).message);
-    throw error;
+    throw forUser(error, directory);
   }
+}
+
+/** Returns the invariants and properties that the configurations for traces in `directory` list. */
+export function listedLaws(directory: string): readonly string[] {
+  const paths = ["BlixardTrace", "ShardsTrace"].map((module) => join(directory, `${module}.cfg`));
+  try {
+    return paths
+      .filter((path) => existsSync(path))
+      .map((path) => parseConfiguration(readTextFileSync(path)))
+      .flatMap(({ invariants, properties }) => [...invariants, ...properties]);
+  } catch (error) {
+    throw forUser(error, directory);
+  }
+}
+
+/** Returns `SPEC_INVALID` for an error in the specification, and any other error as it is. */
+function forUser(error: unknown, directory: string): unknown {
+  if (error instanceof TlaError) return invalid(directory, mistakeText(error, directory));
+  if (error instanceof ConfigurationError || (error as NodeJS.ErrnoException).code === "ENOENT")
+    return invalid(directory, (error as Error).message);
+  return error;
 }
 
 function remember(key: string, specification: TraceSpecification): TraceSpecification {

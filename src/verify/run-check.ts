@@ -5,9 +5,12 @@ import { fromJson, setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { isLongGivenUp, isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
+import { namesById } from "../trace/render.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
+import type { StepCounter } from "./coverage.ts";
 import { EpochOverlap, type Overlap, overlapAdvice } from "./epoch-overlap.ts";
 import { contextLine, Examination } from "./examination.ts";
+import { explanationOf } from "./explanation.ts";
 import { type Stop, verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { LateLines } from "./late-lines.ts";
@@ -15,6 +18,7 @@ import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
+import { withNamesAndIds } from "./node-names.ts";
 import { MissingEnd, otherCause, overviewOf, rollbackAdvice } from "./other-causes.ts";
 import { CutTraces, unknownNodes, withUnknown } from "./removed-lines.ts";
 import { ShardCheck } from "./shard-check.ts";
@@ -53,6 +57,7 @@ interface CheckParts {
   readonly shards: ShardCheck;
   readonly epochs: EpochOverlap;
   readonly lost: ReadonlySet<string>;
+  readonly countStep: StepCounter;
 }
 
 type Rejection = RejectedVerdict | UndecidedVerdict;
@@ -95,6 +100,7 @@ export async function checkRun(
       shards,
       epochs: new EpochOverlap(),
       lost: named,
+      countStep: examination.coverage.counterFor(specification),
     };
     const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, common);
     if (ofShards !== undefined) return ofShards;
@@ -124,15 +130,16 @@ export async function checkRun(
 }
 
 /** Returns the verdict for a run of which every line is allowed. `finish` makes the checkpoint. */
-function concluded({ examination, shards, epochs, cut }: CheckParts, finish: () => ReadonlySet<string>): Verdict {
+function concluded(parts: CheckParts, finish: () => ReadonlySet<string>): Verdict {
+  const { options, examination, shards, epochs, cut } = parts;
   shards.warnOfRest();
   const overlap = epochs.find();
   if (overlap !== undefined) return overlapVerdict(overlap, examination);
   examination.warnings.push(...epochs.warnings);
+  // Each share reads all lines, and the counts of the shares are added up.
+  if ((options.share?.part ?? 0) === 0) examination.coverage.add("OneEpochAtATime", epochs.recoveries);
   const removed = cut.fault(finish());
-  return removed === undefined
-    ? { kind: "accepted", ...examination.summary() }
-    : undecidedVerdict(removed, examination);
+  return removed === undefined ? examination.acceptance() : undecidedVerdict(removed, examination);
 }
 
 function waitingText({ nodes, file, line }: MissingEnd, known: readonly TracedNode[]): string {
@@ -238,7 +245,7 @@ function finishAt(frontiers: Frontiers, { options, shards }: CheckParts): Readon
 function checkLine(
   placed: PlacedLine,
   groupCheckers: GroupCheckers,
-  { options, examination, late }: CheckParts,
+  { options, examination, late, countStep }: CheckParts,
 ): Omit<Stop, "after"> | undefined {
   const { line } = placed;
   if (line.event === "Header" || !isSelected(line.group, options.group)) {
@@ -253,6 +260,7 @@ function checkLine(
     examination.widest = Math.max(examination.widest, checker.widest);
     if (objection !== undefined) return { objection, placed, value };
     examination.remember(placed, before);
+    countStep(line, before, checker.frontier[0]);
   } else {
     examination.remember(placed, undefined);
   }
@@ -329,7 +337,14 @@ export function faultVerdict(fault: TraceFault, examination: Examination): Rejec
 
 function overlapVerdict({ placed: { file, number, line }, what }: Overlap, examination: Examination): RejectedVerdict {
   const finding = findingOf(new TraceFault("TRACE_INVALID", file, number, what, overlapAdvice), examination);
-  return { kind: "rejected", code: "INVARIANT_VIOLATED", ...finding, event: line, law: "OneEpochAtATime", context: [] };
+  const law = "OneEpochAtATime";
+  const explanation = explanationOf(
+    { law, facts: what, vms: "vm" in line ? [line.vm] : [] },
+    line,
+    undefined,
+    examination,
+  );
+  return { kind: "rejected", code: "INVARIANT_VIOLATED", ...finding, event: line, law, explanation, context: [] };
 }
 
 /** Returns the verdict for a run of which a part was removed unchecked. No single line is the reason. */
@@ -338,11 +353,13 @@ export function undecidedVerdict(fault: TraceFault, examination: Examination): U
 }
 
 function findingOf(fault: TraceFault, examination: Examination): Finding & Examined {
-  const { file, line, what, place } = fault;
+  const { file, line, place } = fault;
+  const examined = examination.summary();
+  const what = fault.code === "TRACE_GAP" ? withNamesAndIds(fault.what, namesById(examined.nodes)) : fault.what;
   const next = place.next === undefined ? {} : { next: place.next };
   const nothing = { differences: [], stateBefore: [], stateAfter: [], states: [], after: [] };
   return {
-    ...examination.summary(),
+    ...examined,
     file,
     line,
     what,

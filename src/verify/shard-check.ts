@@ -14,6 +14,7 @@ import { epochOf, withoutEpoch } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { shardEvents } from "../trace/traced-shard.ts";
 import type { RunCheckOptions } from "./check-options.ts";
+import type { StepCounter } from "./coverage.ts";
 import { contextLine, type Examination } from "./examination.ts";
 import { verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
@@ -47,6 +48,7 @@ export class ShardCheck {
   readonly #isWanted: boolean;
   #specification: TraceSpecification | undefined;
   #checker: GroupChecker | undefined;
+  #countStep: StepCounter | undefined;
   #first: FirstLines;
   /** The epoch whose shards are checked; 0 before the first step. */
   #epoch: number;
@@ -93,6 +95,7 @@ export class ShardCheck {
     const { specDirectory, continuation, interpret } = this.#options;
     const specification = await loadTraceSpecification(specDirectory, shardsModule, new Map(), interpret);
     this.#specification = specification;
+    this.#countStep = this.#examination.coverage.counterFor(specification, true);
     const { values, records = [] } = continuation?.from?.shards ?? {};
     const [initial] = specification.initialStates();
     if (values === undefined || initial === undefined) return;
@@ -213,7 +216,9 @@ export class ShardCheck {
 
   #take(placed: PlacedLine): boolean {
     const step = stepOf(placed.line);
+    const before = this.#checker?.frontier[0];
     if (!this.#allows(step)) return false;
+    this.#countStep?.(step, before, this.#checker?.frontier[0]);
     if (step.event === "EndBatch") this.#allows({ group: step.group, event: "ForgetBatch", batch: step.batch });
     this.#examination.shardSteps += 1;
     if (this.#recent.push(placed) > contextSteps) this.#recent.shift();

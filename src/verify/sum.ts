@@ -1,6 +1,6 @@
 /** Combines the verdicts of several runs, or of several shares of one run. */
 
-import type { Examined, NodeCount, Verdict } from "./verdict.ts";
+import type { Examined, Exercised, NodeCount, Verdict } from "./verdict.ts";
 
 /** A verdict with the directory or path of its run. */
 export interface RunVerdict {
@@ -37,7 +37,8 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     warnings: verdicts.flatMap(({ warnings }) => warnings),
     seconds,
   };
-  return last === undefined ? { kind: "accepted", ...examined } : { ...last, ...examined };
+  if (last !== undefined && last.kind !== "accepted") return { ...last, ...examined };
+  return { kind: "accepted", ...last, ...examined, exercised: exercisedBy(verdicts) };
 }
 
 /**
@@ -49,7 +50,12 @@ export function firstOf(shares: readonly Verdict[]): Verdict {
   for (const verdict of shares) if (first === undefined || stopsBefore(verdict, first)) first = verdict;
   if (first === undefined) throw new Error("a run is checked by a thread");
   const evaluations = shares.reduce((total, verdict) => total + verdict.evaluations, 0);
-  return { ...first, evaluations, widest: Math.max(...shares.map(({ widest }) => widest)) };
+  const common = { evaluations, widest: Math.max(...shares.map(({ widest }) => widest)) };
+  return first.kind === "accepted" ? { ...first, ...common, exercised: exercisedBy(shares) } : { ...first, ...common };
+}
+
+function exercisedBy(verdicts: readonly Verdict[]): Exercised {
+  return counts(verdicts.flatMap((verdict) => (verdict.kind === "accepted" ? [verdict.exercised] : [])));
 }
 
 function stopsBefore(verdict: Verdict, other: Verdict): boolean {

@@ -8,9 +8,13 @@ export type Verdict = AcceptedVerdict | RejectedVerdict | UndecidedVerdict;
 /** Every line is a step that the specification allows, and all invariants and properties hold. */
 export interface AcceptedVerdict extends Examined {
   readonly kind: "accepted";
+  readonly exercised: Exercised;
   /** The checkpoint that was written. */
   readonly checkpoint?: CheckpointReference;
 }
+
+/** For each law, the number of steps that could have broken it. */
+export type Exercised = Readonly<Record<string, number>>;
 
 export interface CheckpointReference {
   readonly number: number;
@@ -90,6 +94,8 @@ export interface Finding {
   readonly law?: string;
   /** The invariant or property that the line violates, with the facts, if the state shows them. */
   readonly breaks?: BrokenLaw;
+  /** For people. Every line that the specification rejects has one. */
+  readonly explanation?: Explanation;
   /** The false conjuncts. Those before which the most conjuncts were true come first. */
   readonly differences: readonly Difference[];
   /** The state of the group before the line: the variables in TLA+ syntax. */
@@ -108,6 +114,16 @@ export interface BrokenLaw {
   readonly law: string;
   /** Description in one sentence, with the ids of nodes. */
   readonly facts: string;
+}
+
+export interface Explanation {
+  /** The law that is broken, or else the one that the false condition protects, or else the action. */
+  readonly law: string;
+  /** Id of the node that wrote the line. */
+  readonly node: string;
+  readonly vms: readonly string[];
+  /** Begins with the law, and has the names of the node and the VMs. */
+  readonly sentence: string;
 }
 
 /** The state of a node before one of its lines. */

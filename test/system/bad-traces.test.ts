@@ -150,7 +150,7 @@ test("traces of two clusters are checked as two runs", async () => {
   await other.any.json(["kv", "put", "/a", "b"]);
   await other.any.stop();
   const [stranger] = other.nodes;
-  const outcome = await verify(join(original, "n1"), join(original, "n2"), stranger!.traces);
+  const outcome = await verify(join(original, "n1"), join(original, "n2"), stranger!.traces, "--details");
   expect(outcome.status, outcome.stdout + outcome.stderr).toBe(0);
   expect(outcome.stdout).toMatch(
     /2 of 2 runs judged accepted\n.*n1 .*n2: \d+ steps of 2 nodes\n.*: \d+ steps of 1 node/,

@@ -25,7 +25,9 @@ test("shards are checked from checkpoint to checkpoint while they are founded an
   }));
   const batch = () => node.ask(({ kv }) => kv.batch({ ...newId(), operations }));
   const verify = async (): Promise<string> =>
-    succeeded(await node.cli(["verify", "--checkpoint", join(run.directory, "checked"), "--timeout", "5m"])).stdout;
+    succeeded(
+      await node.cli(["verify", "--checkpoint", join(run.directory, "checked"), "--details", "--timeout", "5m"]),
+    ).stdout;
 
   await setShards(cluster, 2, 2);
   await batch();

@@ -124,7 +124,7 @@ class Follower {
     const unknown = this.#makeCheckpoint();
     const removed = this.#checker.cut.fault(unknown);
     if (removed !== undefined) return undecidedVerdict(removed, this.#examination);
-    return { kind: "accepted", ...this.#examination.summary() };
+    return this.#examination.acceptance();
   }
 
   state(): FollowState {

@@ -6,6 +6,7 @@ import type { State } from "../../tla/search/state.ts";
 import { isLongGivenUp, isSelected, isShard } from "../../trace/group-names.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
+import type { StepCounter } from "../coverage.ts";
 import type { Examination } from "../examination.ts";
 import type { Stop } from "../finding.ts";
 import { GroupChecker } from "../group-checker.ts";
@@ -48,6 +49,7 @@ export class StreamChecker {
   cut = new CutTraces([]);
   #specification: TraceSpecification | undefined;
   #laws: Laws | undefined;
+  #countStep: StepCounter | undefined;
   /** Evaluations for the specifications with fewer servers. */
   #formerEvaluations = 0;
 
@@ -156,6 +158,7 @@ export class StreamChecker {
     const laws = (this.#laws = new Laws(specification, specification.invariants, specification.properties));
     this.#examination.invariants = laws.invariants;
     this.#examination.properties = laws.properties;
+    this.#countStep = this.#examination.coverage.counterFor(specification);
     if (former.size === 0) {
       for (const [group, states] of continuation?.begin(specification) ?? [])
         this.#groups.set(group, this.#checkerFrom(states));
@@ -202,6 +205,7 @@ export class StreamChecker {
     examination.read(line);
     examination.remember(placed, before);
     if (!this.skipped.skips(line)) examination.accepted(placed);
+    this.#countStep?.(line, before, checker.frontier[0]);
     this.shards.add(placed);
     return undefined;
   }

@@ -99,7 +99,7 @@ function withNames(text) {
 function showWhy() {
   element(details, "h2", {}, "Why it does not fit");
   element(details, "p", {}, finding.what + ".");
-  if (finding.law) element(details, "p", {}, "Law: " + finding.law);
+  if (finding.sentence) element(details, "p", {}, finding.sentence);
   if (finding.next) element(details, "p", {}, finding.next);
   for (const { at, conjunct, within, values } of finding.differences) {
     element(details, "p", { class: "quiet" }, at + (within.length ? "   in " + within.join(" > ") : ""));

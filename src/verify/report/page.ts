@@ -5,6 +5,7 @@ import { namesById, shortName } from "../../trace/render.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { TraceFault } from "../../trace/fault.ts";
 import { MessageMatcher } from "../../trace/messages.ts";
+import { withNames } from "../node-names.ts";
 import { escaped, scriptSafe } from "./html-text.ts";
 import { pageScript } from "./page-script.ts";
 import { pageStyle } from "./page-style.ts";
@@ -51,7 +52,8 @@ export function findingPage(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">`,
     `<title>${escaped(title)}</title><style>${pageStyle}${laneStyle}</style></head><body>`,
-    `<header><h1>${escaped(titleOf(verdict))}</h1><p>${escaped(named(verdict.what, names))}.</p></header>`,
+    `<header><h1>${escaped(titleOf(verdict))}</h1><p>${escaped(withNames(verdict.what, names))}.</p>`,
+    `${verdict.explanation === undefined ? "" : `<p><b>${escaped(verdict.explanation.sentence)}</b></p>`}</header>`,
     '<nav><button id="failure">to the failing line</button><button id="closer" title="zoom in">+</button><button id="wider" title="zoom out">−</button>',
     '<input id="search" type="search" placeholder="find an event, a node, a value"><span id="summary"></span></nav>',
     '<main><div id="plane"><div id="names"></div><div id="height"><svg id="drawing" xmlns="http://www.w3.org/2000/svg"></svg></div></div><aside id="details"></aside></main>',
@@ -120,11 +122,18 @@ function pageData(
     event: line,
   }));
   const failing = rows.findIndex(({ file, number }) => file === verdict.file && number === verdict.line);
-  const { what, law, next, differences, stateBefore, stateAfter } = verdict;
+  const { what, explanation, next, differences, stateBefore, stateAfter } = verdict;
   // Show the variables of the node first, because the common ones are long.
   const own = stateBefore.filter(({ atNode }) => atNode !== undefined);
   const shared = stateBefore.filter(({ atNode }) => atNode === undefined);
-  const finding = { what: named(what, names), law, next, differences, stateBefore: [...own, ...shared], stateAfter };
+  const finding = {
+    what: withNames(what, names),
+    sentence: explanation?.sentence,
+    next,
+    differences,
+    stateBefore: [...own, ...shared],
+    stateAfter,
+  };
   return {
     nodes: nodes.map((node) => ({ id: node, name: shortName(node, names) })),
     files,
@@ -134,11 +143,4 @@ function pageData(
     more,
     finding,
   };
-}
-
-/** Replaces the ids of nodes by their names. */
-function named(text: string, names: ReadonlyMap<string, string>): string {
-  let result = text;
-  for (const [node, name] of names) if (name !== "" && name !== node) result = result.replaceAll(node, name);
-  return result;
 }

@@ -1,34 +1,45 @@
 /** Formats verdicts as annotations for GitHub Actions: one workflow command per line. */
 
 import { relative } from "node:path";
+import { namesById, shortName } from "../../trace/render.ts";
 import type { VerifyResult } from "../check.ts";
+import { unmetError, unmetLaws } from "../unexercised.ts";
+import { withNames } from "../node-names.ts";
 import { summaryText } from "./report.ts";
 import type { Verdict } from "../verdict.ts";
 
 /**
  * Returns an `::error` for each run that was not accepted and a `::warning` for each warning. If all runs were
- * accepted, also returns a `::notice`.
+ * accepted, also returns a `::notice`, and an `::error` if one of the `required` laws was not exercised.
  */
-export function githubAnnotations({ verdict, runs }: VerifyResult, directory: string): string {
+export function githubAnnotations(
+  { verdict, runs }: VerifyResult,
+  directory: string,
+  required: readonly string[] = [],
+): string {
   const lines: string[] = [];
   const found = runs.filter((run) => run.verdict.kind !== "accepted").map((run) => run.verdict);
   for (const one of found.length === 0 && verdict.kind !== "accepted" ? [verdict] : found)
     lines.push(errorLine(one, directory));
   for (const warning of verdict.warnings) lines.push(`::warning title=blixard verify::${escaped(warning)}`);
   if (verdict.kind === "accepted") lines.push(`::notice title=blixard verify::${escaped(summaryText(verdict))}`);
+  const unmet = unmetError(unmetLaws(verdict, required));
+  if (unmet !== undefined) lines.push(`::error title=${unmet.code}::${escaped(unmet.message)}`);
   return lines.join("\n");
 }
 
 function errorLine(verdict: Verdict, directory: string): string {
   if (verdict.kind === "accepted") return "";
   const code = verdict.kind === "undecided" ? "UNDECIDED" : verdict.code;
-  const { file, line, what, law, event, differences, next } = verdict;
+  const { file, line, what, law, event, explanation, differences, next } = verdict;
+  const names = namesById(verdict.nodes);
   const [first] = differences;
   const message = [
-    `${what}.`,
+    `${withNames(what, names)}.`,
     ...(event === undefined
       ? []
-      : [`${event.event} of node ${event.node}, group ${event.group}, clock ${event.clock}`]),
+      : [`${event.event} of node ${shortName(event.node, names)}, group ${event.group}, clock ${event.clock}`]),
+    ...(explanation === undefined ? [] : [explanation.sentence]),
     ...(law === undefined ? [] : [`law: ${law}`]),
     ...(first === undefined ? [] : [`false: ${first.conjunct} (${first.at})`]),
     ...(next === undefined ? [] : [next]),

@@ -1,7 +1,8 @@
 /** Formats verdicts as JUnit XML: a test suite for each run, and a test case for each of its groups. */
 
 import type { VerifyResult } from "../check.ts";
-import { verdictText } from "./report.ts";
+import { unmetError, unmetLaws } from "../unexercised.ts";
+import { findingSummary, verdictText } from "./report.ts";
 import type { RunVerdict } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
 
@@ -19,12 +20,16 @@ interface Suite {
   readonly warnings: readonly string[];
 }
 
-/** Returns the complete document. */
-export function junitXml({ verdict, runs }: VerifyResult): string {
+/** Returns the complete document. `required` are the laws that the runs must exercise. */
+export function junitXml({ verdict, runs }: VerifyResult, required: readonly string[] = []): string {
   const suites = runs.map(suiteOf);
   // If nothing was checked, the verdict belongs to no run and gets its own suite.
   if (verdict.kind !== "accepted" && runs.every((run) => run.verdict.kind === "accepted"))
     suites.push(suiteOf({ run: verdict.file, verdict }));
+  if (verdict.kind === "accepted" && required.length > 0) {
+    const cases = required.map((law) => requirementOf(law, verdict));
+    suites.push({ name: "required laws", seconds: 0, cases, warnings: [] });
+  }
   const all = suites.flatMap(({ cases }) => cases);
   const lines = suites.flatMap(({ name, seconds, cases, warnings }) => [
     `  <testsuite name=${quoted(name)} ${totals(cases)} time="${seconds.toFixed(3)}">`,
@@ -65,10 +70,16 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
   return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: verdict.warnings };
 }
 
+function requirementOf(law: string, verdict: Verdict): TestCase {
+  const error = unmetError(unmetLaws(verdict, [law]));
+  if (error === undefined) return { name: law, outcome: "", kind: "passed" };
+  return { name: law, outcome: `<failure type="${error.code}" message=${quoted(error.message)}/>`, kind: "failure" };
+}
+
 function findingOf(verdict: Exclude<Verdict, { kind: "accepted" }>): Pick<TestCase, "outcome" | "kind"> {
   const kind = verdict.kind === "undecided" ? "error" : "failure";
   const code = verdict.kind === "undecided" ? "UNDECIDED" : verdict.code;
-  const message = `${verdict.file}:${verdict.line}: ${verdict.what}`;
+  const message = `${verdict.file}:${verdict.line}: ${findingSummary(verdict)}`;
   return {
     kind,
     outcome: `<${kind} type=${quoted(code)} message=${quoted(message)}>${escaped(verdictText(verdict))}</${kind}>`,

@@ -1,6 +1,9 @@
 /** Formats verdicts as text for people and as JSON for programs. */
 
 import { namesById, renderLine, shortName } from "../../trace/render.ts";
+import { unexercisedBy } from "../unexercised.ts";
+import { type Names, withNames } from "../node-names.ts";
+import { allLawsText, mainLawsText, wrapped } from "./coverage-text.ts";
 import { spaceTimeText } from "./space-time.ts";
 import type { RunVerdict } from "../sum.ts";
 import type {
@@ -13,18 +16,15 @@ import type {
   Verdict,
 } from "../verdict.ts";
 
-/** Names of nodes by id. */
-type Names = ReadonlyMap<string, string>;
-
 /** Maximum length of a value in text. JSON contains longer ones. */
 const mostCharacters = 400;
 
-/** Returns the verdict as text of several lines, without a newline at the end. */
-export function verdictText(verdict: Verdict): string {
+/** Returns the verdict as text of several lines, without a newline at the end. A rejection always has all details. */
+export function verdictText(verdict: Verdict, hasDetails = false): string {
   const names = namesById(verdict.nodes);
   switch (verdict.kind) {
     case "accepted":
-      return [...acceptedText(verdict, names), ...warningText(verdict)].join("\n");
+      return [...acceptedText(verdict, names, hasDetails), ...warningText(verdict)].join("\n");
     case "rejected":
       return [
         ...findingText(`Rejected (${verdict.code})`, verdict, names),
@@ -43,8 +43,9 @@ export function verdictText(verdict: Verdict): string {
 /** Returns the verdict as a JSON document with the additional field `ok`. */
 export function verdictJson(verdict: Verdict, runs?: readonly RunVerdict[]): string {
   const each = runs?.map(({ run, verdict: { kind, steps, lines } }) => ({ run, kind, steps, lines }));
+  const absent = verdict.kind === "accepted" ? { unexercised: unexercisedBy(verdict) } : {};
   return JSON.stringify(
-    { ok: verdict.kind === "accepted", ...verdict, ...(each === undefined ? {} : { eachRun: each }) },
+    { ok: verdict.kind === "accepted", ...verdict, ...absent, ...(each === undefined ? {} : { eachRun: each }) },
     null,
     2,
   );
@@ -73,8 +74,14 @@ export function runsText(runs: readonly RunVerdict[], unchecked: readonly string
   ].join("\n");
 }
 
+/** Returns what was found and its explanation, with the names of nodes. */
+export function findingSummary({ what, explanation, nodes }: Finding & Examined): string {
+  const text = withNames(what, namesById(nodes));
+  return explanation === undefined ? text : `${text}. ${explanation.sentence}`;
+}
+
 function outcomeText(verdict: Verdict): string {
-  if (verdict.kind !== "accepted") return inOneLine(verdict.what);
+  if (verdict.kind !== "accepted") return inOneLine(findingSummary(verdict));
   return `${plural(verdict.steps, "step")} of ${plural(verdict.nodes.length, "node")}`;
 }
 
@@ -86,23 +93,25 @@ export function partialText(runs: readonly RunVerdict[], unjudged: readonly stri
   );
 }
 
-function acceptedText(verdict: AcceptedVerdict, names: Names): string[] {
-  const nodes = verdict.nodes.map(({ node, lines }) => `${shortName(node, names)} ${lines}`).join(", ");
-  const text = [summaryText(verdict), `  lines   ${nodes}`];
-  if (verdict.steps > 0) text.push(`  groups  ${counts(verdict.groups)}`, `  steps   ${counts(verdict.events)}`);
+function acceptedText(verdict: AcceptedVerdict, names: Names, hasDetails: boolean): string[] {
   const { from, checkpoint } = verdict;
-  if (from !== undefined) text.push(`  begin   ${checkpointText(from)}`);
-  if (checkpoint !== undefined) text.push(`  end     ${checkpointText(checkpoint)}`);
-  if (verdict.shardSteps !== undefined)
-    text.push(`  shards  ${plural(verdict.shardSteps, "step")} of all groups together`);
-  const laws = [...verdict.invariants, ...verdict.properties];
-  text.push(
-    laws.length === 0
-      ? "  laws    none are listed"
-      : `  laws    ${laws.join(", ")}: held in every state (${verdict.evaluations} evaluations)`,
-  );
-  if (verdict.widest > 1) text.push(`  doubt   up to ${verdict.widest} explanations at a time`);
-  return text;
+  const checkpoints = [
+    ...(from === undefined ? [] : [`  begin   ${checkpointText(from)}`]),
+    ...(checkpoint === undefined ? [] : [`  end     ${checkpointText(checkpoint)}`]),
+  ];
+  if (!hasDetails) return [summaryText(verdict), ...mainLawsText(verdict), ...checkpoints];
+  return [summaryText(verdict), ...checkpoints, ...countsText(verdict, names), ...allLawsText(verdict)];
+}
+
+function countsText({ nodes, groups, events, shardSteps, widest }: AcceptedVerdict, names: Names): string[] {
+  const lines = nodes.map(({ node, lines: count }) => `${shortName(node, names)} ${count}`);
+  return [
+    ...wrapped("  lines   ", lines),
+    ...wrapped("  groups  ", counts(groups)),
+    ...wrapped("  steps   ", counts(events)),
+    ...(shardSteps === undefined ? [] : [`  shards  ${plural(shardSteps, "step")} of all groups together`]),
+    ...(widest > 1 ? [`  doubt   up to ${widest} explanations at a time`] : []),
+  ];
 }
 
 function checkpointText({ number, lines, hash }: CheckpointReference): string {
@@ -112,8 +121,8 @@ function checkpointText({ number, lines, hash }: CheckpointReference): string {
 function findingText(title: string, finding: Finding, names: Names): string[] {
   const { event } = finding;
   const place = finding.line === 0 ? inOneLine(finding.file) : `${inOneLine(finding.file)}:${finding.line}`;
-  const text = [`${title} at ${place}`, `  ${named(finding.what, names)}.`];
-  if (finding.breaks !== undefined) text.push(`  ${finding.breaks.law}: ${named(finding.breaks.facts, names)}.`);
+  const text = [`${title} at ${place}`, `  ${withNames(finding.what, names)}.`];
+  if (finding.explanation !== undefined) text.push(`  ${finding.explanation.sentence}`);
   if (event !== undefined) text.push("", "  the line", `    ${renderLine(event, names)}`);
   if (finding.differences.length > 0) {
     text.push(
@@ -167,10 +176,8 @@ function warningText(examined: Examined): string[] {
   return examined.warnings.map((warning) => `  warning: ${inOneLine(warning)}`);
 }
 
-function counts(table: Readonly<Record<string, number>>): string {
-  return Object.entries(table)
-    .map(([name, count]) => `${name} ${count}`)
-    .join(", ");
+function counts(table: Readonly<Record<string, number>>): string[] {
+  return Object.entries(table).map(([name, count]) => `${name} ${count}`);
 }
 
 /** Escapes line breaks, which a path may contain. */
@@ -184,17 +191,8 @@ function plural(count: number, what: string): string {
 
 /** Formats a value in one line, with names of nodes, and shortens it if it is too long. */
 function shortened(value: string, names: Names): string {
-  const text = named(value.replace(/\s*\n\s*/g, " "), names);
+  const text = withNames(value.replace(/\s*\n\s*/g, " "), names);
   // Omit the middle, because the end of a log is more informative.
   const half = mostCharacters / 2;
   return text.length <= mostCharacters ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
-}
-
-/** Replaces the ids of nodes by their names without quotes. */
-function named(text: string, names: Names): string {
-  let result = text;
-  for (const [node, name] of names) {
-    if (name !== "" && name !== node) result = result.replaceAll(`"${node}"`, name).replaceAll(node, name);
-  }
-  return result;
 }

@@ -54,7 +54,7 @@ describe("several clusters below one directory", () => {
       ...sizeOf(sample),
     }));
     expect(await verdictOf(directory)).toMatchObject({ ok: true, runs: 2, eachRun });
-    const { stdout } = await blixard("verify", directory);
+    const { stdout } = await blixard("verify", directory, "--details");
     for (const { run, steps } of eachRun) expect(stdout).toContain(`\n  accepted  ${run}: ${steps} steps of `);
     expect((await blixard("verify", directory, "--format", "junit")).stdout.match(/<testsuite /g)).toHaveLength(2);
   });

@@ -21,7 +21,12 @@ const last = "n1/trace-000002-0001.jsonl";
 const foreign = join(accepted, "joint-change/n1/trace-000001-0001.jsonl");
 
 test.each([
-  ["the last file of a node is missing", () => rmSync(join(root, last)), "TRACE_GAP", "the last lines of 96e5c927-"],
+  [
+    "the last file of a node is missing",
+    () => rmSync(join(root, last)),
+    "TRACE_GAP",
+    "the last lines of n1 (96e5c927-",
+  ],
   ["a file is of another cluster", () => cpSync(foreign, join(root, "x.jsonl")), "TRACE_INVALID", "different clusters"],
   ["a file is there twice", () => cpSync(join(root, last), join(root, "x.jsonl")), "TRACE_GAP", "begins with the same"],
 ])("%s", async (_what, change, code, what) => {

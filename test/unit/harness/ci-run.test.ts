@@ -61,6 +61,8 @@ function run(args: readonly string[], failing = "no command") {
   return { status, stdout, stderr, calls, tests, lastLine: stdout.trimEnd().split("\n").at(-1) };
 }
 
+const requiredLaws = "OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning";
+const verifyTraces = `blixard.js verify traces/ --require ${requiredLaws}`;
 const wholeTiers = ["npm run test:proofs", "npm run test:system", "npm test"];
 const tiers = wholeTiers.with(1, "npm run test:system -- --tags-filter=!long");
 
@@ -75,7 +77,7 @@ test("the fixed set has the three tiers, one fresh Debian and one installation",
   const { status, stdout, tests, lastLine } = run([]);
   expect(tests).toEqual([
     expect.stringMatching(/^\.ci\/root --start 1[23]$/),
-    "blixard.js verify traces/",
+    verifyTraces,
     "installations.sh project",
     ...tiers,
   ]);
@@ -93,7 +95,7 @@ test("--all adds the long tests, both releases of Debian, all installations, and
   const { status, stdout, calls, tests } = run(["--all"]);
   expect(stdout).not.toContain("Skipped:");
   const roots = ["--start 12", "--start 13", "--test 12", "--test 13"].map((words) => `.ci/root ${words}`);
-  expect(tests).toEqual([...roots, "blixard.js verify traces/", "installations.sh ", ...wholeTiers, "npm test"]);
+  expect(tests).toEqual([...roots, verifyTraces, "installations.sh ", ...wholeTiers, "npm test"]);
   expect(calls.match(/nodejs.*/g)).toEqual(["nodejs", "nodejs<27"]);
   expect(status).toBe(0);
 });

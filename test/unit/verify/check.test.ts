@@ -243,7 +243,7 @@ test("two nodes may have the same name; reports tell them apart by their ids", a
     writeFileSync(join(directory, file), text.replace(/"name":"n\d"/, '"name":"twin"'));
   }
   const verdict = await verifyTraces({ paths: [directory], specDirectory, module: "TokenTrace" });
-  expect(verdictText(verdict)).toMatch(/^Accepted[^]+ twin:n1 \d+, twin:n2 \d+/);
+  expect(verdictText(verdict, true)).toMatch(/^Accepted[^]+ twin:n1 \d+, twin:n2 \d+/);
   const lost = verifyTraces({ paths: [directory], specDirectory, module: "TokenTrace", lost: ["twin"] });
   await expect(lost).rejects.toThrow("nodes n1 and n2 have the name twin");
 });
