@@ -2,15 +2,20 @@
 
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { processorTimes } from "../src/checks/work-share.ts";
 import { blixard, type Cluster, startBlixard } from "./clusters.ts";
 import { LoadGenerator } from "./measure.ts";
 
 const [rounds, seconds] = [6, 10];
+/** The check reads new lines every 2 s, and checks them after the next round. */
+const mostBehindMs = 5_000;
 
 interface Progress {
   readonly lines: number;
   readonly behindMs: number;
-  readonly atMs: number;
+  readonly nowMs: number;
+  /** The idle time of all processors. */
+  readonly idleMs: number | undefined;
 }
 
 /** Waits until a node checks, and returns its progress. */
@@ -18,7 +23,7 @@ async function progressOf({ ports }: Cluster): Promise<Progress> {
   for (let tries = 0; tries < 120; tries++) {
     for (const port of ports) {
       const { traceCheck } = JSON.parse(blixard(`127.0.0.1:${port}`, "node", "status"));
-      if (traceCheck?.lines > 0) return { ...traceCheck, atMs: performance.now() };
+      if (traceCheck?.lines > 0) return { ...traceCheck, ...processorTimes() };
     }
     await pause(1_000);
   }
@@ -37,13 +42,17 @@ export async function measurePermanentCheck(directory: string, log: (text: strin
         ...{ warmUpSeconds: 0, seconds, valueBytes: 256, keys: 10_000, tls: false },
       });
       const after = await progressOf(cluster);
-      const linesPerSecond = ((after.lines - before.lines) / (after.atMs - before.atMs)) * 1000;
+      const elapsedMs = after.nowMs - before.nowMs;
+      const linesPerSecond = ((after.lines - before.lines) / elapsedMs) * 1000;
+      const idle = ((after.idleMs ?? NaN) - (before.idleMs ?? NaN)) / elapsedMs;
       log(
         `${(after.behindMs / 1000).toFixed(1)} s behind  (permanent check after ${round * seconds} s: ` +
-          `${operationsPerSecond.toFixed(0)} writes/s, ${linesPerSecond.toFixed(0)} lines/s checked)`,
+          `${operationsPerSecond.toFixed(0)} writes/s, ${linesPerSecond.toFixed(0)} lines/s checked, ` +
+          `${idle.toFixed(2)} CPUs idle)`,
       );
       before = after;
     }
+    log(`the permanent check ${before.behindMs <= mostBehindMs ? "follows" : "does NOT follow"} the client`);
   } finally {
     await generator.stop();
     await cluster.stop();

@@ -16,10 +16,11 @@ const [work = "", ...args] = process.argv.slice(2);
 const log = (answer: Record<string, unknown>): void =>
   void process.stdout.write(`${JSON.stringify({ ...answer, peakMib: process.resourceUsage().maxRSS / 1024 })}\n`);
 
-/** Writes the trace of a three-node run without faults that has at least `atLeast` lines. */
-function makeTrace(directory: string, atLeast: number): void {
+/** Writes the trace of a three-node run without faults that has at least `atLeast` lines. Default: the newest level. */
+function makeTrace(directory: string, atLeast: number, level?: string): void {
+  const options = { seed: 1, nodes: 3, faults: [], clients: 8, ...(level !== undefined && { level: Number(level) }) };
   for (let seconds = Math.ceil(atLeast / 250); ; seconds *= 2) {
-    const result = simulate({ seed: 1, nodes: 3, seconds, faults: [], clients: 8 });
+    const result = simulate({ ...options, seconds });
     if (result.stats.lines < atLeast && result.problems.length === 0) continue;
     writeTraces(result, directory);
     log({ lines: result.stats.lines, problems: result.problems });
@@ -134,7 +135,7 @@ async function model(file: string, configurationFile: string, workers: string): 
   });
 }
 
-if (work === "make-trace") makeTrace(args[0]!, Number(args[1]));
+if (work === "make-trace") makeTrace(args[0]!, Number(args[1]), args[2]);
 else if (work === "make-long-trace") makeLongTrace(args[0]!, Number(args[1]));
 else if (work === "verify") await verify(args[0]!, args[1]!);
 else if (work === "vms") await changeAmongMany(args[0]!, args[1]!, args.slice(2).map(Number));

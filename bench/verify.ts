@@ -3,7 +3,8 @@
  * trace that one thread checks against `spec/`, also for the first and last tenth; the distinct states per minute of
  * several models; and the speed of a trace specification that was written for a model checker. Each has a process of
  * its own. CPU seconds are printed too, because other work may run on the machine. `vms` measures a change of
- * one VM among many, and `follow` the permanent check of a real cluster.
+ * one VM among many, `follow` the permanent check of a real cluster, and `former` the speed beside that of the last
+ * release.
  */
 
 import { execFileSync } from "node:child_process";
@@ -14,14 +15,16 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { makeTrace } from "../test/conformance/tla/foreign/make-trace.ts";
 import { bundleForNode } from "./bundle.ts";
+import { compareWithFormer } from "./former-check.ts";
 import { measurePermanentCheck } from "./permanent-check.ts";
 
 const { values } = parseArgs({
   options: {
     lines: { type: "string", default: "50000" },
+    rounds: { type: "string", default: "5" },
     "foreign-lines": { type: "string", default: "5000" },
     "long-lines": { type: "string", default: "1000000" },
-    only: { type: "string", default: "trace,long,vms,follow,models,foreign" },
+    only: { type: "string", default: "trace,long,vms,follow,former,models,foreign" },
   },
 });
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -70,6 +73,13 @@ function vms(): void {
   for (const count of counts) log(`${whole(times[count])} µs  (a change of one VM among ${whole(Number(count))})`);
 }
 
+async function former(): Promise<void> {
+  const traces = { ofFormerLevel: join(scratch, "level-6"), ofNewestLevel: join(scratch, "newest") };
+  work(["make-trace", traces.ofFormerLevel, values.lines, "6"]);
+  work(["make-trace", traces.ofNewestLevel, values.lines]);
+  await compareWithFormer(root, traces, Number(values.rounds), log);
+}
+
 function model(name: string, directory: string, workers: string): void {
   const { statesPerMinute, cpuStatesPerMinute, distinct, generated, seconds, peakMib } = work([
     "model",
@@ -101,6 +111,7 @@ try {
   if (chosen.includes("long")) trace("make-long-trace", values["long-lines"]);
   if (chosen.includes("vms")) vms();
   if (chosen.includes("follow")) await measurePermanentCheck(join(scratch, "cluster"), log);
+  if (chosen.includes("former")) await former();
   if (chosen.includes("models")) {
     model("Counters", join(root, "bench/models"), "1");
     model("Counters", join(root, "bench/models"), "2");

@@ -7,8 +7,6 @@ import type { ClusterCopies } from "./cluster-copies.ts";
 
 /** A round costs as much as the check of some hundred lines. A member that is slow is asked again soon. */
 export const daemonTimes = { roundMs: 2_000, silenceMs: 5_000 };
-/** The largest part of a processor that it takes to catch up. */
-export const daemonWorkShare = 0.25;
 /** Size of all copies above which those of checked lines are removed. */
 const copiesBytes = 512 * 2 ** 20;
 

@@ -19,7 +19,7 @@ import { referenceTo, type RejectedVerdict, type Verdict } from "../verify/verdi
 import { ClusterCopies } from "./cluster-copies.ts";
 import { keepEvidence } from "./cluster-evidence.ts";
 import { ClusterTraces, violatingLine } from "./cluster-traces.ts";
-import { attachToDaemon, daemonTimes, daemonWorkShare, mostCopiesBytes, shrinkCopies } from "./daemon-check.ts";
+import { attachToDaemon, daemonTimes, mostCopiesBytes, shrinkCopies } from "./daemon-check.ts";
 import { Interruption } from "./interruption.ts";
 import {
   failureOf,
@@ -29,6 +29,7 @@ import {
   textOf,
   writePage,
 } from "./trace-verification.ts";
+import { workShare } from "./work-share.ts";
 
 export type FollowOptions = Pick<
   VerificationOptions,
@@ -133,7 +134,6 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
     signal,
     once,
     interpret: options.interpret ?? false,
-    workShare: isOfDaemon ? daemonWorkShare : 1,
     ...(copies === undefined ? { paths: options.paths } : { paths: [copies.directory], source: copies }),
     onState: (now) => {
       metrics.state = { ...now, state: "following" };
@@ -145,7 +145,7 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
     ...(html === undefined ? {} : { states: statesOnPage }),
     ...(continuation === undefined ? {} : { continuation }),
     ...(options.checkpointEvery === undefined ? {} : { checkpointEveryMs: options.checkpointEvery }),
-    ...(isOfDaemon ? { passes: await passesAcknowledged(options, parts) } : {}),
+    ...(isOfDaemon ? { workShare: workShare(), passes: await passesAcknowledged(options, parts) } : {}),
     beginAgain: () => (continuation &&= new Continuation(written ?? continuation.from)),
     onCheckpoint: (skipped) => {
       if (continuation?.next === undefined) return;
@@ -262,8 +262,9 @@ function jsonOf(verdict: Verdict, state: FollowState, error: UserError | undefin
 }
 
 function stateText(state: FollowState): string {
-  const { lines, nodes, behindMs } = state;
-  const behind = `${lines} lines of ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}, ${formatDuration(behindMs)} behind`;
+  const { lines, nodes, behindMs, isCatchingUp } = state;
+  const age = `${isCatchingUp ? "at least " : ""}${formatDuration(behindMs)}`;
+  const behind = `${lines} lines of ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}, ${age} behind`;
   return [behind, ...waits(state)].join("; ");
 }
 

@@ -22,8 +22,9 @@ export function renderLine(line: TraceLine, names: ReadonlyMap<string, string>):
 export function namesById(
   nodes: readonly { readonly node: string; readonly name: string }[],
 ): ReadonlyMap<string, string> {
-  const isShared = (name: string): boolean => nodes.filter((other) => other.name === name).length > 1;
-  return new Map(nodes.map(({ node, name }) => [node, isShared(name) ? `${name}:${node.slice(0, 8)}` : name]));
+  const isShared = (node: string, name: string): boolean =>
+    nodes.some((other) => other.name === name && other.node !== node);
+  return new Map(nodes.map(({ node, name }) => [node, isShared(node, name) ? `${name}:${node.slice(0, 8)}` : name]));
 }
 
 /** Returns the node's name, or the beginning of its id. */

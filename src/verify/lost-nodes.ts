@@ -5,6 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { PlacedLine } from "../trace/reader.ts";
+import { namesById } from "../trace/render.ts";
 import type { TracedNode } from "./traced-node.ts";
 
 const idPattern = /^[0-9a-f]{8}-/;
@@ -49,10 +50,8 @@ export function* withoutRest(
   for (const placed of lines) if (!omitted.has(placed.line.node) || !lost.has(placed.line.node)) yield placed;
 }
 
-/** Returns a warning for each lost node. */
-export function lostTexts(lost: ReadonlySet<string>, nodes: readonly TracedNode[]): readonly string[] {
-  return [...lost].map((node) => {
-    const name = nodes.find((other) => other.node === node)?.name ?? node;
-    return `the trace of ${name} is lost: messages that other nodes received from it are assumed, not checked`;
-  });
+/** Returns the warning about a lost node. If another node has its name, the warning tells them apart. */
+export function lostText(node: string, nodes: readonly TracedNode[]): string {
+  const name = namesById(nodes).get(node) ?? node;
+  return `the trace of ${name} is lost: messages that other nodes received from it are assumed, not checked`;
 }

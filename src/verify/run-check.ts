@@ -16,7 +16,7 @@ import { GroupChecker } from "./group-checker.ts";
 import { LateLines } from "./late-lines.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
-import { lostNodes, lostTexts, withoutRest } from "./lost-nodes.ts";
+import { lostNodes, lostText, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
 import { withNamesAndIds } from "./node-names.ts";
 import { MissingEnd, otherCause, overviewOf, rollbackAdvice } from "./other-causes.ts";
@@ -82,7 +82,7 @@ export async function checkRun(
     examination.from = continuation?.from;
     const known = [...(continuation?.nodes ?? []), ...nodes];
     const named = lostNodes([...(continuation?.lost ?? []), ...(options.lost ?? [])], known);
-    examination.warnings.push(...lostTexts(named, known));
+    examination.warnings.push(...[...named].map((node) => lostText(node, known)));
     const cut = new CutTraces(nodes.filter(({ node }) => !named.has(node)));
     const servers = new Set([...known.map(({ node }) => node), ...named]);
     const constants = constantsFor(servers, named, cut.ids);

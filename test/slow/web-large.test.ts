@@ -95,7 +95,7 @@ step("a killed node appears", async () => {
   await site.n1.start();
 });
 
-// The check takes a quarter of a processor, and needs minutes for 10,000 VMs. It must only not stand still.
+// With a quarter of a processor, the check needs minutes for 10,000 VMs. It must only not stand still.
 step("the check catches up", async () => {
   const check = async () => (await site.n3.ask((client) => client.cluster.nodeStatus({}))).traceCheck!;
   for (let last = await check(); last.behindMs > 10_000 || last.detail !== ""; last = await check()) {

@@ -1,5 +1,6 @@
 /** Shows the checks of traces that run beside daemons. */
 
+import { catchingUpDetail } from "../../base/check-details.ts";
 import type { Acknowledgement, NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
 import { formatDuration } from "../flags/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -17,11 +18,26 @@ export function checksOf(
 }
 
 export function checkText(check: TraceCheck): string {
-  const { state, lines, behindMs, detail } = check;
+  const { state, detail } = check;
   if (state !== "following") return `${state}${detail && `: ${detail}`}`;
-  return [`${lines} lines checked, ${formatDuration(behindMs)} behind`, detail, skippedText(check)]
-    .filter((part) => part !== "")
-    .join("; ");
+  return [progressText(check), detail, skippedText(check)].filter((part) => part !== "").join("; ");
+}
+
+/** Below this time, a check without a checked line has only just read its first ones. */
+const noticeableMs = 1000;
+
+function progressText(check: TraceCheck): string {
+  const { lines, behindMs, detail } = check;
+  const behind = `${detail.includes(catchingUpDetail) ? "at least " : ""}${formatDuration(behindMs)} behind`;
+  if (lines > 0) return `${lines} lines checked, ${behind}`;
+  if (behindMs >= noticeableMs) return `no line checked yet, ${behind}`;
+  return isUnderWay(check) ? "no new lines since the last checkpoint" : "no line checked yet";
+}
+
+/** Returns whether the check has accepted lines, and neither waits nor works on a backlog of unknown age. */
+export function isUnderWay({ lines, nodes, detail }: TraceCheck): boolean {
+  const hasVerdict = lines > 0 || nodes.some(({ seq }) => seq > 0);
+  return hasVerdict && !detail.includes("waiting for") && !detail.includes(catchingUpDetail);
 }
 
 /** Returns `""` if no line was skipped. */

@@ -6,6 +6,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
+import { catchingUpDetail } from "../../base/check-details.ts";
+import { counted } from "../../base/counted.ts";
 import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
 import type { Log } from "./log.ts";
 
@@ -14,6 +16,8 @@ const restartMs = { first: 30_000, longest: 600_000 };
 /** Lower than the priority of the daemon. */
 const niceness = 10;
 const latestGaps = 3;
+/** The process reports every few seconds. After this time, its last report does not speak for the present. */
+const freshMs = 10_000;
 const violations = ["TRACE_REFUSED", "INVARIANT_VIOLATED"];
 
 /** What `verify --follow --json` prints: states, and at last the verdict. */
@@ -22,8 +26,10 @@ interface Report {
   readonly code?: string;
   readonly steps?: number;
   readonly behindMs?: number;
+  readonly isCatchingUp?: boolean;
   readonly waitingFor?: readonly string[];
   readonly gaps?: readonly string[];
+  readonly formerGaps?: readonly { readonly node: string; readonly text: string }[];
   readonly checked?: TraceCheckStatus["nodes"];
   readonly without?: readonly string[];
   readonly isFull?: boolean;
@@ -33,7 +39,7 @@ interface Report {
   readonly evidence?: string;
   readonly silent?: readonly { readonly name: string }[];
   readonly nodes?: readonly { readonly node: string; readonly name: string }[];
-  readonly breaks?: { readonly law: string; readonly facts: string };
+  readonly explanation?: { readonly sentence: string };
   readonly error?: { readonly message: string };
 }
 
@@ -55,12 +61,21 @@ export class TraceCheck {
   #error = "";
   /** The arguments that `start` adds to the command. */
   #place: readonly string[] = [];
-  status = starting;
+  #status = starting;
+  #reportedMs = 0;
 
   /** `command` is the program with its arguments, without those that `start` adds. */
   constructor(command: readonly string[], log: Log) {
     this.#command = command;
     this.#log = log;
+  }
+
+  /** A process that gets no processor time, or that hangs, falls behind without saying so. */
+  get status(): TraceCheckStatus {
+    const status = this.#status;
+    const silentMs = Math.round(performance.now() - this.#reportedMs);
+    if (status.state !== "following" || silentMs <= freshMs) return status;
+    return { ...status, behindMs: status.behindMs + silentMs };
   }
 
   /** Starts the check of the cluster of the daemon at `address`. It continues at its checkpoints in `directory`. */
@@ -73,7 +88,7 @@ export class TraceCheck {
   goOn(): void {
     const child = this.#child;
     this.#log.info("the violation is acknowledged; the check of traces continues");
-    [this.#child, this.status] = [undefined, starting];
+    [this.#child, this.#status] = [undefined, starting];
     // It may still try to report the violation.
     child?.kill("SIGKILL");
     void this.#ended.then(() => this.#begin());
@@ -125,7 +140,8 @@ export class TraceCheck {
     if (report?.kind === "following") {
       const { steps: lines = 0, behindMs = 0, checked: nodes = [], gaps = [] } = report;
       const { without = [], skipped = [], resuming = [] } = report;
-      this.status = {
+      this.#reportedMs = performance.now();
+      this.#status = {
         ...{ ...starting, state: "following", lines, behindMs, nodes, without, skipped, resuming },
         detail: obstaclesOf(report),
         hasGaps: gaps.length > 0,
@@ -133,19 +149,19 @@ export class TraceCheck {
     } else if (report?.kind === "rejected" && violations.includes(report.code ?? "")) {
       const detail = violationOf(report);
       const { steps: lines = 0, violation = null, evidence = "", without = [] } = report;
-      this.status = { ...this.status, state: "violation", lines, behindMs: 0, detail, violation, evidence, without };
+      this.#status = { ...this.#status, state: "violation", lines, behindMs: 0, detail, violation, evidence, without };
       this.#log.error("a trace violates the specification", { detail });
     } else this.#error = report?.error?.message ?? this.#error;
   }
 
   #fail(detail: string): void {
-    this.status = { ...this.status, state: "failed", detail };
+    this.#status = { ...this.status, state: "failed", detail };
     this.#log.warn("the check of traces has ended; it starts again soon", { detail });
   }
 }
 
 function obstaclesOf(report: Report): string {
-  const { waitingFor = [], without = [], resuming = [], silent = [], gaps = [], isFull = false } = report;
+  const { waitingFor = [], without = [], resuming = [], silent = [], isFull = false } = report;
   const full = isFull ? ["no room for more copies of traces until the failed member returns or is removed"] : [];
   const provisional =
     without.length === 0 ? [] : [`provisionally checked, without the last lines of ${without.join(" and ")}`];
@@ -153,11 +169,19 @@ function obstaclesOf(report: Report): string {
     resuming.length === 0 ? [] : [`waiting for the state of ${resuming.join(" and ")} after an acknowledged violation`];
   const waiting = waitingFor.length === 0 ? [] : [`waiting for ${waitingFor.join(" and ")}`];
   const absent = silent.length === 0 ? [] : [`no answer from ${silent.map(({ name }) => name).join(", ")}`];
-  return [...provisional, ...full, ...unknown, ...waiting, ...absent, ...gaps.slice(-latestGaps)].join("; ");
+  const backlog = report.isCatchingUp === true && waitingFor.length === 0 ? [catchingUpDetail] : [];
+  return [...backlog, ...provisional, ...full, ...unknown, ...waiting, ...absent, ...gapsOf(report)].join("; ");
 }
 
-function violationOf({ error, breaks, nodes = [] }: Report): string {
-  const text = `${error?.message ?? ""}${breaks === undefined ? "" : `. ${breaks.law}: ${breaks.facts}`}`;
+/** Former members are only counted: their gaps stay for ever, and new members may have their names. */
+function gapsOf({ gaps = [], formerGaps = [] }: Report): readonly string[] {
+  const present = gaps.filter((gap) => !formerGaps.some(({ text }) => text === gap)).slice(-latestGaps);
+  const former = new Set(formerGaps.map(({ node }) => node)).size;
+  return former === 0 ? present : [...present, `some lines of ${counted(former, "former member")} were never checked`];
+}
+
+function violationOf({ error, explanation, nodes = [] }: Report): string {
+  const text = `${error?.message ?? ""}${explanation === undefined ? "" : `. ${explanation.sentence.slice(0, -1)}`}`;
   return nodes.reduce((named, { node, name }) => named.replaceAll(node, name), text);
 }
 

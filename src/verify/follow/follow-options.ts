@@ -28,14 +28,15 @@ export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgre
   readonly onCheckpoint?: (skipped: readonly SkippedRange[]) => void;
   /**
    * With it, the check goes on without the last lines of members that have failed, and makes no checkpoint meanwhile.
-   * When such a member answers or is removed, the check begins again where the result says; undefined: at line 1.
+   * When such a member answers or is removed, the check begins again where the result says; undefined: at line 1. It
+   * also does when a node that it has taken for lost appears as a member.
    */
   readonly beginAgain?: () => Continuation | undefined;
   /** Returns whether the check must get past this violation; see `skipped-lines.ts`. */
   readonly passes?: (verdict: RejectedVerdict, state: FollowState) => boolean;
   readonly checkpointEveryMs?: number;
-  /** The largest part of a processor that the check takes. If that is not enough, it falls behind. Default: 1. */
-  readonly workShare?: number;
+  /** Returns the part of a processor that the check may take now. With too little, it falls behind. Default: 1. */
+  readonly workShare?: () => number;
 }
 
 export interface FollowState {
@@ -46,6 +47,8 @@ export interface FollowState {
   readonly checked: readonly { readonly node: string; readonly seq: number }[];
   /** Age of the oldest line without a verdict: how long ago it was read, or could have been read. */
   readonly behindMs: number;
+  /** Lines from before the start of the check have no verdict yet. They may be much older than `behindMs`. */
+  readonly isCatchingUp: boolean;
   /** The id of the cluster, or `""` if it is unknown. */
   readonly cluster: string;
   /** Paths that do not exist. */
@@ -65,6 +68,8 @@ export interface FollowState {
   readonly silent: readonly { readonly name: string; readonly reason: string }[];
   /** Lines that are lost for good, in words. */
   readonly gaps: readonly string[];
+  /** Those of `gaps` whose nodes are no members any more. A new member may have the same name. */
+  readonly formerGaps: readonly { readonly node: string; readonly text: string }[];
 }
 
 export interface Followed {

@@ -71,6 +71,7 @@ class Follower {
   /** When the last pass began that read all traces to their ends. */
   #readAllMs = performance.now();
   #isAllRead = false;
+  #hasCaughtUp = false;
   #missing: { readonly node: string; readonly sinceMs: number } | undefined;
   #held: HeldLine | undefined;
   /** The step of shards that waits longest, since when, and when a later pass has read all traces to their ends. */
@@ -103,11 +104,12 @@ class Follower {
         const [beganMs, before] = [performance.now(), this.#progress];
         await this.#findTraces();
         if (signal.aborted) break;
-        if ([...this.#checker.without].some((node) => this.#members.get(node)?.state !== "silent")) return undefined;
+        if (this.#mustBeginAgain()) return undefined;
         this.#read(beganMs);
         await this.#leaveOutFailed();
         const rejection = (await this.#checkLines()) ?? (await this.#settleShards());
         if (rejection !== undefined) return rejection;
+        this.#hasCaughtUp ||= this.#queue.isPastFirstEnds;
         onState?.(this.state());
         if (once && this.#isDone()) break;
         const isDue = beganMs - this.#checkpointMs >= checkpointEveryMs;
@@ -136,6 +138,7 @@ class Follower {
     const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
     return {
       ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
+      isCatchingUp: !this.#hasCaughtUp,
       checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
       waitingFor: (this.#held?.needs ?? this.#neededByShards).map((node) => this.#checker.nameOf(node)),
@@ -145,11 +148,20 @@ class Follower {
       resuming: this.#checker.resuming.flatMap((node) => this.#members.get(node)?.name ?? []),
       silent: silent.map(({ name, reason = "" }) => ({ name, reason })),
       gaps: warnings,
+      formerGaps: this.#checker.gaps.filter(({ node }) => this.#members.size > 0 && !this.#members.has(node)),
     };
   }
 
   close(): void {
     this.#traces.close();
+  }
+
+  /** Returns whether lines may still come whose effects were believed. */
+  #mustBeginAgain(): boolean {
+    const { without, foundLost } = this.#checker;
+    if ([...without].some((node) => this.#members.get(node)?.state !== "silent")) return true;
+    // A slow daemon may list a new member only after the lines of others have named it.
+    return this.#options.beginAgain !== undefined && [...foundLost].some((node) => this.#members.has(node));
   }
 
   #checkedSeq(node: string): number {
@@ -268,7 +280,7 @@ class Follower {
   }
 
   async #checkLines(): Promise<Verdict | undefined> {
-    const { signal, onState, workShare = 1 } = this.#options;
+    const { signal, onState, workShare } = this.#options;
     const { shards } = this.#checker;
     let pausedMs = performance.now();
     let reportedMs = pausedMs;
@@ -285,7 +297,8 @@ class Follower {
       }
       // The time in which a busy machine has run other processes counts as rest.
       const { user, system } = process.cpuUsage(used);
-      if (workShare < 1) await this.#rest((user + system) / 1000 / workShare - (performance.now() - pausedMs));
+      const share = workShare?.() ?? 1;
+      if (share < 1) await this.#rest((user + system) / 1000 / share - (performance.now() - pausedMs));
       else await new Promise((resolve) => setImmediate(resolve));
       if (signal.aborted) return undefined;
       [pausedMs, used] = [performance.now(), process.cpuUsage()];

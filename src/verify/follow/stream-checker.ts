@@ -13,7 +13,7 @@ import { GroupChecker } from "../group-checker.ts";
 import { LateLines } from "../late-lines.ts";
 import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
-import { knownSoFar, lostNodes, lostTexts } from "../lost-nodes.ts";
+import { knownSoFar, lostNodes, lostText } from "../lost-nodes.ts";
 import { CutTraces, isAhead, unknownNodes, withUnknown } from "../removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
 import { ShardCheck } from "../shard-check.ts";
@@ -42,6 +42,8 @@ export class StreamChecker {
   #lost: ReadonlySet<string> = new Set();
   /** Ids of the nodes that were found to be lost, besides those in the options. */
   readonly #foundLost = new Set<string>();
+  /** The warnings about lines that are lost, with their nodes. */
+  readonly gaps: { readonly node: string; readonly text: string }[] = [];
   /** Ids of the nodes that count as lost for the time being. The verdict is provisional if there are any. */
   readonly without = new Set<string>();
   #known: readonly TracedNode[] = [];
@@ -79,6 +81,10 @@ export class StreamChecker {
     return [...(this.#options.lost ?? []), ...this.#foundLost];
   }
 
+  get foundLost(): ReadonlySet<string> {
+    return this.#foundLost;
+  }
+
   get lostIds(): ReadonlySet<string> {
     return this.#lost;
   }
@@ -98,7 +104,7 @@ export class StreamChecker {
 
   /** Skips the lines of a node until one of them contains its state. `why` names the lines that are missing. */
   loseTrack(node: string, why: string): void {
-    this.#examination.warnings.push(`gap in the trace of ${this.nameOf(node)}: ${why}`);
+    this.#addGap(node, `gap in the trace of ${this.nameOf(node)}: ${why}`);
     for (const checker of this.#groups.values()) checker.change((state) => withUnknown(state, node));
     this.shards.loseTrack(node);
   }
@@ -144,7 +150,7 @@ export class StreamChecker {
     const servers = new Set([...this.#servers, ...known.map(({ node }) => node), ...lost]);
     if (servers.size === this.#servers.size && lost.size === this.#lost.size) return;
     const newlyLost = [...lost].filter((node) => !this.#lost.has(node) && !this.without.has(node));
-    this.#examination.warnings.push(...lostTexts(new Set(newlyLost), known));
+    for (const node of newlyLost) this.#addGap(node, lostText(node, known));
     this.#lost = lost;
     for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
     this.#names = new SharedNames(nodes, continuation?.members);
@@ -208,6 +214,11 @@ export class StreamChecker {
     this.#countStep?.(line, before, checker.frontier[0]);
     this.shards.add(placed);
     return undefined;
+  }
+
+  #addGap(node: string, text: string): void {
+    this.gaps.push({ node, text });
+    this.#examination.warnings.push(text);
   }
 
   #isForgotten(group: string): boolean {

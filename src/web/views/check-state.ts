@@ -1,6 +1,6 @@
 /** What the checks of the traces have found. */
 
-import { skippedText } from "../../cli/views/check-view.ts";
+import { isUnderWay, skippedText } from "../../cli/views/check-view.ts";
 import type { TraceCheck } from "../../transport/messages.generated.ts";
 import type { Frame } from "../page-data.ts";
 import { asSentence, counted } from "../sentence.ts";
@@ -35,8 +35,7 @@ export function checkState(state: ClusterState): CheckState {
   if (check === undefined)
     return { ...common, verdict: { tone: "none", word: "Not checked", text: noCheck(state, checks) } };
   const steps = `${counted(check.lines, "step")} of ${counted(check.nodes.length, "node")} are checked`;
-  const isCurrent =
-    state.lost === null && check.behindMs < mostBehindMs && !check.detail.includes("waiting for") && check.lines > 0;
+  const isCurrent = state.lost === null && check.behindMs < mostBehindMs && isUnderWay(check);
   const isWhole = !check.hasGaps && check.without.length + check.resuming.length === 0;
   const skipped = skippedText(check);
   const textWith = (detail: string): string => `${[steps, detail, skipped].filter((part) => part !== "").join("; ")}.`;

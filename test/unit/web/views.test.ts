@@ -2,6 +2,7 @@
 
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
+import { catchingUpDetail } from "../../../src/base/check-details.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import {
   type ClusterEvent,
@@ -159,6 +160,12 @@ test("the timeline claims that a VM never ran twice only if the check has shown 
     eventOf({ kind: "trace", what: "violation", subject: "Law", nodeId: "n2", text: "line 7 of its trace: x" }),
   ];
   expect(decisions(checked, [launch], { events })).toMatchObject({ headline: noClaim, verdict: { tone: "bad" } });
+});
+
+test("a check is not current while it catches up, and is if nothing has happened since its checkpoint", () => {
+  expect(decisions({ ...checked, detail: catchingUpDetail }, [launch]).verdict.word).toBe("Partly checked");
+  expect(decisions({ ...checked, lines: 0 }, [launch]).verdict.word).toBe("Verified");
+  expect(decisions({ ...checked, lines: 0, nodes: [] }, [launch]).verdict.word).toBe("Partly checked");
 });
 
 test("a provisional verdict proves nothing about a VM, also if the failed member sends its lines to the page", () => {

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { makeLog } from "../../../../src/node/host/log.ts";
 import { TraceCheck } from "../../../../src/node/host/trace-check.ts";
 import { eventually } from "../../../system/eventually.ts";
@@ -34,6 +34,37 @@ test.each([
     { state: "following", detail: "waiting for n3; no answer from n3; a gap" },
   ],
   [
+    "a backlog",
+    [{ ...following, isCatchingUp: true }],
+    0,
+    { state: "following", detail: "catching up with the lines from before its start" },
+  ],
+  [
+    "lost lines of a former member, whose name a new one may have",
+    [
+      {
+        ...following,
+        gaps: ["the trace of n1 is lost", "a gap"],
+        formerGaps: [{ node: "a", text: "the trace of n1 is lost" }],
+      },
+    ],
+    0,
+    { state: "following", hasGaps: true, detail: "a gap; some lines of 1 former member were never checked" },
+  ],
+  [
+    "the law of a violation",
+    [
+      {
+        kind: "rejected",
+        code: "TRACE_REFUSED",
+        error: { message: "refused" },
+        explanation: { sentence: "Law: n1 lies." },
+      },
+    ],
+    8,
+    { state: "violation", detail: "refused. Law: n1 lies" },
+  ],
+  [
     "a provisional verdict",
     [{ ...following, without: ["n3"], isFull: true }],
     0,
@@ -64,6 +95,14 @@ test.each([
   const check = checkThatPrints(lines, exit);
   await eventually(() => check.status.state === status.state, 30_000, `the state is ${status.state}`);
   expect(check.status).toMatchObject(status);
+});
+
+test("a check that reports nothing any more falls behind", async () => {
+  const check = checkThatPrints([following], 0);
+  await eventually(() => check.status.state === "following", 30_000, "the state is following");
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 3_600_000);
+  onTestFinished(() => clock.mockRestore());
+  expect(check.status.behindMs).toBeGreaterThan(3_600_000);
 });
 
 test.each([

@@ -1,0 +1,74 @@
+/** The part of a processor that the permanent check may take while it has lines to check. */
+
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** It gets this much on a busy machine. */
+const leastShare = 0.25;
+/** It leaves this much of a processor idle. Otherwise it would never see that others need more. */
+const spareShare = 0.1;
+/** The kernel counts idle time in steps of 10 ms, so a shorter time would be inexact. */
+const windowMs = 500;
+
+/** All times count from some moment in the past. */
+export interface ProcessorTimes {
+  readonly nowMs: number;
+  /** The processor time of this process. */
+  readonly ownMs: number;
+  /** The idle time of all processors together. Undefined if it is unknown, or not this process's to use. */
+  readonly idleMs: number | undefined;
+}
+
+/** Returns the share after the time between two measurements: what the check has used, and what nobody has. */
+export function shareAfter(before: ProcessorTimes, after: ProcessorTimes): number {
+  if (before.idleMs === undefined || after.idleMs === undefined) return leastShare;
+  const available = (after.ownMs - before.ownMs + after.idleMs - before.idleMs) / (after.nowMs - before.nowMs);
+  return Math.min(1, Math.max(leastShare, available - spareShare));
+}
+
+/** Returns a function that says the present share. */
+export function workShare(measure: () => ProcessorTimes = processorTimes): () => number {
+  let last = measure();
+  let share = leastShare;
+  return () => {
+    const now = measure();
+    if (now.nowMs - last.nowMs < windowMs) return share;
+    share = shareAfter(last, now);
+    last = now;
+    return share;
+  };
+}
+
+/** `root` is the root of the file system, which has `proc` and `sys`. */
+export function processorTimes(root = "/"): ProcessorTimes {
+  const { user, system } = process.cpuUsage();
+  return {
+    nowMs: performance.now(),
+    ownMs: (user + system) / 1000,
+    idleMs: hasQuota(root) ? undefined : idleMsIn(textOf(join(root, "proc/stat"))),
+  };
+}
+
+/** A processor that waits for a disk is idle, too. The unit is a hundredth of a second. */
+function idleMsIn(stat: string): number | undefined {
+  const [, idle, waiting] = /^cpu +\d+ \d+ \d+ (\d+) (\d+)/.exec(stat) ?? [];
+  return idle === undefined ? undefined : (Number(idle) + Number(waiting)) * 10;
+}
+
+/** In a control group with a CPU quota, as in a container, the check would use up the time of the daemon. */
+function hasQuota(root: string): boolean {
+  const [, own = "/"] = /^0::(\/.*)$/m.exec(textOf(join(root, "proc/self/cgroup"))) ?? [];
+  for (let group = own; ; group = dirname(group)) {
+    if (/^\d/.test(textOf(join(root, "sys/fs/cgroup", group, "cpu.max")))) return true;
+    if (group === "/") return false;
+  }
+}
+
+/** Returns `""` if the system has no such file. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
+}
