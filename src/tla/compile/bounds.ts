@@ -2,6 +2,7 @@ import { asSet, compileExpression, truth } from "./compile.ts";
 import { located, TlaError, type Place } from "../values/fault.ts";
 import { FiniteSet, Interval } from "../values/finite-set.ts";
 import type { Frame } from "./registers.ts";
+import type { Stretches } from "./stretches.ts";
 import type { Scope } from "./scope.ts";
 import { Sequence } from "../values/sequence.ts";
 import type { Bound } from "../parse/syntax.ts";
@@ -61,6 +62,7 @@ export function someInOneSet(
   wanted: boolean,
   at: Place,
   bodyAt: Place,
+  stretches: Stretches,
 ): (frame: Frame) => boolean {
   const { set, bind } = bound;
   return (frame) => {
@@ -75,6 +77,8 @@ export function someInOneSet(
         return false;
       }
       if (from instanceof Interval) {
+        const runs = stretches(frame, from);
+        if (runs !== undefined) return runs.some(([, value]) => value === wanted);
         for (let n = from.low; n <= from.high; n++) {
           bind(frame, n);
           if (truth(body(frame), bodyAt) === wanted) return true;

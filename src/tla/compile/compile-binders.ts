@@ -8,10 +8,12 @@ import { LazyFunction } from "../values/lazy-function.ts";
 import { ProductSet } from "../values/lazy-set.ts";
 import { filterSet, isVast, LazyFilter, SetBuilder } from "../values/set-algebra.ts";
 import { functionOver } from "../values/mapping.ts";
+import type { Run } from "../values/run-list.ts";
 import { mentionsName } from "./mentions.ts";
 import { cells, statesNow, within, type Code, type Frame, type Registers } from "./registers.ts";
 import { refuse, type Scope } from "./scope.ts";
 import { Sequence } from "../values/sequence.ts";
+import { compileStretches, isLongInterval } from "./stretches.ts";
 import type { Expression } from "../parse/syntax.ts";
 import type { SetValue, Value } from "../values/value-kinds.ts";
 import { printShort } from "../values/value-print.ts";
@@ -26,7 +28,11 @@ export function compileQuantifier(node: Kind<"quantifier">, scope: Scope): Code 
   const { at } = node.body;
   const [only] = bounds;
   if (bounds.length === 1 && only !== undefined) {
-    const some = someInOneSet(only, body, !every, node.at, at);
+    const stretches = compileStretches(node.bounds[0]!, node.body, scope, (frame, element) => {
+      only.bind(frame, element);
+      return truth(body(frame), at);
+    });
+    const some = someInOneSet(only, body, !every, node.at, at, stretches);
     return (frame) => some(frame) !== every;
   }
   const found = someBinding(bounds, (frame) => truth(body(frame), at) !== every);
@@ -62,6 +68,10 @@ export function compileFilter(node: Kind<"filter">, scope: Scope): Code {
   const bind = compilePattern(node.bound, inside);
   const body = compileExpression(node.body, inside);
   const { at } = node.body;
+  const stretches = compileStretches(node.bound, node.body, scope, (frame, element) => {
+    bind(frame, element);
+    return truth(body(frame), at);
+  });
   let count: ((frame: Frame) => void) | undefined;
   return (frame) => {
     const from = asSet(set(frame), node.bound.set.at);
@@ -70,6 +80,10 @@ export function compileFilter(node: Kind<"filter">, scope: Scope): Code {
       return truth(body(in_), at);
     };
     if (from instanceof FiniteSet) return filterSet(from, keep(frame));
+    if (isLongInterval(from)) {
+      const runs = stretches(frame, from);
+      if (runs !== undefined) return keptElements(from.low, runs);
+    }
     if (isVast(from)) {
       // The returned set runs the test after this evaluation has ended, so the test needs its own frame and states.
       const test = keep(frame.slice());
@@ -83,6 +97,17 @@ export function compileFilter(node: Kind<"filter">, scope: Scope): Code {
     for (const element of from.iterate()) if (test(element)) builder.add(element);
     return builder.finish();
   };
+}
+
+/** Returns the integers from `first` on for which `runs` has TRUE. */
+function keptElements(first: number, runs: readonly Run[]): SetValue {
+  const builder = new FiniteSetBuilder();
+  let start = first;
+  for (const [count, isKept] of runs) {
+    if (isKept === true) for (let n = start; n < start + count; n++) builder.add(n);
+    start += count;
+  }
+  return builder.finish();
 }
 
 export function compileMap(node: Kind<"map">, scope: Scope): Code {
@@ -130,9 +155,16 @@ export function compileFunction(node: Kind<"function">, scope: Scope): Code {
   };
   const [only] = bounds;
   if (bounds.length === 1 && only !== undefined) {
+    const valueAt = (frame: Frame, element: number): Value => {
+      only.bind(frame, element);
+      return body(frame);
+    };
+    const stretches = recursive ? undefined : compileStretches(node.bounds[0]!, node.body, scope, valueAt);
     return (frame) => {
       const domain = only.set(frame);
       if (self !== undefined || !domain.finite) return lazily(domain, only.bind, frame);
+      const runs = isLongInterval(domain) && domain.low === 1 ? stretches?.(frame, domain) : undefined;
+      if (runs !== undefined) return Sequence.ofRuns(runs);
       const keys = placed(node.at, () => domain.elements());
       const values = cells<Value>(keys.length);
       for (let i = 0; i < keys.length; i++) {

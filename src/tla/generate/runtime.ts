@@ -4,6 +4,7 @@
  */
 
 import { cells, type Registers } from "../compile/registers.ts";
+import { isLongInterval } from "../compile/stretches.ts";
 import { equal } from "../values/equality.ts";
 import { Fault } from "../values/fault.ts";
 import { FiniteSet, Interval } from "../values/finite-set.ts";
@@ -125,11 +126,17 @@ export function replaced(f: FunctionValue, key: Value, old: Value, value: Value)
 }
 
 /** Visits the elements in the same order as the interpreter, so that both meet the same errors. */
+/** Only the interpreter has a shortcut for a long interval. */
+function leaveLong(set: SetValue): void {
+  if (isLongInterval(set)) giveUp();
+}
+
 export function every(set: SetValue, test: (element: Value) => boolean): boolean {
   if (set instanceof FiniteSet) {
     const items = set.unordered();
     for (let i = 0; i < items.length; i++) if (!test(items[i]!)) return false;
   } else if (set instanceof Interval) {
+    leaveLong(set);
     for (let n = set.low; n <= set.high; n++) if (!test(n)) return false;
   } else {
     for (const element of set.unordered()) if (!test(element)) return false;
@@ -144,6 +151,7 @@ export function chosen(set: SetValue, test: (element: Value) => boolean): Value 
 
 export function filtered(set: SetValue, keep: (element: Value) => boolean): SetValue {
   if (isVast(set)) giveUp();
+  leaveLong(set);
   return set === FiniteSet.empty ? set : filterSet(set, keep);
 }
 
@@ -155,6 +163,7 @@ export function mapped(set: SetValue, valueOf: (element: Value) => Value): SetVa
 }
 
 export function tabulated(domain: SetValue, valueOf: (element: Value) => Value): Value {
+  leaveLong(domain);
   const keys = domain.finite ? domain.elements() : giveUp();
   const values = cells<Value>(keys.length);
   for (let i = 0; i < keys.length; i++) values[i] = valueOf(keys[i]!);

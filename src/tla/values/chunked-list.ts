@@ -1,24 +1,15 @@
 import { equal, hashOf } from "./equality.ts";
 import { mix } from "./hashing.ts";
+import { power, radix } from "./rolling-hash.ts";
+import { addRun, longSize, type Run, RunList, sameRuns, sizeOfRuns } from "./run-list.ts";
 import type { Value } from "./value-kinds.ts";
 
 const bits = 7;
 const chunkSize = 1 << bits;
 const mask = chunkSize - 1;
 
-/** The base of the rolling hash: the hash of `s` with `e` appended is `hash(s) * radix + mix(hashOf(e))`. */
-export const radix = 0x01000193;
-
-/** `radix ** exponent`, modulo 2^32. */
-export function power(exponent: number): number {
-  let result = 1;
-  let base = radix;
-  for (let n = exponent; n > 0; n >>>= 1) {
-    if ((n & 1) === 1) result = Math.imul(result, base);
-    base = Math.imul(base, base);
-  }
-  return result;
-}
+/** With this many chunks, the older half of them becomes runs. So the cost of a copy does not grow with the length. */
+const mostChunks = 2048;
 
 /** Up to `chunkSize` elements. It grows only at its end, and only through the one list that owns the end. */
 class Chunk {
@@ -61,15 +52,20 @@ function sharedChunk(chunk: Chunk): Chunk {
 
 /**
  * An append-only list that sequences with the same beginning share. To continue from the middle, `branch` makes a copy
- * that shares all complete chunks before that position.
+ * that shares all complete chunks before that position. The beginning of a long list is stored as runs.
  */
 export class ChunkedList {
-  readonly #chunks: Chunk[];
+  /** The elements before the chunks. Their number, `#offset`, is a multiple of `chunkSize`. */
+  #head: RunList;
+  #offset: number;
+  #chunks: Chunk[];
   length: number;
-  /** `starts[i]` is the hash of all elements before chunk i. */
-  readonly #starts: number[] = [0];
+  /** `starts[i]` is the hash of all elements before chunk i. Computed on demand. */
+  #starts: number[] = [];
 
-  private constructor(chunks: Chunk[], length: number) {
+  private constructor(head: RunList, chunks: Chunk[], length: number) {
+    this.#head = head;
+    this.#offset = head.length;
     this.#chunks = chunks;
     this.length = length;
   }
@@ -80,65 +76,117 @@ export class ChunkedList {
       const chunk = new Chunk(items.slice(from, from + chunkSize));
       chunks.push(chunk.items.length === chunkSize ? sharedChunk(chunk) : chunk);
     }
-    return new ChunkedList(chunks, items.length);
+    return new ChunkedList(RunList.empty, chunks, items.length);
+  }
+
+  static ofRuns(runs: readonly Run[]): ChunkedList {
+    const size = sizeOfRuns(runs);
+    if (size >= longSize) return ChunkedList.#prefixOf(RunList.empty.extended(runs), size);
+    return ChunkedList.of(runs.flatMap(([count, value]) => Array.from({ length: count }, () => value)));
+  }
+
+  /** Returns a list with the first `length` elements of `all`. */
+  static #prefixOf(all: RunList, length: number): ChunkedList {
+    const whole = length - (length % chunkSize);
+    const rest = Array.from({ length: length - whole }, (_, at) => all.at(whole + at));
+    return new ChunkedList(all.prefix(whole), rest.length === 0 ? [] : [new Chunk(rest)], length);
   }
 
   at(index: number): Value {
-    return this.#chunks[index >> bits]!.items[index & mask]!;
+    const place = index - this.#offset;
+    return place < 0 ? this.#head.at(index) : this.#chunks[place >> bits]!.items[place & mask]!;
   }
 
   push(value: Value): void {
-    if ((this.length & mask) === 0) this.#chunks.push(new Chunk([value]));
-    else this.#chunks[this.length >> bits]!.items.push(value);
+    const place = this.length - this.#offset;
+    if ((place & mask) === 0) this.#chunks.push(new Chunk([value]));
+    else this.#chunks[place >> bits]!.items.push(value);
     this.length += 1;
-    if ((this.length & mask) !== 0) return;
+    if ((place & mask) !== mask) return;
     const last = this.#chunks.length - 1;
     this.#chunks[last] = sharedChunk(this.#chunks[last]!);
+    if (this.#chunks.length < mostChunks) return;
+    const end = this.length - (mostChunks / 2) * chunkSize;
+    this.#setHead(this.#head.extended(this.runs(this.#offset, end)));
+  }
+
+  /** `head` has the first elements of this list, and at least as many as the present one. */
+  #setHead(head: RunList): void {
+    this.#chunks = this.#chunks.slice((head.length - this.#offset) >> bits);
+    this.#head = head;
+    this.#offset = head.length;
+    this.#starts = [];
   }
 
   /** Returns a list of the first `length` elements that grows independently. */
   branch(length: number): ChunkedList {
-    const whole = length >> bits;
+    const place = length - this.#offset;
+    if (place < 0) return ChunkedList.#prefixOf(this.#head, length);
+    const whole = place >> bits;
     const chunks = this.#chunks.slice(0, whole);
-    const rest = length & mask;
+    const rest = place & mask;
     if (rest > 0) chunks.push(new Chunk(this.#chunks[whole]!.items.slice(0, rest)));
-    return new ChunkedList(chunks, length);
+    return new ChunkedList(this.#head, chunks, length);
   }
 
   /** Returns the first `length` elements with `value` at `index`. */
   with(index: number, value: Value, length: number): ChunkedList {
+    const place = index - this.#offset;
+    if (place < 0) return ChunkedList.ofRuns([...this.runs(0, index), [1, value], ...this.runs(index + 1, length)]);
     const result = this.branch(length);
-    const items = this.#chunks[index >> bits]!.items.slice(0, Math.min(chunkSize, length - (index & ~mask)));
-    items[index & mask] = value;
-    result.#chunks[index >> bits] = new Chunk(items);
+    const items = [...result.#chunks[place >> bits]!.items];
+    items[place & mask] = value;
+    result.#chunks[place >> bits] = new Chunk(items);
     return result;
   }
 
   /** Returns the rolling hash of the first `end` elements. */
   hashUpTo(end: number): number {
+    const inChunks = end - this.#offset;
+    if (inChunks < 0) return this.#head.hashUpTo(end);
     const chunks = this.#chunks;
     const starts = this.#starts;
-    const place = end >> bits;
+    if (starts.length === 0) starts.push(this.#head.hashUpTo(this.#offset));
+    const place = inChunks >> bits;
     for (let i = starts.length - 1; i < place; i++)
       starts.push((Math.imul(starts[i]!, wholePower) + chunks[i]!.hashUpTo(chunkSize)) | 0);
-    const rest = end & mask;
+    const rest = inChunks & mask;
     return rest === 0 ? starts[place]! : (Math.imul(starts[place]!, powers[rest]!) + chunks[place]!.hashUpTo(rest)) | 0;
   }
 
   /**
-   * Whether the first `end` elements equal those of `other`. Equal complete chunks are shared from then on, which makes
-   * the next comparison fast.
+   * Whether the first `end` elements equal those of `other`. Equal runs and complete chunks are shared from then on,
+   * which makes the next comparison fast.
    */
   agrees(other: ChunkedList, end: number): boolean {
-    for (let place = 0; place << bits < end; place++) {
+    if (this.#head !== other.#head) {
+      const [shorter, longer] = this.#offset <= other.#offset ? [this, other] : [other, this];
+      const common = Math.min(end, longer.#offset);
+      if (!sameRuns(this.runs(0, common), other.runs(0, common))) return false;
+      if (end < longer.#offset) return true;
+      shorter.#setHead(longer.#head);
+    }
+    const inChunks = end - this.#offset;
+    for (let place = 0; place << bits < inChunks; place++) {
       const mine = this.#chunks[place]!;
       const theirs = other.#chunks[place]!;
       if (mine === theirs) continue;
-      const count = Math.min(chunkSize, end - (place << bits));
+      const count = Math.min(chunkSize, inChunks - (place << bits));
       for (let i = 0; i < count; i++) if (!equal(mine.items[i]!, theirs.items[i]!)) return false;
       if (count === chunkSize) this.#chunks[place] = theirs;
     }
     return true;
+  }
+
+  /** Returns the longest runs of equal elements from `from` up to, but without, `to`. */
+  runs(from: number, to: number): Run[] {
+    const runs = this.#head.runs(from, Math.min(to, this.#offset));
+    for (let start = Math.max(from, this.#offset), end = start + 1; start < to; start = end++) {
+      const value = this.at(start);
+      while (end < to && this.at(end) === value) end++;
+      addRun(runs, end - start, value);
+    }
+    return runs;
   }
 
   slice(from: number, to: number): Value[] {

@@ -1,7 +1,9 @@
-import { ChunkedList, power, radix } from "./chunked-list.ts";
+import { ChunkedList } from "./chunked-list.ts";
 import { Interval } from "./finite-set.ts";
 import { equal, hashOf, sameImages } from "./equality.ts";
 import { hashInteger, hashPair, mix } from "./hashing.ts";
+import { power, radix } from "./rolling-hash.ts";
+import { addRun, longSize, type Run, sameRuns } from "./run-list.ts";
 import { FunctionValue, type SetValue, type Value } from "./value-kinds.ts";
 
 /** Sequences up to this size have their own array. */
@@ -34,6 +36,21 @@ export class Sequence extends FunctionValue {
     if (items.length === 0) return Sequence.empty;
     if (items.length <= smallSize) return new Sequence(items.length, items, undefined, 0);
     return new Sequence(items.length, undefined, ChunkedList.of(items), 0);
+  }
+
+  static ofRuns(runs: readonly Run[]): Sequence {
+    const list = ChunkedList.ofRuns(runs);
+    return list.length <= smallSize
+      ? Sequence.of(list.slice(0, list.length))
+      : new Sequence(list.length, undefined, list, 0);
+  }
+
+  /** Returns the longest runs of equal elements from `from` to `to`, counted from 1, both included. */
+  runs(from = 1, to = this.size): readonly Run[] {
+    if (this.#list !== undefined) return this.#list.runs(this.#start + from - 1, this.#start + to);
+    const runs: Run[] = [];
+    for (let at = from; at <= to; at++) addRun(runs, 1, this.at(at - 1));
+    return runs;
   }
 
   override get hash(): number {
@@ -88,12 +105,15 @@ export class Sequence extends FunctionValue {
     // A short range, or one far into a long list, is copied. Otherwise it would keep elements in memory that nothing
     // uses.
     if (size <= smallSize || start > Math.max(1024, this.#list.length / 2))
-      return Sequence.of(this.#list.slice(start, start + size));
+      return size < longSize
+        ? Sequence.of(this.#list.slice(start, start + size))
+        : Sequence.ofRuns(this.runs(from, to));
     return new Sequence(size, undefined, this.#list, start);
   }
 
   concat(other: Sequence): Sequence {
     if (this.size === 0) return other;
+    if (other.size >= longSize) return Sequence.ofRuns([...this.runs(), ...other.runs()]);
     if (this.#list === undefined) return Sequence.of([...this.#items!, ...other.toArray()]);
     return other.toArray().reduce((all: Sequence, item) => all.append(item), this);
   }
@@ -120,6 +140,7 @@ export class Sequence extends FunctionValue {
     if (this.#list !== undefined && this.#list === other.#list && this.#start === other.#start) return true;
     if (this.#list !== undefined && other.#list !== undefined && this.#start === 0 && other.#start === 0)
       return this.#list.agrees(other.#list, this.size);
+    if (this.size >= longSize) return sameRuns(this.runs(), other.runs());
     for (let i = 0; i < this.size; i++) if (!equal(this.at(i), other.at(i))) return false;
     return true;
   }

@@ -3,6 +3,7 @@ import { Interval } from "./finite-set.ts";
 import { DescribedSet } from "./lazy-set.ts";
 import { isRecord } from "./mapping.ts";
 import { LazyFunction } from "./lazy-function.ts";
+import { longSize } from "./run-list.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, type Value } from "./value-kinds.ts";
 
@@ -35,12 +36,35 @@ function quote(text: string): string {
 function printFunction(value: FunctionValue): string {
   if (value instanceof LazyFunction)
     return value.domain().finite ? printFunction(value.whole()) : "a function whose domain has no enumeration";
+  if (value instanceof Sequence && value.size >= longSize) return printRuns(value);
   if (value instanceof Sequence) return value.size === 0 ? "<<>>" : `<<${value.toArray().map(printValue).join(", ")}>>`;
   const keys = value.keys();
   if (isRecord(value) && keys.every((key) => identifier.test(key as string))) {
     return `[${keys.map((key) => `${key as string} |-> ${printValue(value.get(key)!)}`).join(", ")}]`;
   }
   return `(${keys.map((key) => `${printValue(key)} :> ${printValue(value.get(key)!)}`).join(" @@ ")})`;
+}
+
+/** A run of a long sequence is printed as a function from this size on. */
+const fewestInRun = 8;
+
+function printRuns(sequence: Sequence): string {
+  const parts: string[] = [];
+  let listed: string[] = [];
+  const endList = (): void => {
+    if (listed.length > 0) parts.push(`<<${listed.join(", ")}>>`);
+    listed = [];
+  };
+  for (const [count, element] of sequence.runs()) {
+    const text = printValue(element);
+    if (count < fewestInRun) listed.push(...Array.from({ length: count }, () => text));
+    else {
+      endList();
+      parts.push(`[i \\in 1..${count} |-> ${text}]`);
+    }
+  }
+  endList();
+  return parts.length === 1 ? parts[0]! : `(${parts.join(" \\o ")})`;
 }
 
 /** Prints `value` for a message, truncated to `limit` characters. */

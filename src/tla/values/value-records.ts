@@ -37,26 +37,10 @@ export class ValueWriter {
   #recordOf(value: Value & object): ValueRecord {
     if (value instanceof ModelValue) return { model: value.name };
     if (value instanceof SetValue) return { set: value.elements().map((element) => this.add(element)) };
-    if (value instanceof Sequence) return { sequence: this.#runsOf(value) };
+    if (value instanceof Sequence)
+      return { sequence: value.runs().map(([count, element]) => [count, this.add(element)]) };
     return { function: value.keys().map((key) => [this.add(key), this.add(value.get(key) as Value)]) };
   }
-
-  #runsOf(sequence: Sequence): readonly Run[] {
-    const runs: [number, ValueReference][] = [];
-    let former: Value | undefined;
-    for (const element of sequence.toArray()) {
-      const last = runs.at(-1);
-      const reference = element === former ? last?.[1] : this.add(element);
-      former = element;
-      if (last !== undefined && isSame(last[1], reference as ValueReference)) last[0] += 1;
-      else runs.push([1, reference as ValueReference]);
-    }
-    return runs;
-  }
-}
-
-function isSame(one: ValueReference, other: ValueReference): boolean {
-  return typeof one === "object" && typeof other === "object" ? one[0] === other[0] : one === other;
 }
 
 /** Returns a function that finds the value of a reference. Equal parts of the values are the same objects. */
@@ -77,10 +61,5 @@ function read(record: ValueRecord, valueOf: (reference: ValueReference) => Value
       record.function.map(([, value]) => valueOf(value)),
     );
   }
-  const elements: Value[] = [];
-  for (const [count, element] of record.sequence) {
-    const value = valueOf(element);
-    for (let at = 0; at < count; at++) elements.push(value);
-  }
-  return Sequence.of(elements);
+  return Sequence.ofRuns(record.sequence.map(([count, element]) => [count, valueOf(element)]));
 }
