@@ -49,7 +49,8 @@ function keepFiles(from: string, to: string): void {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   const entries = readdirSync(from, { withFileTypes: true }).filter(({ name }) => !name.startsWith("."));
   const traces = entries.map(({ name }) => name).filter(isTraceName);
-  const closed = new Set(traces.sort().slice(0, -1));
+  // After 9,999 files, their numbers have more digits.
+  const closed = new Set(traces.sort((one, other) => one.localeCompare(other, "en", { numeric: true })).slice(0, -1));
   for (const entry of entries) {
     const keep = entry.isDirectory() ? keepFiles : closed.has(entry.name) ? linkSync : copyFileSync;
     keep(join(from, entry.name), join(to, entry.name));

@@ -1,26 +1,26 @@
 /** Texts of the files of an exported trace. */
 
 import { UserError } from "../base/errors.ts";
+import { largestInteger } from "./small-numbers.ts";
 
 /**
  * Number of trace lines in one definition, so that a parser need not process a sequence of a million records at once.
  */
 export const chunkSize = 500;
 
-/** Integers of TLC have 32 bits. */
-const largest = 2 ** 31 - 1;
-
 /** Returns a trace line as a TLA+ record. Objects become records, and arrays become sequences. */
-export function recordText(json: unknown): string {
+export function recordText(json: unknown, field = "a field"): string {
   if (typeof json === "string") return stringText(json);
   if (typeof json === "boolean") return json ? "TRUE" : "FALSE";
   if (typeof json === "number") {
-    if (!Number.isInteger(json) || Math.abs(json) > largest)
-      throw new UserError("INVALID_ARGUMENT", `${json} is more than an integer of TLC can hold`);
+    if (!Number.isInteger(json) || Math.abs(json) > largestInteger)
+      throw new UserError("INVALID_ARGUMENT", `${json} in ${field} is more than an integer of TLC can hold`, {
+        next: "Export a shorter trace, or check this one with `blixard verify --interpret`.",
+      });
     return String(json);
   }
-  if (Array.isArray(json)) return `<<${json.map(recordText).join(", ")}>>`;
-  const fields = Object.entries(json as object).map(([field, value]) => `${field} |-> ${recordText(value)}`);
+  if (Array.isArray(json)) return `<<${json.map((item) => recordText(item, field)).join(", ")}>>`;
+  const fields = Object.entries(json as object).map(([name, value]) => `${name} |-> ${recordText(value, name)}`);
   return `[${fields.join(", ")}]`;
 }
 
@@ -121,7 +121,12 @@ ${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.le
 `;
 }
 
-export function readmeText(module: string, group: string, lines: number): string {
+const smallNumbersText = `
+The integers of TLC have 32 bits, so the module has smaller clocks and indices than the trace. Long ranges of values that
+no line has are shorter, and every comparison has the same result. \`trace.ndjson\` has the original numbers.
+`;
+
+export function readmeText(module: string, group: string, lines: number, hasSmallNumbers: boolean): string {
   return `# A trace of group ${group}: ${lines} lines
 
 \`${module}Lines.tla\` holds the lines of all nodes in causal order, as records; \`trace.ndjson\` holds the same as JSON. Line
@@ -137,5 +142,5 @@ configuration and add \`INVARIANT LinesRemain\`; the trace is accepted when TLC 
 
 The same without Java, by blixard: \`blixard model ${module}File.tla --config ${module}File.cfg\` for this directory, or
 \`blixard verify\` for the traces that it came from.
-`;
+${hasSmallNumbers ? smallNumbersText : ""}`;
 }

@@ -22,11 +22,13 @@ import { UserError } from "../base/errors.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
 import { groupInEpoch } from "../trace/epoch-trace.ts";
 import { epochOf, isSelected, withoutEpoch } from "../trace/group-names.ts";
+import { LineFile } from "../trace/line-file.ts";
 import { openRun } from "../trace/merge.ts";
 import type { TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
 import { ShardCheck, shardsModule } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
+import { SmallNumbers } from "./small-numbers.ts";
 import {
   chunkHead,
   chunkTail,
@@ -106,9 +108,11 @@ async function exportGroups(
   const servers = nodes.map(({ node }) => node);
   const cut = nodes.flatMap(({ node, removedLines }) => (removedLines > 0 ? [node] : []));
   const writers = new Map<string, GroupWriter>();
+  const numbers = new SmallNumbers();
   const add = (name: string, module: string, line: object): void => {
     if (!writers.has(name)) writers.set(name, new GroupWriter(join(directory, name), name, module));
     writers.get(name)?.add(line);
+    numbers.add({ ...line });
   };
   const addStep = (step: object, epoch: number): void => add(groupInEpoch("shards", epoch), shardsModule, step);
   const examination = new Examination();
@@ -134,60 +138,73 @@ async function exportGroups(
       next: "Name the directory that holds the .jsonl files of a run.",
     });
   }
-  return [...writers.values()].map((writer) => writer.finish(options.specDirectory, servers, cut));
+  return [...writers.values()].map((writer) => writer.finish(options.specDirectory, servers, cut, numbers));
 }
 
-/** Writes the directory of one group in portions. */
+/** Writes the directory of one group in portions: the lines as JSON, and as TLA+ when all their numbers are known. */
 class GroupWriter {
   readonly #directory: string;
   readonly #group: string;
   readonly #module: string;
-  readonly #linesPath: string;
+  readonly #jsonPath: string;
   #waiting: object[] = [];
   #lines = 0;
-  #chunks = 0;
 
   constructor(directory: string, group: string, module: string) {
     this.#directory = directory;
     this.#group = group;
     this.#module = module;
-    this.#linesPath = join(directory, `${module}Lines.tla`);
+    this.#jsonPath = join(directory, "trace.ndjson");
     mkdirSync(directory);
-    writeFileSync(this.#linesPath, linesHead(module, group));
-    writeFileSync(join(directory, "trace.ndjson"), "");
   }
 
   add(line: object): void {
     this.#waiting.push(line);
     this.#lines++;
-    if (this.#waiting.length === chunkSize) this.#write();
+    if (this.#waiting.length === chunkSize) this.#writeJson();
   }
 
-  finish(specDirectory: string, nodes: readonly string[], cutNodes: readonly string[]): ExportedGroup {
+  finish(
+    specDirectory: string,
+    nodes: readonly string[],
+    cutNodes: readonly string[],
+    numbers: SmallNumbers,
+  ): ExportedGroup {
     const module = this.#module;
     // The steps of shards name no nodes.
     const [servers, cut] = module === shardsModule ? [[], []] : [nodes, cutNodes];
-    if (this.#waiting.length > 0) this.#write();
-    appendFileSync(this.#linesPath, linesFooter(this.#chunks));
+    this.#writeJson();
+    this.#writeRecords(numbers);
     writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut));
     for (const name of modulesOf(specDirectory, module))
       copyFileSync(join(specDirectory, `${name}.tla`), join(this.#directory, `${name}.tla`));
     const configuration = readFileSync(join(specDirectory, `${module}.cfg`), "utf8");
     writeFileSync(join(this.#directory, `${module}File.cfg`), configurationText(configuration, servers, cut));
-    writeFileSync(join(this.#directory, "README.md"), readmeText(module, this.#group, this.#lines));
+    writeFileSync(join(this.#directory, "README.md"), readmeText(module, this.#group, this.#lines, numbers.hasChanged));
     return { group: this.#group, directory: this.#directory, lines: this.#lines };
   }
 
-  #write(): void {
-    this.#chunks++;
-    const first = this.#lines - this.#waiting.length + 1;
-    const records = this.#waiting.map((line) => `    ${recordText(line)}`).join(",\n");
-    appendFileSync(this.#linesPath, `${chunkHead(this.#chunks, first)}${records}${chunkTail}`);
-    appendFileSync(
-      join(this.#directory, "trace.ndjson"),
-      this.#waiting.map((line) => `${JSON.stringify(line)}\n`).join(""),
-    );
+  #writeJson(): void {
+    appendFileSync(this.#jsonPath, this.#waiting.map((line) => `${JSON.stringify(line)}\n`).join(""));
     this.#waiting = [];
+  }
+
+  #writeRecords(numbers: SmallNumbers): void {
+    const path = join(this.#directory, `${this.#module}Lines.tla`);
+    writeFileSync(path, linesHead(this.#module, this.#group));
+    const chunks = Math.ceil(this.#lines / chunkSize);
+    const file = new LineFile(this.#jsonPath);
+    try {
+      for (let chunk = 0; chunk < chunks; chunk++) {
+        const before = chunk * chunkSize;
+        const texts = Array.from({ length: Math.min(chunkSize, this.#lines - before) }, () => file.next() ?? "");
+        const records = texts.map((text) => `    ${recordText(numbers.small(JSON.parse(text)))}`).join(",\n");
+        appendFileSync(path, `${chunkHead(chunk + 1, before + 1)}${records}${chunkTail}`);
+      }
+    } finally {
+      file.close();
+    }
+    appendFileSync(path, linesFooter(chunks));
   }
 }
 

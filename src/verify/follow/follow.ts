@@ -138,7 +138,7 @@ class Follower {
     const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
     return {
       ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
-      isCatchingUp: !this.#hasCaughtUp,
+      isCatchingUp: !this.#hasCaughtUp && !this.#queue.isPastFirstEnds,
       checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
       waitingFor: (this.#held?.needs ?? this.#neededByShards).map((node) => this.#checker.nameOf(node)),
