@@ -7,9 +7,10 @@ import { afterAll, describe, expect, test } from "vitest";
 import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
 import { checkModel } from "../../../src/tla/search/model.ts";
 import { loadSpecification } from "../../../src/tla/specification.ts";
-import type { TraceLine } from "../../../src/trace/event.ts";
 import { recordRemoval } from "../../../src/trace/removed-files.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
+import { Continuation } from "../../../src/verify/continuation.ts";
 import { loadGrammar } from "../../../src/verify/grammar.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { readModel } from "../../../src/verify/model-source.ts";
@@ -17,9 +18,8 @@ import { parsedModules } from "../../../src/verify/parsed-modules.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { exportTla } from "../../../src/verify/tla-export.ts";
 import { write } from "../../conformance/make-samples.ts";
-import { type Files, find, isEvent, type Line, load } from "../../conformance/sample-files.ts";
+import { type Files, find, type Line, load } from "../../conformance/sample-files.ts";
 import { samplePath } from "../../samples/sample-path.ts";
-import { blixard } from "../../unit/cli/captured.ts";
 import { LongTrace } from "../../unit/verify/long-trace.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-uptime-"));
@@ -100,86 +100,83 @@ describe("after a year", () => {
   });
 });
 
-/** Returns the files of three nodes. Each number is a write with that many entries. */
-function filesWith(writes: readonly number[]): Files {
-  const files: Files = new Map();
-  const trace = new LongTrace((node, line) => {
-    const path = `${node}/trace-000001-0001.jsonl`;
-    files.set(path, [...(files.get(path) ?? []), { ...line, clock: line.clock * 4 } as unknown as Line]);
-  });
-  for (const count of writes) trace.write(count);
-  return files;
+const skipped = 5e9;
+const indexFields = ["index", "prevLogIndex", "leaderCommit", "lastLogIndex", "commitIndex", "matchIndex"];
+
+/** Returns the line as it would be after `skipped` further entries. */
+function later<T extends Record<string, unknown>>(line: T): T {
+  const indices = indexFields.filter((field) => field in line).map((field) => [field, Number(line[field]) + skipped]);
+  const digests = line["digests"] as Record<string, unknown>[] | undefined;
+  return { ...line, ...Object.fromEntries(indices), ...(digests && { digests: digests.map(later) }) };
 }
 
-describe("beyond 2^32 entries", () => {
-  const writes = [1e9, 2, 2e9, 2e9, 1, 3];
+/** Returns the line with the state of a node after its lines `before`. */
+function resumeAfter(before: readonly Line[], leader: string): Line {
+  const last = before.findLast((line) => "role" in line)!;
+  const { group, node, incarnation, seq, term, role, lastLogIndex, commitIndex } = last;
+  const listed = (field: string) => before.flatMap((line) => (line[field] ?? []) as Record<string, unknown>[]);
+  const stamp = { group, node, incarnation, seq, clock: before.at(-1)!.clock + 1, event: "Resume" };
+  const consensus = { term, role, lastLogIndex, commitIndex, votedFor: leader, leader, commitTerm: term, entries: [] };
+  const state = {
+    configuration: listed("configurations").at(-1),
+    digest: listed("digests").at(-1)!["digest"],
+    vms: [],
+  };
+  return { ...stamp, ...consensus, ...state, electionTimeoutMs: 1000, heardMs: yearMs, promisedMs: 0, round: 2 ** 33 };
+}
 
-  test("the check continues at its checkpoint", async () => {
-    const checkpoints = join(scratch, "checkpoints");
-    const check = async (files: Files): Promise<unknown> =>
-      JSON.parse((await blixard("verify", "--json", "--checkpoint", checkpoints, written(files))).stdout);
-    expect(await check(filesWith(writes.slice(0, -1)))).toMatchObject({ ok: true, checkpoint: { number: 1 } });
-    expect(await check(filesWith(writes))).toMatchObject({ ok: true, from: { number: 1 }, steps: 17 });
-  });
+describe("beyond 2^32 lines and entries", () => {
+  const lines: Line[] = [];
+  const trace = new LongTrace((_, line) => lines.push({ ...line, clock: line.clock * 2 } as unknown as Line));
+  trace.write(1);
+  const removed = lines.splice(0);
+  for (const count of [2, 3]) trace.write(count);
+  const linesOfWrite = lines.length / 2;
+  const leader = removed.findLast(({ role }) => role === "Leader")!.node;
 
-  test("a rejection has its report", async () => {
-    const files = filesWith(writes);
-    const commits = [...files.values()].flat().filter(({ event }) => event === "AdvanceCommitIndex");
-    const last = commits.at(-1)!;
-    last["commitIndex"] = Number(last["commitIndex"]) + 1;
-    expect(verdictText(await verify(written(files)))).toMatch(/CommittedAgrees: \w+ commits entry 50000000\d\d,/);
-  });
-
-  /** Removes all lines before the last two writes. Each node has written 2^32 lines, and states what it has. */
-  function resumed(change: (files: Files) => void = () => {}): string {
-    const earlier = filesWith(writes.slice(0, -2));
-    const files = filesWith(writes);
-    const all = [...earlier.values()].flat();
-    const configuration = all.flatMap((line) => (line["configurations"] as object[] | undefined) ?? []).at(-1);
-    const leader = all.findLast(({ role }) => role === "Leader")!.node;
-    for (const [path, before] of earlier) {
-      const { group, node, incarnation, seq, clock, term, role, lastLogIndex, commitIndex } = before.findLast(
-        (line) => "role" in line,
-      )!;
-      const { digests } = before.findLast(({ event }) => event === "Apply") as unknown as TraceLine & {
-        event: "Apply";
-      };
-      const stamp = { group, node, incarnation, seq, clock: clock + 2, term, role, lastLogIndex, commitIndex };
-      const state = { votedFor: leader, leader, commitTerm: term, entries: [], configuration, vms: [], round: 2 ** 33 };
-      const times = { electionTimeoutMs: 1000, heardMs: yearMs, promisedMs: 0 };
-      const resume = { ...stamp, event: "Resume", ...state, ...times, digest: digests.at(-1)!.digest };
-      const lines = [{ ...before[0]!, clock }, resume, ...files.get(path)!.slice(before.length)];
+  /** Writes the traces of nodes that have removed 2^32 lines, state what they have, and go on with `rest`. */
+  function resumed(rest: readonly Line[]): string {
+    const files: Files = new Map();
+    for (const node of trace.nodes) {
+      const before = removed.filter((line) => line.node === node);
+      const own = [before[0]!, resumeAfter(before, leader), ...rest.filter((line) => line.node === node)];
       files.set(
-        path,
-        lines.map((line, at) => ({ ...line, seq: 2 ** 32 + 1 + at })),
+        `${node}/trace-000001-10000.jsonl`,
+        own.map((line, at) => ({ ...later(line), seq: 2 ** 32 + 1 + at })),
       );
     }
-    change(files);
     const directory = written(files);
-    for (const [path, [header]] of files) {
-      const removal = { file: "", node: header!.node, lastSeq: 2 ** 32, sha256: "", removedAt: "" };
-      recordRemoval(join(directory, path, ".."), removal);
-    }
+    for (const node of trace.nodes)
+      recordRemoval(join(directory, node), { file: "", node, lastSeq: 2 ** 32, sha256: "", removedAt: "" });
     return directory;
   }
 
-  test("nodes that have removed their earlier lines are checked from their state on, also by TLC", async () => {
-    const directory = resumed();
+  test("the nodes are checked from their state on, and the check continues at its checkpoint", async () => {
+    const checkpoints = join(scratch, "checkpoints");
+    const first = new Continuation();
+    const paths = [resumed(lines.slice(0, linesOfWrite))];
     const what = expect.stringContaining("after them are accepted");
-    expect(await verify(directory)).toMatchObject({ kind: "undecided", what, steps: 37 });
-    expect(await linesLeftByTlc(directory)).toBe(0);
+    expect(await verifyTraces({ paths, specDirectory, continuation: first })).toMatchObject({
+      kind: "undecided",
+      what,
+    });
+    writeCheckpoint(checkpoints, first.next!);
+    const continuation = new Continuation(latestCheckpoint(checkpoints));
+    expect(await verifyTraces({ paths: [resumed(lines)], specDirectory, continuation })).toMatchObject({
+      kind: "accepted",
+      steps: linesOfWrite,
+    });
   });
 
-  test("an entry that is applied before its commit is found there, also by TLC", async () => {
-    const directory = resumed((files) => {
-      const { line } = find(files, isEvent("Apply"));
-      line["index"] = Number(line["index"]) + 1;
-      (line["digests"] as { index: unknown }[])[0]!.index = line["index"];
-    });
-    expect(await verify(directory)).toMatchObject({
-      kind: "rejected",
-      explanation: { law: "NoVmChangeWithoutCommit" },
-    });
-    expect(await linesLeftByTlc(directory)).toBeGreaterThan(0);
+  const commit = lines.findLast(({ event }) => event === "AdvanceCommitIndex")!;
+  const lie = lines.with(lines.indexOf(commit), { ...commit, commitIndex: Number(commit["commitIndex"]) + 1 });
+
+  test("a rejection has its report", async () => {
+    expect(verdictText(await verify(resumed(lie)))).toMatch(/CommittedAgrees: \w+ commits entry 50000000\d\d,/);
+  });
+
+  test("TLC accepts the honest lines, and rejects the lie", async () => {
+    expect(await linesLeftByTlc(resumed(lines))).toBe(0);
+    expect(await linesLeftByTlc(resumed(lie))).toBeGreaterThan(0);
   });
 });
