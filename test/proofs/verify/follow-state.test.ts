@@ -38,7 +38,7 @@ test("the share of a processor is asked for anew while lines are checked", async
   let nowMs = performance.now();
   const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 100));
   onTestFinished(() => clock.mockRestore());
-  const workShare = vi.fn(() => 1);
+  const workShare = vi.fn<() => number>(() => 1);
   await follow(written, () => "answers", { workShare });
   expect(workShare.mock.calls.length).toBeGreaterThan(5);
 });
