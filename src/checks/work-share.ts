@@ -20,7 +20,7 @@ export interface ProcessorTimes {
 }
 
 /** Returns the share after the time between two measurements: what the check has used, and what nobody has. */
-export function shareAfter(before: ProcessorTimes, after: ProcessorTimes): number {
+function shareAfter(before: ProcessorTimes, after: ProcessorTimes): number {
   if (before.idleMs === undefined || after.idleMs === undefined) return leastShare;
   const available = (after.ownMs - before.ownMs + after.idleMs - before.idleMs) / (after.nowMs - before.nowMs);
   return Math.min(1, Math.max(leastShare, available - spareShare));
