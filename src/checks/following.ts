@@ -11,6 +11,7 @@ import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
+import { refuseUnknownLaws } from "../verify/unexercised.ts";
 import { type Followed, type FollowState, followTraces } from "../verify/follow/follow.ts";
 import type { SkippingCheckpoint } from "../verify/follow/skipped-lines.ts";
 import { verdictJson } from "../verify/report/report.ts";
@@ -18,9 +19,17 @@ import { referenceTo, type RejectedVerdict, type Verdict } from "../verify/verdi
 import { ClusterCopies } from "./cluster-copies.ts";
 import { keepEvidence } from "./cluster-evidence.ts";
 import { ClusterTraces, violatingLine } from "./cluster-traces.ts";
-import { attachToDaemon, daemonTimes, daemonWorkShare, mostCopiesBytes, shrinkCopies } from "./daemon-check.ts";
+import { attachToDaemon, daemonTimes, mostCopiesBytes, shrinkCopies } from "./daemon-check.ts";
 import { Interruption } from "./interruption.ts";
-import { formatOf, type VerificationOptions, statesOnPage, textOf, writePage } from "./trace-verification.ts";
+import {
+  failureOf,
+  formatOf,
+  type VerificationOptions,
+  statesOnPage,
+  textOf,
+  writePage,
+} from "./trace-verification.ts";
+import { workShare } from "./work-share.ts";
 
 export type FollowOptions = Pick<
   VerificationOptions,
@@ -36,6 +45,8 @@ export type FollowOptions = Pick<
   | "checkpoint"
   | "fromStart"
   | "lost"
+  | "details"
+  | "required"
 > & {
   /** Connects to a daemon, which records violations and checkpoints. Without `paths`, it sends the traces. */
   readonly connect?: (() => DaemonSession) | undefined;
@@ -68,6 +79,7 @@ interface Parts {
 /** Prints the state until a violation or until it is stopped, then the verdict. Resolves to the exit status. */
 export async function follow(options: FollowOptions): Promise<number> {
   const { connect, checkpoint, fromStart = false } = options;
+  refuseUnknownLaws(options.required ?? [], options.specDirectory);
   if (options.isOfDaemon === true) attachToDaemon();
   const cluster = connect === undefined ? undefined : new ClusterTraces(connect);
   const continuation =
@@ -122,7 +134,6 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
     signal,
     once,
     interpret: options.interpret ?? false,
-    workShare: isOfDaemon ? daemonWorkShare : 1,
     ...(copies === undefined ? { paths: options.paths } : { paths: [copies.directory], source: copies }),
     onState: (now) => {
       metrics.state = { ...now, state: "following" };
@@ -134,7 +145,7 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
     ...(html === undefined ? {} : { states: statesOnPage }),
     ...(continuation === undefined ? {} : { continuation }),
     ...(options.checkpointEvery === undefined ? {} : { checkpointEveryMs: options.checkpointEvery }),
-    ...(isOfDaemon ? { passes: await passesAcknowledged(options, parts) } : {}),
+    ...(isOfDaemon ? { workShare: workShare(), passes: await passesAcknowledged(options, parts) } : {}),
     beginAgain: () => (continuation &&= new Continuation(written ?? continuation.from)),
     onCheckpoint: (skipped) => {
       if (continuation?.next === undefined) return;
@@ -191,19 +202,24 @@ async function conclude(
   const verdict = somethingChecked({ ...followed.verdict, warnings }, root, group);
   const evidence = verdict.kind === "rejected" ? evidenceOf(verdict, state, options, copies) : "";
   const allowedMs = mostBehindMs + 2 * (copies?.roundMs ?? 0);
-  const error = errorOf(verdict) ?? uncheckedError(state, interruption, once ? 0 : allowedMs);
+  const unchecked = uncheckedError(state, interruption, once ? 0 : allowedMs);
+  const error = errorOf(verdict) ?? unchecked ?? failureOf(verdict, options);
+  // The lines without a verdict may exercise a required law.
+  const shown = unchecked === undefined ? options : { ...options, required: [] };
   if (format === "json") await writeLine(jsonOf(verdict, state, error, evidence));
-  else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format));
+  else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format, shown));
   if (verdict.kind !== "accepted") {
     if (html !== undefined) writePage(html, { paths }, verdict);
     if (verdict.kind === "rejected") await cluster?.report(verdict, state.cluster, options.isOfDaemon === true);
     if (options.metrics !== undefined) await showVerdict(metrics, verdict, state.lines, interruption.signal);
     return exitStatus.verificationFailed;
   }
-  if (error !== undefined) notify(error.message);
-  else if (!once) notify(`${interruption.reason}: all lines so far were checked`);
-  if (error === undefined) return exitStatus.ok;
-  return interruption.signal.aborted ? interruption.exit : error.exit;
+  if (unchecked !== undefined) {
+    notify(unchecked.message);
+    return interruption.signal.aborted ? interruption.exit : unchecked.exit;
+  }
+  if (!once) notify(`${interruption.reason}: all lines so far were checked`);
+  return error?.exit ?? exitStatus.ok;
 }
 
 /** Returns the error of a check that has ended while lines were waiting. */
@@ -246,8 +262,9 @@ function jsonOf(verdict: Verdict, state: FollowState, error: UserError | undefin
 }
 
 function stateText(state: FollowState): string {
-  const { lines, nodes, behindMs } = state;
-  const behind = `${lines} lines of ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}, ${formatDuration(behindMs)} behind`;
+  const { lines, nodes, behindMs, isCatchingUp } = state;
+  const age = `${isCatchingUp ? "at least " : ""}${formatDuration(behindMs)}`;
+  const behind = `${lines} lines of ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}, ${age} behind`;
   return [behind, ...waits(state)].join("; ");
 }
 

@@ -6,13 +6,14 @@ import type { State } from "../../tla/search/state.ts";
 import { isLongGivenUp, isSelected, isShard } from "../../trace/group-names.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
 import type { Frontiers } from "../continuation.ts";
+import type { StepCounter } from "../coverage.ts";
 import type { Examination } from "../examination.ts";
 import type { Stop } from "../finding.ts";
 import { GroupChecker } from "../group-checker.ts";
 import { LateLines } from "../late-lines.ts";
 import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
-import { knownSoFar, lostNodes, lostTexts } from "../lost-nodes.ts";
+import { knownSoFar, lostNodes, lostText } from "../lost-nodes.ts";
 import { CutTraces, isAhead, unknownNodes, withUnknown } from "../removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
 import { ShardCheck } from "../shard-check.ts";
@@ -41,6 +42,8 @@ export class StreamChecker {
   #lost: ReadonlySet<string> = new Set();
   /** Ids of the nodes that were found to be lost, besides those in the options. */
   readonly #foundLost = new Set<string>();
+  /** The warnings about lines that are lost, with their nodes. */
+  readonly gaps: { readonly node: string; readonly text: string }[] = [];
   /** Ids of the nodes that count as lost for the time being. The verdict is provisional if there are any. */
   readonly without = new Set<string>();
   #known: readonly TracedNode[] = [];
@@ -48,6 +51,7 @@ export class StreamChecker {
   cut = new CutTraces([]);
   #specification: TraceSpecification | undefined;
   #laws: Laws | undefined;
+  #countStep: StepCounter | undefined;
   /** Evaluations for the specifications with fewer servers. */
   #formerEvaluations = 0;
 
@@ -77,6 +81,10 @@ export class StreamChecker {
     return [...(this.#options.lost ?? []), ...this.#foundLost];
   }
 
+  get foundLost(): ReadonlySet<string> {
+    return this.#foundLost;
+  }
+
   get lostIds(): ReadonlySet<string> {
     return this.#lost;
   }
@@ -96,7 +104,7 @@ export class StreamChecker {
 
   /** Skips the lines of a node until one of them contains its state. `why` names the lines that are missing. */
   loseTrack(node: string, why: string): void {
-    this.#examination.warnings.push(`gap in the trace of ${this.nameOf(node)}: ${why}`);
+    this.#addGap(node, `gap in the trace of ${this.nameOf(node)}: ${why}`);
     for (const checker of this.#groups.values()) checker.change((state) => withUnknown(state, node));
     this.shards.loseTrack(node);
   }
@@ -142,7 +150,7 @@ export class StreamChecker {
     const servers = new Set([...this.#servers, ...known.map(({ node }) => node), ...lost]);
     if (servers.size === this.#servers.size && lost.size === this.#lost.size) return;
     const newlyLost = [...lost].filter((node) => !this.#lost.has(node) && !this.without.has(node));
-    this.#examination.warnings.push(...lostTexts(new Set(newlyLost), known));
+    for (const node of newlyLost) this.#addGap(node, lostText(node, known));
     this.#lost = lost;
     for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
     this.#names = new SharedNames(nodes, continuation?.members);
@@ -156,6 +164,7 @@ export class StreamChecker {
     const laws = (this.#laws = new Laws(specification, specification.invariants, specification.properties));
     this.#examination.invariants = laws.invariants;
     this.#examination.properties = laws.properties;
+    this.#countStep = this.#examination.coverage.counterFor(specification);
     if (former.size === 0) {
       for (const [group, states] of continuation?.begin(specification) ?? [])
         this.#groups.set(group, this.#checkerFrom(states));
@@ -202,8 +211,14 @@ export class StreamChecker {
     examination.read(line);
     examination.remember(placed, before);
     if (!this.skipped.skips(line)) examination.accepted(placed);
+    this.#countStep?.(line, before, checker.frontier[0]);
     this.shards.add(placed);
     return undefined;
+  }
+
+  #addGap(node: string, text: string): void {
+    this.gaps.push({ node, text });
+    this.#examination.warnings.push(text);
   }
 
   #isForgotten(group: string): boolean {
