@@ -12,6 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, inject } from "vitest";
 import { missingProgram } from "../optional-programs.ts";
 import { steadyLeader } from "./cluster.ts";
+import { dropCutLine } from "./cut-line.ts";
 import { always, eventually } from "./eventually.ts";
 import { expectSentInGraph } from "./guest-traffic.ts";
 import { makeNetwork } from "./machine-network.ts";
@@ -134,7 +135,10 @@ async function failOver(from: string, through: SmallMachine): Promise<string> {
 /** The traces of all tests are verified together. */
 function leaveTraces(): void {
   const directory = join(inject("traces"), prefix);
-  for (const { name } of nodes) cpSync(join(run.directory, name, "traces"), join(directory, name), { recursive: true });
+  for (const { name } of nodes) {
+    cpSync(join(run.directory, name, "traces"), join(directory, name), { recursive: true });
+    dropCutLine(join(directory, name));
+  }
   writeFileSync(join(directory, "verdict.json"), '{ "verdict": "accepted", "about": "a run with a network" }\n');
 }
 

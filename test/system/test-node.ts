@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import { answerOf, outcomeHere } from "./command-here.ts";
+import { dropCutLine } from "./cut-line.ts";
 import { eventually, within } from "./eventually.ts";
 import { killIfThere } from "./own-processes.ts";
 import { type Json, type Outcome, blixard, programFileIn, succeeded } from "./program.ts";
@@ -121,6 +122,7 @@ export class TestNode {
       child.once("exit", (status, signal) => {
         this.#child = null;
         this.#disconnect();
+        if (signal === "SIGKILL") dropCutLine(this.traces);
         resolve({ status, signal });
       });
     });

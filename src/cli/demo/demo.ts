@@ -253,6 +253,8 @@ class Demo {
     await this.#report.step("check the traces of all nodes against the TLA+ specification", async () => {
       const verdict = await this.#processes.run<{ kind: string; steps: number }>([
         "verify",
+        // The lost machine stays off, and its kill may have cut off a line.
+        "--allow-torn",
         ...this.#cluster.nodes.map(({ traces }) => traces),
       ]);
       assertResult(verdict.kind === "accepted", `the verdict is ${verdict.kind}`);
