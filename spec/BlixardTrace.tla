@@ -615,10 +615,10 @@ Later(table, k) == [n \in {m \in DOMAIN table : m > k} |-> table[n]]
 (* Log l, of which the commands of entries from..k go.                     *)
 WithoutCommands(l, from, k) ==
     IF Len(l) < k \/ \A n \in from..k : l[n].kind # "vm" THEN l
-    ELSE SubSeq(l, 1, from - 1)
-            \o [n \in 1..(k - from + 1) |->
-                    LET entry == l[from + n - 1] IN IF entry.kind = "vm" THEN Trimmed(entry.term) ELSE entry]
-            \o SubSeq(l, k + 1, Len(l))
+    ELSE LET part == SubSeq(l, from, k)
+         IN  SubSeq(l, 1, from - 1)
+                \o [n \in 1..Len(part) |-> IF part[n].kind = "vm" THEN Trimmed(part[n].term) ELSE part[n]]
+                \o SubSeq(l, k + 1, Len(l))
 
 (* A node that has left a shard holds nothing back.  It may return with    *)
 (* the rows that it had, so their digests stay.                            *)

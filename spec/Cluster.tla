@@ -679,8 +679,8 @@ Told(vm) == [vm EXCEPT !.seen = 0, !.size = NoSize, !.room = "", !.carried = 0]
 AreKnownAt(n) ==
     /\ n \in DroppedUpTo..Len(committedLog)
     /\ Has(digests, n)
-    /\ \A k \in (DroppedUpTo + 1)..n :
-          committedLog[k].kind # "assumed" /\ (committedLog[k].kind = "vm" => k \in DOMAIN outcomes)
+    /\ \A k \in (DroppedUpTo + 1)..n : committedLog[k].kind # "assumed"
+    /\ {k \in (DroppedUpTo + 1)..n : committedLog[k].kind = "vm"} \subseteq DOMAIN outcomes
 
 (* i reads its rows back after a restart, or takes those of a snapshot.    *)
 (* They are what applying every entry up to n gives.                       *)

@@ -88,15 +88,17 @@ EarlyCodes == {"SESSION_EXPIRED", "REQUEST_ID_REUSED", "INVALID_ARGUMENT"}
 MayBeRefused(c, vm, refusal) ==
     LET code == refusal.code
     IN  CASE c.op \in LeaseOps \cup {"vm-report", "vm-keep", "vm-resume"} -> FALSE
-          (* A task that is over stays as it is.                           *)
-          [] c.op = "vm-stop"     -> code = "WRONG_STATE" /\ vm.desired = "running" /\ HasEnded(vm)
+          (* A task that is over stays as it is.  CONFLICT: the stop is    *)
+          (* one of a shutdown of the cluster that has ended.              *)
+          [] c.op = "vm-stop"     -> code = "CONFLICT" \/ (code = "WRONG_STATE" /\ vm.desired = "running" /\ HasEnded(vm))
           (* The VM is protected, or the command is about a former one.    *)
           [] c.op = "vm-delete"   -> code = "WRONG_STATE" \/ (code = "NOT_FOUND" /\ Has(refusal, "uuid") /\ refusal.uuid # vm.uuid)
           (* Its driver cannot pause.                                      *)
           [] c.op = "vm-pause"    -> code = "WRONG_STATE"
-          (* CONFLICT: a restart policy asks for an end that is past.      *)
-          [] c.op = "vm-start"    -> code = "CONFLICT" \/ (code = "NO_CAPACITY" /\ vm.room = "")
-          [] c.op = "vm-restart"  -> code = "NO_CAPACITY" /\ vm.room = ""
+          (* CONFLICT: a restart policy or a startup comes too late.       *)
+          (* WRONG_STATE: the cluster is shut down.                        *)
+          [] c.op = "vm-start"    -> code \in {"CONFLICT", "WRONG_STATE"} \/ (code = "NO_CAPACITY" /\ vm.room = "")
+          [] c.op = "vm-restart"  -> code = "WRONG_STATE" \/ (code = "NO_CAPACITY" /\ vm.room = "")
           [] c.op = "vm-rollback" -> FALSE
           [] OTHER                -> TRUE
 

@@ -132,8 +132,11 @@ ServeForwardedRead(i, leader, term, number, index, applied) ==
 Million == 1000000
 
 (* Of a promise of promiseMs, by a clock that may be fast, so much is sure *)
-(* to be left after elapsedMs by another that may be slow.                 *)
-PromiseHolds(promiseMs, elapsedMs, driftPpm) == elapsedMs * (Million + driftPpm) < promiseMs * (Million - driftPpm)
+(* to be left after elapsedMs by another that may be slow:                 *)
+(*   elapsedMs * (Million + driftPpm) < promiseMs * (Million - driftPpm)   *)
+(* The form below fits into the 32 bits of TLC.                            *)
+PromiseHolds(promiseMs, elapsedMs, driftPpm) ==
+    elapsedMs < promiseMs /\ ((elapsedMs + promiseMs) * driftPpm) \div Million < promiseMs - elapsedMs
 
 (* Times are the leader's own.  The round counts from its sending, for the *)
 (* promises count from some moment after that.  Who was told to campaign   *)

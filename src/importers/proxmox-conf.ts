@@ -52,7 +52,7 @@ const why: Readonly<Record<string, string>> = {
   unused: "the VM does not use this disk",
   template: "it becomes a VM, which `vm clone` can copy",
   balloon: "the guest gets all of its memory",
-  startup: "VMs start without an order",
+  startup: "set the order with `vm set --start-order`, and the time with --stop-timeout",
 };
 
 /** Options of a disk that change nothing for the guest. */

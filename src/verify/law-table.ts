@@ -102,6 +102,12 @@ const ofVms: Readonly<Record<string, LawEntry>> = {
     events: ["LaunchVm", "AdoptVm", "ContinueVm"],
     isMain: true,
   },
+  CommittedEntriesTakeEffect: {
+    words: "a committed command takes effect, or has a valid refusal",
+    steps: ["applied refusal", "applied refusals"],
+    ...inApply(({ refusals }) => refusals !== undefined),
+    needs: "refusals",
+  },
   AssertionsWereTrue: {
     words: "a machine that was declared dead runs no VM",
     steps: ["applied declaration", "applied declarations"],

@@ -65,6 +65,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
   NoVmChangeWithoutCommit: {
     Apply: "applies the entries up to {index}",
     StopVm: "stops {vm}",
+    KillVm: "ends {vm} ({reason})",
     PauseVm: "pauses {vm}",
     VmEnded: "sees the end of {vm} ({how})",
     ReportVm: "reports {vm} as {observed}",

@@ -171,7 +171,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; and the whole cluster shuts down and starts in order",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; and traces have the terms of leases and the reasons of kills and refusals",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -356,3 +356,6 @@ export const formerDiskLevel = 7;
 
 /** From this level on, the whole cluster can shut down (`shutdown-record.ts`). */
 export const shutdownLevel = 7;
+
+/** From this level on, traces have the terms of leases, and the reason for each kill and refusal. */
+export const causeTraceLevel = 7;

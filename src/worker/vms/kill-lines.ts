@@ -1,7 +1,6 @@
 /** Writes the trace lines that say why a process was ended (`spec/Kills.tla`). */
 
-import { causeTraceLevel } from "../../machine/model/cause-level.ts";
-import { levelOf } from "../../machine/model/level.ts";
+import { causeTraceLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
 import { trace } from "./work.ts";

@@ -81,7 +81,12 @@ function fill({ parts: { operator } }: Stage, nodes: readonly SimulatedNode[]): 
   }
 }
 
-function setHostFault(node: SimulatedNode, what: keyof HostTrouble, how: "fails" | "hangs", forMs: number): void {
+function setHostFault(
+  node: SimulatedNode,
+  what: Exclude<keyof HostTrouble, "probe">,
+  how: "fails" | "hangs",
+  forMs: number,
+): void {
   node.host.trouble[what] = how;
   node.world.scheduler.after(forMs, () => delete node.host.trouble[what]);
 }

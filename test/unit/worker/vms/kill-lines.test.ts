@@ -1,7 +1,7 @@
 /** The reasons of kills that follow a restart of the daemon, or that the executor has not asked for. */
 
 import { expect, test } from "vitest";
-import { causeTraceLevel } from "../../../../src/machine/model/cause-level.ts";
+import { causeTraceLevel } from "../../../../src/machine/model/level.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
