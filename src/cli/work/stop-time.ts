@@ -61,6 +61,12 @@ export function killWarnings(vms: readonly (VmView | null)[], sinceIndex: number
   });
 }
 
+/** Does the same for all VMs. The work is done, so the command must not fail for the sake of a warning. */
+export async function killsSince(daemon: DaemonSession, sinceIndex: number): Promise<readonly string[]> {
+  const { vms } = await listWorkloads(daemon, "vm", false).catch(() => ({ vms: [] }));
+  return killWarnings(vms, sinceIndex);
+}
+
 /** Does the same for a stop. Below level 7, only the end of the process tells of a kill. */
 export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly string[] {
   const recorded = killWarnings([vm], change.index);

@@ -7,6 +7,7 @@ import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { planAnswer, renderPlan, statusAnswer } from "../../cli/views/maintenance-view.ts";
 import { followRound, roundGoesOn } from "../../cli/work/maintenance-round.ts";
 import { planMs } from "../../cli/work/worker-drain.ts";
+import { killsSince } from "../../cli/work/stop-time.ts";
 
 const weekMs = 7 * 86_400_000;
 const ofRound = ["run", "reboot", "only", "if-not-live", "step-timeout", "dry-run", "detach"];
@@ -79,7 +80,9 @@ export default class ClusterMaintain extends DaemonCommand {
     // The reboot of this machine may end the connection of the operator before the command can say anything.
     if (!flags.detach) this.notify(`If this command ends, or loses its machine in a reboot, ${roundGoesOn}`);
     const status = flags.detach ? begun : await followRound(this.waitingDaemon(flags, weekMs), begun.round);
-    await this.print(flags, statusAnswer(status));
+    const answer = statusAnswer(status);
+    const kills = flags.detach ? [] : await killsSince(this.daemon(flags), begun.round);
+    await this.print(flags, { ...answer, notes: [...(answer.notes ?? []), ...kills] });
     return exitStatus.ok;
   }
 }

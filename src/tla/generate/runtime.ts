@@ -125,12 +125,12 @@ export function replaced(f: FunctionValue, key: Value, old: Value, value: Value)
   return value === old ? f : f.with(key, value);
 }
 
-/** Visits the elements in the same order as the interpreter, so that both meet the same errors. */
 /** Only the interpreter has a shortcut for a long interval. */
 function leaveLong(set: SetValue): void {
   if (isLongInterval(set)) giveUp();
 }
 
+/** Visits the elements in the same order as the interpreter, so that both meet the same errors. */
 export function every(set: SetValue, test: (element: Value) => boolean): boolean {
   if (set instanceof FiniteSet) {
     const items = set.unordered();

@@ -79,6 +79,7 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "vm-may-run",
     "off-with-lease",
     "passed-over",
+    "guest-killed",
     "bound-vms-stay",
     "bound-vms-kept",
     "vm-survived",
