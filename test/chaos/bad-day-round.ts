@@ -3,7 +3,8 @@
  * copy. The guest counts on its disk, so the files show which copy is the newest.
  */
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { findCommand } from "../../src/program/program.ts";
@@ -15,23 +16,22 @@ import { countingDisk, countsOn } from "../system/boot-disk.ts";
 import { Cluster } from "../system/cluster.ts";
 import { localOutcome } from "../system/command-here.ts";
 import { eventually } from "../system/eventually.ts";
+import { freeAddress } from "../system/free-port.ts";
 import { killIfThere, processesIn } from "../system/own-processes.ts";
 import { type Json, type Outcome, succeeded } from "../system/program.ts";
 import type { TestNode } from "../system/test-node.ts";
 import { pass } from "./chaos-node.ts";
+import { canCutLinks, cutLinks, repairLinks, withOwnGroup } from "./loopback-cuts.ts";
 import { commandProblem } from "./operator-checks.ts";
 import { workerSizes } from "./operator-fleet.ts";
 import { daemonFlags, failoverMs, type RoundOptions, type RoundReport } from "./operator-round.ts";
 
 const settleWithinMs = 150_000;
 
-/** The daemons share one network, and a resync of this disk is too short to be interrupted. */
-const playable = cells.filter(
-  ({ command, fault, role }) =>
-    fault !== "is cut off from the leader" &&
-    !role.endsWith("being filled") &&
-    !/^cluster (join|readdress)/.test(command),
-);
+const cut = "is cut off from the leader";
+
+/** A resync of this much data takes long enough to be interrupted. */
+const resyncBytes = 32 << 20;
 
 export class BadDayRound {
   readonly #options: RoundOptions;
@@ -44,17 +44,21 @@ export class BadDayRound {
   /** Nodes that are away, or whose removal was not refused. */
   readonly #absent = new Set<TestNode>();
   #uuid = "";
+  /** For `cluster readdress`. */
+  #newAddress = "";
   #traces = "not checked";
 
   constructor(options: RoundOptions) {
     this.#options = options;
-    this.#cell = new Chance(options.seed).pick(playable);
+    const hasCuts = options.hasNetworks && canCutLinks();
+    this.#cell = new Chance(options.seed).pick(cells.filter(({ fault }) => hasCuts || fault !== cut));
     this.#role = roles[this.#cell.role];
     this.#cluster = new Cluster(options.directory);
   }
 
   async run(): Promise<RoundReport> {
     await this.#play().catch((error: unknown) => this.#report(error instanceof Error ? error.message : String(error)));
+    if (this.#cell.fault === cut) repairLinks();
     const { seed } = this.#options;
     return { seed, commands: this.#commands, faults: 1, traces: this.#traces, problems: this.#problems };
   }
@@ -62,7 +66,7 @@ export class BadDayRound {
   async #play(): Promise<void> {
     const { command, aim, returns } = this.#cell;
     this.#options.log(`BAD DAY: ${titleOf(this.#cell)}`);
-    await this.#cluster.form(3, { flags: [...daemonFlags, "--maintenance-run"], under: ["setsid"] });
+    await this.#form();
     await this.#prepare();
     const victim = this.#node(this.#role.victim);
     await this.#strike(victim);
@@ -92,13 +96,27 @@ export class BadDayRound {
     return this.#cluster.live.filter((node) => !this.#absent.has(node));
   }
 
+  async #start(name: string, dataDir?: string, address?: string): Promise<TestNode> {
+    const node = await this.#cluster.make(name, dataDir, address);
+    node.launchOptions = {
+      flags: [...daemonFlags, "--maintenance-run"],
+      under: ["setsid", ...(this.#cell.fault === cut ? withOwnGroup(node) : [])],
+    };
+    return node.start();
+  }
+
+  /** Three voters and a learner. */
+  async #form(): Promise<void> {
+    const first = await this.#start("n1");
+    await first.json(["cluster", "init"]);
+    for (const name of ["n2", "n3"]) await this.#cluster.join(await this.#start(name));
+    await first.json(["cluster", "wait", "--formed", "3", "--leader"]);
+    await first.json(["cluster", "voters", "3", "--timeout", "2m"]);
+    await this.#cluster.join(await this.#start("n4"));
+  }
+
   async #prepare(): Promise<void> {
-    const last = await this.#cluster.make("n4");
-    last.launchOptions = this.#cluster.any.launchOptions;
-    await last.start();
     const must = (line: string): Promise<Json> => this.#cluster.any.json([...line.split(" "), "--timeout", "2m"]);
-    await must("cluster voters 3");
-    await this.#cluster.join(last);
     const [leader, owner, holder, spare] = parts.map((part) => this.#node(part)) as [
       TestNode,
       TestNode,
@@ -107,9 +125,11 @@ export class BadDayRound {
     ];
     for (const node of [owner, spare]) await node.json(["worker", "register", ...workerSizes]);
     const image = join(this.#options.directory, "counting.raw");
-    writeFileSync(image, countingDisk());
+    const padding = randomBytes(this.#role.copy === "being filled" ? resyncBytes : 0);
+    writeFileSync(image, Buffer.concat([countingDisk(), padding]));
     await must(`image import ${image} --name counting --memory 64`);
-    await must(`vm create db --image counting --disk 2 --failover lease --offline --node ${spare.name} --wait`);
+    const disk = 2 + (padding.length >> 20);
+    await must(`vm create db --image counting --disk ${disk} --failover lease --offline --node ${spare.name} --wait`);
     await must(`vm migrate db --to ${owner.name} --wait`);
     await must(`worker drain ${spare.name} --monitor`);
     await holder.json(["worker", "register", ...workerSizes]);
@@ -120,23 +140,52 @@ export class BadDayRound {
     await eventually(() => this.#hasCopyInSync(), settleWithinMs, "the copy is in sync");
     if (this.#role.isStopped) await must("vm kill db --wait");
     this.#uuid = (await this.#vm()).uuid;
+    this.#newAddress = await freeAddress();
   }
 
   async #strike(victim: TestNode): Promise<void> {
     const { fault } = this.#cell;
     const holder = this.#node("holder");
-    if (this.#role.copy === "behind") {
+    if (this.#role.copy !== undefined) {
       this.#signal(holder, "SIGSTOP");
       await eventually(async () => !(await this.#hasCopyInSync()), settleWithinMs, "the copy is behind");
     }
+    if (this.#role.copy === "being filled") await this.#beginResync(holder);
     this.#options.log(`FAULT: ${victim.name} ${fault}`);
     this.#absent.add(victim);
-    this.#signal(victim, fault === "is frozen" ? "SIGSTOP" : "SIGKILL");
-    if (holder !== victim) this.#signal(holder, "SIGCONT");
+    if (fault === cut) this.#cutOff(victim);
+    else this.#signal(victim, fault === "is frozen" ? "SIGSTOP" : "SIGKILL");
+    if (holder !== victim || fault === cut) this.#signal(holder, "SIGCONT");
     if (fault !== "is long dead") return;
     const hasFailed = async (): Promise<boolean> =>
       (await this.#living[0]!.json(["worker", "status", victim.name])).health === "failed";
     await eventually(hasFailed, settleWithinMs, `${victim.name} has failed`);
+  }
+
+  /** Lets the resync begin, and holds it by stopping the holder again. */
+  async #beginResync(holder: TestNode): Promise<void> {
+    const fills = (): number => holder.log.split("a second copy is being filled").length;
+    const writtenMs = (): number => statSync(this.#diskOn(holder), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+    const endMs = performance.now() + settleWithinMs;
+    const change = async (measure: () => number): Promise<void> => {
+      for (const before = measure(); measure() === before; await pass(5))
+        if (performance.now() > endMs) throw new Error("the resync does not begin");
+    };
+    const begun = change(fills);
+    this.#signal(holder, "SIGCONT");
+    await begun;
+    await change(writtenMs);
+    this.#signal(holder, "SIGSTOP");
+    if (await this.#hasCopyInSync()) throw new Error("the resync has ended before the fault");
+  }
+
+  /** The leader itself is cut off from the nodes that can follow it. */
+  #cutOff(victim: TestNode): void {
+    const others: readonly Part[] = victim === this.#node("leader") ? ["owner", "holder"] : ["leader"];
+    cutLinks(
+      victim,
+      others.map((part) => this.#node(part)),
+    );
   }
 
   /** The watchdog and the guests of a frozen daemon go on, so that its lease ends them. */
@@ -149,8 +198,15 @@ export class BadDayRound {
 
   async #bringBack(victim: TestNode): Promise<void> {
     const { members } = await this.#living[0]!.groupStatus();
+    if (this.#cell.fault === cut) repairLinks();
     if (victim.isUp) this.#signal(victim, "SIGCONT");
-    if (!members.some(({ id }) => id === victim.id)) return;
+    const member = members.find(({ id }) => id === victim.id);
+    if (member === undefined) return;
+    if (member.address !== victim.address) {
+      if (victim.isUp) await victim.stop();
+      await this.#start(victim.name, victim.dataDir, member.address);
+      return;
+    }
     if (!victim.isUp) await victim.start();
     this.#absent.delete(victim);
   }
@@ -172,6 +228,8 @@ export class BadDayRound {
     const [member, worker] = [members.find((one) => one.name === name), workers.find((one: Json) => one.name === name)];
     const vm = await this.#vm();
     if (/^cluster (remove|leave|replace)/.test(line)) return member === undefined;
+    if (line === "cluster join") return members.some((one) => one.name === "n5");
+    if (line.startsWith("cluster readdress")) return member?.address === this.#newAddress;
     if (line.startsWith("cluster promote")) return member?.role === "voter";
     if (line.startsWith("cluster maintain"))
       return /"state": ?"(done|failed)"/.test(
@@ -206,11 +264,15 @@ export class BadDayRound {
     return (await this.#volumes()).some(({ state }) => state === "in-sync");
   }
 
+  #diskOn({ dataDir }: TestNode): string {
+    return join(dataDir, "vms", this.#uuid, "disk.raw");
+  }
+
   async #newestCount(): Promise<number> {
     const volumes = await eventually(() => this.#volumes(), settleWithinMs, "the cluster lists the disks");
     const files = volumes
       .filter(({ state }) => !["deleting", "empty"].includes(state))
-      .map(({ node }) => join(node.dataDir, "vms", this.#uuid, "disk.raw"));
+      .map(({ node }) => this.#diskOn(node));
     return Math.max(0, ...files.filter((file) => existsSync(file)).map((file) => countsOn(readFileSync(file)).rounds));
   }
 
@@ -227,16 +289,18 @@ export class BadDayRound {
   async #give(line: string, asked?: TestNode): Promise<Outcome | null> {
     const aim = asked ?? this.#cluster.nodes.find(({ name }) => line.split(" ").includes(name));
     const through = asked ?? this.#living.find((node) => node !== aim)!;
+    const answers = !this.#absent.has(through) || (this.#cell.fault === cut && through.isUp);
     // Operators assert only what is true.
-    if (this.#absent.has(through) || (line.includes("--dead") && aim?.isUp === true)) return null;
+    if (!answers || (line.includes("--dead") && aim?.isUp === true)) return null;
     const completed = line
       .replace("--dead", "--dead --assert off --yes")
       .replace(/^cluster replace \S+/, "$& --with n4")
+      .replace(/^cluster readdress \S+/, `$&=${this.#newAddress}`)
       // The daemons share this machine.
       .replace("--reboot", "--run true --if-not-live restart --step-timeout 30s --detach --yes")
       .replace("worker register", "worker register --node");
     const words = [...completed.split(" "), "--timeout", "20s"];
-    const outcome = await through.cli(words);
+    const outcome = line === "cluster join" ? await this.#join(through) : await through.cli(words);
     const counts = (this.#commands[findCommand(words).id ?? ""] ??= { done: 0, given: 0 });
     counts.given += 1;
     counts.done += Number(outcome.status === 0);
@@ -251,10 +315,17 @@ export class BadDayRound {
     return outcome;
   }
 
+  async #join(seed: TestNode): Promise<Outcome> {
+    const joiner = this.#cluster.nodes.find(({ name }) => name === "n5") ?? (await this.#start("n5"));
+    const invited = await seed.cli(["cluster", "token", "n5", "--json", "--timeout", "20s"]);
+    if (invited.status !== 0) return invited;
+    return joiner.cli(["cluster", "join", seed.address, "--token", invited.json.token, "--timeout", "20s"]);
+  }
+
   async #verify(): Promise<void> {
     for (const node of this.#cluster.live) if (this.#absent.has(node)) await node.kill9();
     await Promise.all(this.#cluster.live.map((node) => node.stop()));
-    const traces = this.#cluster.nodes.map((node) => node.traces);
+    const traces = new Set(this.#cluster.nodes.map((node) => node.traces));
     const { stdout } = succeeded(await localOutcome(["verify", "--jobs", "1", "--allow-torn", ...traces]));
     this.#traces = stdout.split("\n")[0] ?? "";
   }
