@@ -1,6 +1,6 @@
 /** Nodes from the past do no harm: former members, rollbacks, and one that missed a new authority (rows O7, M7). */
 
-import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { type Cluster, shortLeases, steadyLeader } from "./cluster.ts";
@@ -96,6 +96,25 @@ test("former members end their VMs with a lease, keep all data, and ignore a tri
   expect(again.stdout).toMatch(/n1 +voter +\S+ +answers, but takes no part/);
   await n2.start();
   expect(await n2.json(["kv", "get", "/beside-trial", "--consistent"])).toMatchObject({ value: "yes" });
+});
+
+test("a former member retires also without a quorum, when only its log has the keys of the others", async () => {
+  const cluster = await run.cluster(1, steadyLeader);
+  const n1 = cluster.any;
+  // The rows follow the log with a delay, which grows on a slow disk.
+  const rows = join(n1.dataDir, "blixard.db");
+  await n1.stop();
+  const earlyRows = readFileSync(rows);
+  await n1.start();
+  const n2 = await (await cluster.make("n2")).start();
+  await cluster.join(n2, n1);
+  await n1.json(["cluster", "wait", "--formed", "2", "--leader"]);
+  for (const node of [n1, n2]) await node.stop();
+  writeFileSync(rows, earlyRows);
+
+  succeeded(await run.cli(["cluster", "recover", "--data-dir", n2.dataDir, "--yes"]));
+  await Promise.all([n2, n1].map((node) => node.start()));
+  expect(await retirementOf(n1)).toMatchObject({ cause: "superseded" });
 });
 
 test("verify rejects former members that went on while the recovered node was off", async () => {

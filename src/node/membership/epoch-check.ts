@@ -4,7 +4,6 @@
  * has opened itself, and never a greeting.
  */
 
-import { nodeSubject } from "../../machine/model/credential-record.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { PastParts } from "./past-parts.ts";
 
@@ -29,11 +28,10 @@ export class EpochCheck {
   }
 
   async #ask(id: NodeId): Promise<void> {
-    const { addresses, identity, keys, replica, dialNode, retire } = this.#parts;
+    const { addresses, identity, keys, security, dialNode, retire } = this.#parts;
     const member = addresses.members().find((one) => one.id === id);
     // Without both keys, the connection would not prove who answers.
-    if (member === undefined || keys.own === null || !replica.machine.credentials.has(nodeSubject(id))) return;
-    if (this.#parts.security.isPlain(id)) return;
+    if (member === undefined || keys.own === null || security.isPlain(id)) return;
     const client = dialNode(id, answerMs);
     const answer = await client?.cluster.identify({}).catch(() => null);
     client?.close();
