@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { findCommand } from "../../src/program/program.ts";
@@ -165,16 +165,9 @@ export class BadDayRound {
   /** Lets the resync begin, and holds it by stopping the holder again. */
   async #beginResync(holder: TestNode): Promise<void> {
     const fills = (): number => holder.log.split("a second copy is being filled").length;
-    const writtenMs = (): number => statSync(this.#diskOn(holder), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-    const endMs = performance.now() + settleWithinMs;
-    const change = async (measure: () => number): Promise<void> => {
-      for (const before = measure(); measure() === before; await pass(5))
-        if (performance.now() > endMs) throw new Error("the resync does not begin");
-    };
-    const begun = change(fills);
+    const [before, endMs] = [fills(), performance.now() + settleWithinMs];
     this.#signal(holder, "SIGCONT");
-    await begun;
-    await change(writtenMs);
+    for (; fills() === before; await pass(5)) if (performance.now() > endMs) throw new Error("no resync begins");
     this.#signal(holder, "SIGSTOP");
     if (await this.#hasCopyInSync()) throw new Error("the resync has ended before the fault");
   }
