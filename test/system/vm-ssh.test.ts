@@ -138,7 +138,9 @@ step("on a bridge it reaches the guest, and no machine whose address the VM clai
   const counting = `const result = { connections: 0 };
     require("net").createServer((one) => (result.connections++, one.end("SSH-2.0-stranger\\n"))).listen(22, console.log)`;
   const results = [await startScript(["ip", "netns", "exec", world], counting), await startScript(under, counting)];
-  await create("liar", "--network", "bridge=br0,address=192.0.2.9/24,address=192.0.2.1/24,address=192.0.2.50/24");
+  await create("liar", "--network", "bridge=br0,address=192.0.2.9/24,address=192.0.2.2/24,address=192.0.2.50/24");
+  // No VM can claim an address that its worker has already.
+  inSpace("ip", "addr", "add", "192.0.2.2/24", "dev", "br0");
   await inGuest("liar", "ip addr flush dev eth0; echo 1 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6");
   await serve("liar");
   inSpace("ip", "neigh", "flush", "dev", "br0");
