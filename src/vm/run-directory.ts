@@ -88,7 +88,14 @@ const staleFiles = [
   "equal.json",
 ] as const;
 
-const lastingFiles = ["console.log", "console.previous.log", "tap.json", "disk.json", "scrub.json"] as const;
+const lastingFiles = [
+  "console.log",
+  "console.previous.log",
+  "tap.json",
+  "disk.json",
+  "scrub.json",
+  "stop-timeout.json",
+] as const;
 const runFiles: ReadonlySet<string> = new Set([...staleFiles, ...lastingFiles]);
 
 /** True for a file that describes a run and contains no data of the VM. Includes drafts. */
