@@ -59,7 +59,7 @@ export const plantedSnapshots: readonly (() => PlantedBug)[] = [
   },
   () => ({
     name: "snapshot-without-configuration",
-    caughtBy: ["InstallSnapshot", "Apply", "BecomePreCandidate", "HandlePreVoteRequest"],
+    caughtBy: ["InstallSnapshot", "Resume", "Apply", "BecomePreCandidate", "HandlePreVoteRequest"],
     before(raft, event) {
       if (event.kind !== "snapshot-fetched") return event;
       const { configuration, index: configurationIndex } = configurationInForce(raft);
