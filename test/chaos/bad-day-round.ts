@@ -211,7 +211,8 @@ export class BadDayRound {
     if (mustFailOver && !this.#purposes.has("failover"))
       await this.#expect("a failover is possible", () => this.#hasCopyInSync());
     const count = await this.#newestCount();
-    if (count < newest) this.#report(`the newest data that could be reached is gone: ${count} of ${newest} rounds`);
+    if (count < newest)
+      this.#report(`the newest data that could be reached is gone: its age is ${count}, and was ${newest}`);
   }
 
   async #isDone(line: string): Promise<boolean> {
@@ -266,7 +267,7 @@ export class BadDayRound {
     const files = volumes
       .filter(({ state }) => !["deleting", "empty"].includes(state))
       .map(({ node }) => this.#diskOn(node));
-    return Math.max(0, ...files.filter((file) => existsSync(file)).map((file) => countsOn(readFileSync(file)).rounds));
+    return Math.max(0, ...files.filter((file) => existsSync(file)).map(ageOf));
   }
 
   /** Gives the commands that a text quotes, as far as the table has them. */
@@ -330,3 +331,9 @@ export class BadDayRound {
 }
 
 const rowOf = (line: string): Row | undefined => rows[line.replace(/\bn\d\b/, "NODE")];
+
+/** The guest counts its rounds from 0 after each boot, at which it also notes one difference. */
+function ageOf(file: string): number {
+  const { rounds, differences } = countsOn(readFileSync(file));
+  return differences * 100_000 + rounds;
+}
