@@ -207,7 +207,7 @@ test.skipIf(reason !== null)(
     const { pid } = await cluster.vmWithPid("win");
     expect(readFileSync(`/proc/${pid}/cmdline`, "utf8")).toContain(blobOf(n1, drivers));
     await n1.json(["vm", "stop", "win", "--force", "--wait"]);
-  await n1.json(["vm", "delete", "win", "--wait"]);
+    await n1.json(["vm", "delete", "win", "--wait"]);
     for (const name of ["drivers", "windows"]) await n1.json(["image", "remove", name]);
   },
 );
