@@ -24,7 +24,7 @@ test.each([
   expect(kernelAdvice(osRelease)).not.toMatch(/install/i);
 });
 
-test("a machine that lacks only QEMU is told only about QEMU", async () => {
+test("the advice for a missing QEMU names no other package", async () => {
   const { reason } = await qemuDriver({ cacheDirectory: tmpdir(), qemu: "/nonexistent/qemu" }).probe();
   expect(reason).toMatch(/cannot be run\. (Run: apt-get .* qemu-system-x86|Install QEMU for x86\.)$/);
   expect(reason).not.toMatch(/linux-image|kernel|busybox/);
