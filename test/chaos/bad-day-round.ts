@@ -1,6 +1,6 @@
 /**
  * One cell of the table of bad days (`test/proofs/simulation/bad-days`) with real daemons, a real guest and a second
- * copy. The guest counts on its disk, so the files show which copy is the newest.
+ * copy. The guest keeps a journal on its disk, so the files show whether a write is lost.
  */
 
 import { randomBytes } from "node:crypto";
@@ -12,7 +12,7 @@ import { Chance } from "../../src/sim/world/chance.ts";
 import { type Cell, cells, titleOf } from "../proofs/simulation/bad-days/bad-cell.ts";
 import { type Row, rows } from "../proofs/simulation/bad-days/bad-commands.ts";
 import { type Part, parts, type Role, roles } from "../proofs/simulation/bad-days/bad-day.ts";
-import { countingDisk, countsOn } from "../system/boot-disk.ts";
+import { continues, type Journal, journalDisk, journalOn } from "../system/boot-disk.ts";
 import { Cluster } from "../system/cluster.ts";
 import { localOutcome } from "../system/command-here.ts";
 import { eventually } from "../system/eventually.ts";
@@ -70,7 +70,8 @@ export class BadDayRound {
     await this.#prepare();
     const victim = this.#node(this.#role.victim);
     await this.#strike(victim);
-    const [newest, couldFailOver] = [await this.#newestCount(), await this.#hasCopyInSync()];
+    const [newest, couldFailOver] = [await this.#newestJournal(), await this.#hasCopyInSync()];
+    this.#options.log(`the newest journal that can be reached: ${JSON.stringify(newest)}`);
     const line = command.replace("NODE", this.#node(aim).name);
     const asked = rows[command]!.isAskedAtAim ? this.#node(aim) : undefined;
     let outcome = await this.#give(line, asked);
@@ -126,7 +127,7 @@ export class BadDayRound {
     for (const node of [owner, spare]) await node.json(["worker", "register", ...workerSizes]);
     const image = join(this.#options.directory, "counting.raw");
     const padding = randomBytes(this.#role.copy === "being filled" ? resyncBytes : 0);
-    writeFileSync(image, Buffer.concat([countingDisk(), padding]));
+    writeFileSync(image, Buffer.concat([journalDisk(), padding]));
     await must(`image import ${image} --name counting --memory 64`);
     const disk = 2 + (padding.length >> 20);
     await must(`vm create db --image counting --disk ${disk} --failover lease --offline --node ${spare.name} --wait`);
@@ -204,15 +205,15 @@ export class BadDayRound {
     this.#absent.delete(victim);
   }
 
-  async #check(newest: number, mustFailOver: boolean): Promise<void> {
+  async #check(newest: Journal, mustFailOver: boolean): Promise<void> {
     const write = async (): Promise<boolean> => (await this.#living[0]!.cli(["kv", "put", "/after", "1"])).status === 0;
     await this.#expect("the cluster accepts a write", write);
     if (this.#purposes.has("all data")) return;
     if (mustFailOver && !this.#purposes.has("failover"))
       await this.#expect("a failover is possible", () => this.#hasCopyInSync());
-    const count = await this.#newestCount();
-    if (count < newest)
-      this.#report(`the newest data that could be reached is gone: its age is ${count}, and was ${newest}`);
+    const journals = await this.#journals();
+    if (newest.length > 0 && !journals.some((journal) => continues(journal, newest)))
+      this.#report(`the newest data that could be reached is gone: ${JSON.stringify({ newest, journals })}`);
   }
 
   async #isDone(line: string): Promise<boolean> {
@@ -262,12 +263,16 @@ export class BadDayRound {
     return join(dataDir, "vms", this.#uuid, "disk.raw");
   }
 
-  async #newestCount(): Promise<number> {
+  async #newestJournal(): Promise<Journal> {
+    return (await this.#journals()).reduce((newest, journal) => (continues(newest, journal) ? newest : journal), []);
+  }
+
+  async #journals(): Promise<readonly Journal[]> {
     const volumes = await eventually(() => this.#volumes(), settleWithinMs, "the cluster lists the disks");
     const files = volumes
       .filter(({ state }) => !["deleting", "empty"].includes(state))
       .map(({ node }) => this.#diskOn(node));
-    return Math.max(0, ...files.filter((file) => existsSync(file)).map(ageOf));
+    return files.filter((file) => existsSync(file)).map((file) => journalOn(readFileSync(file)));
   }
 
   /** Gives the commands that a text quotes, as far as the table has them. */
@@ -331,9 +336,3 @@ export class BadDayRound {
 }
 
 const rowOf = (line: string): Row | undefined => rows[line.replace(/\bn\d\b/, "NODE")];
-
-/** The guest counts its rounds from 0 after each boot, at which it also notes one difference. */
-function ageOf(file: string): number {
-  const { rounds, differences } = countsOn(readFileSync(file));
-  return differences * 100_000 + rounds;
-}

@@ -72,3 +72,40 @@ export function countingDisk(): Buffer {
 export function countsOn(disk: Buffer): { readonly rounds: number; readonly differences: number } {
   return { rounds: disk.readUInt16LE(512), differences: disk.readUInt16LE(514) };
 }
+
+/**
+ * Keeps a journal in the second sector: four bytes for each boot, with a random id and the rounds of that boot. The
+ * first word is the offset of the last boot. After each round it writes the text behind it.
+ *
+ *            xor ax, ax; mov ds, ax; mov es, ax; sti; mov ah, 2; call disk
+ *            add word [0x8000], 4; mov di, [0x8000]; rdtsc; shr eax, 4; mov [di + 0x8000], ax
+ *     round: inc word [di + 0x8002]; mov ah, 3; call disk; mov si, text; mov dx, 0x3f8
+ *     print: lodsb; test al, al; jz wait; out dx, al; jmp print
+ *     wait:  hlt; jmp round
+ *     disk:  mov al, 1; mov bx, 0x8000; mov cx, 2; mov dx, 0x80; int 0x13; ret
+ */
+const journalLoader = Buffer.from(
+  "31c08ed88ec0fbb402e82d0083060080048b3e00800f3166c1e80489850080ff850280b403e81100be477cbaf803ac84c07403eeebf8f4ebe6b001bb0080b90200ba8000cd13c3",
+  "hex",
+);
+
+/** A disk that shows from which earlier state it descends; see `journalOn`. */
+export function journalDisk(): Buffer {
+  const disk = bootDisk("");
+  Buffer.concat([journalLoader, Buffer.from("\r\nlogin: \0", "latin1")]).copy(disk);
+  return disk;
+}
+
+export type Journal = readonly { readonly boot: number; readonly rounds: number }[];
+
+export function journalOn(disk: Buffer): Journal {
+  return Array.from({ length: disk.readUInt16LE(512) / 4 }, (_, index) => ({
+    boot: disk.readUInt16LE(516 + 4 * index),
+    rounds: disk.readUInt16LE(518 + 4 * index),
+  }));
+}
+
+/** Whether `later` has every write of `earlier`. A guest that starts from an old copy never catches up. */
+export function continues(later: Journal, earlier: Journal): boolean {
+  return earlier.every(({ boot, rounds }, index) => later[index]?.boot === boot && later[index].rounds >= rounds);
+}
