@@ -161,7 +161,7 @@ describe("folders", () => {
   });
 
   test("inside a folder, code imports only its own layer and lower ones", () => {
-    const layerOf = (path: string): string => path.split("/").slice(1, -1).join("/");
+    const layerOf = (path: string): string => path.split("/").slice(1, -1)[0] ?? "";
     const wrong = imports.filter(({ from, to, typeOnly }) => {
       const order = layers[folderOf(from)];
       if (order === undefined || folderOf(from) !== folderOf(to)) return false;

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
-import type { BackupHead, BackupRow } from "../node/services/backup-head.ts";
+import type { BackupHead, BackupRow } from "../node/services/backups/backup-head.ts";
 import type { BackupChunk } from "../transport/messages.generated.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
 import type { BackupKey } from "../system/backup-key.ts";

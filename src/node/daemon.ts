@@ -55,7 +55,7 @@ import { Monitoring } from "./monitoring.ts";
 import type { Requests } from "./requests/requests.ts";
 import { startRetired } from "./retired-daemon.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
-import { TraceReading } from "./services/trace-reading.ts";
+import { TraceReading } from "./services/traces/trace-reading.ts";
 import { BackupDuty } from "./worker/backup-duty.ts";
 import { BroughtDisks } from "./worker/brought-disks.ts";
 import { Encryption } from "./worker/encryption.ts";

@@ -17,7 +17,7 @@ import type { InForce } from "./host/reload.ts";
 import { promiseOf } from "./host/task-promise.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { Requests } from "./requests/requests.ts";
-import { surveyMembers, type SurveyParts } from "./services/member-survey.ts";
+import { surveyMembers, type SurveyParts } from "./services/cluster/member-survey.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import { briefMs } from "../base/time-limits.ts";
 import { allVoters } from "../raft/configuration.ts";

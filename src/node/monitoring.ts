@@ -20,9 +20,9 @@ import { RaftCount, type RoleChange } from "./metrics/raft-count.ts";
 import { reportUsage } from "./metrics/usage-report.ts";
 import { VmCount } from "./metrics/vm-count.ts";
 import type { Requests } from "./requests/requests.ts";
-import { monitoringPages } from "./services/monitoring-pages.ts";
-import { type ReportParts, reportState } from "./services/state-report.ts";
-import { WaitingVms } from "./services/waiting-vms.ts";
+import { monitoringPages } from "./services/monitoring/monitoring-pages.ts";
+import { type ReportParts, reportState } from "./services/monitoring/state-report.ts";
+import { WaitingVms } from "./services/vms/waiting-vms.ts";
 import type { UsageKeeper } from "./worker/usage-keeper.ts";
 
 interface StartParts extends Omit<ReportParts, "waiting"> {

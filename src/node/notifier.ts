@@ -13,7 +13,7 @@ import type { Log } from "./host/log.ts";
 import { deliverBy } from "./host/notify-process.ts";
 import { oneTimeEnvelope } from "./requests/one-time-envelope.ts";
 import type { Requests } from "./requests/requests.ts";
-import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/member-survey.ts";
+import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/cluster/member-survey.ts";
 
 export interface NotifierParts extends SurveyParts {
   readonly config: Pick<DaemonConfig, "notifyCommand">;

@@ -32,7 +32,7 @@ import type { Monitoring } from "./monitoring.ts";
 import type { Network } from "./network.ts";
 import type { Notifier } from "./notifier.ts";
 import { fetchSnapshot } from "./peers.ts";
-import type { TraceReading } from "./services/trace-reading.ts";
+import type { TraceReading } from "./services/traces/trace-reading.ts";
 import type { BackupDuty } from "./worker/backup-duty.ts";
 import type { BroughtDisks } from "./worker/brought-disks.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";

@@ -4,7 +4,7 @@ import { UserError } from "../base/errors.ts";
 import { tooOld } from "../cli/work/vm-set.ts";
 import { listWorkloads } from "../cli/work/workload-list.ts";
 import type { SettingName } from "../machine/model/vm-settings.ts";
-import type { PlannedChange, PlannedCreate } from "../node/services/vm-plan.ts";
+import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { consistent, type Operation } from "./operation.ts";

@@ -5,7 +5,7 @@ import { parseNewDisk } from "../cli/flags/new-disk.ts";
 import { settingsIn } from "../cli/views/vm-spec-view.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
-import type { PlannedChange } from "../node/services/vm-plan.ts";
+import type { PlannedChange } from "../node/services/vms/vm-plan.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { consistent, type Operation } from "./operation.ts";
 import { importAdvice, type Plan } from "./resource.ts";

@@ -1,7 +1,7 @@
 /** The settings of a VM, as far as its view has them. */
 
 import type { HealthCheck, VmSpec } from "../../machine/model/records.ts";
-import type { SettingDetails } from "../../node/services/setting-details.ts";
+import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { patched, type SettingName } from "../../machine/model/vm-settings.ts";
 

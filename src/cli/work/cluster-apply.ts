@@ -1,7 +1,7 @@
 /** Compares a cluster with a file of `apply`, and makes the differences disappear. */
 
 import { type ErrorCode, UserError } from "../../base/errors.ts";
-import type { PlannedChange, PlannedCreate } from "../../node/services/vm-plan.ts";
+import type { PlannedChange, PlannedCreate } from "../../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmSetRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { isSettingName, type SettingName } from "../../machine/model/vm-settings.ts";

@@ -2,7 +2,7 @@
 
 import { defaultStopTimeoutMs, killText, stopTimeoutLevel } from "../../base/stop-timeout.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
-import type { ViewDetails } from "../../node/services/typed-view.ts";
+import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
 import type { VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { detailsIn, exitText } from "../views/vm-view.ts";

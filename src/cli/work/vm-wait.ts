@@ -1,7 +1,7 @@
 /** Waits until a VM has reached the wanted state (`--wait`). */
 
 import { UserError } from "../../base/errors.ts";
-import type { SecondCopyView } from "../../node/services/second-copy-view.ts";
+import type { SecondCopyView } from "../../node/services/disks/second-copy-view.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";

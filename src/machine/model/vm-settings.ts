@@ -4,8 +4,8 @@
  *
  * A setting with a `type` is plain: one flag, and one field that has the same name in `VmSpec` and `VmCreateRequest`.
  * Its row is all that these places need. Other settings also have their flags in `cli/flags/setting-*.ts`, their
- * check in `machine/decisions/vm-spec.ts` and their conversions in `node/services/requested-spec.ts` and
- * `node/services/typed-view.ts`.
+ * check in `machine/decisions/vm-spec.ts` and their conversions in `node/services/vms/requested-spec.ts` and
+ * `node/services/vms/typed-view.ts`.
  */
 
 import type { CloudInit } from "./cloud-init.ts";

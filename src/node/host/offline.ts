@@ -18,7 +18,7 @@ import { levelIn } from "../../replica/entry-level.ts";
 import { foundCluster, recoveryGap, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
 import { parseAddress } from "../../transport/address.ts";
-import type { BackupHead } from "../services/backup-head.ts";
+import type { BackupHead } from "../services/backups/backup-head.ts";
 import { formatOf, holdsDatabase, openKeys, openStorageIn, openTrace } from "./concrete.ts";
 import { loadGroup } from "./load-group.ts";
 import { findShards, groupEvidence, requireShards, storedLogs } from "./offline-shards.ts";

@@ -35,10 +35,10 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
-import { settingDetails } from "./setting-details.ts";
-import { typedFields, type ViewDetails } from "./typed-view.ts";
-import { damageViews } from "./damage-view.ts";
-import { secondCopyView } from "./second-copy-view.ts";
+import { settingDetails } from "./vms/setting-details.ts";
+import { typedFields, type ViewDetails } from "./vms/typed-view.ts";
+import { damageViews } from "./disks/damage-view.ts";
+import { secondCopyView } from "./disks/second-copy-view.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";

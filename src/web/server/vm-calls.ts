@@ -9,7 +9,7 @@ import { importedImages } from "../../cli/work/imported-images.ts";
 import { installerWarnings } from "../../cli/work/installer-disks.ts";
 import { setVm } from "../../cli/work/vm-set.ts";
 import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
-import type { PlannedCreate } from "../../node/services/vm-plan.ts";
+import type { PlannedCreate } from "../../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { FormSection, MovePlanData, PlanData } from "../page-data.ts";

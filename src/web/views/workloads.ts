@@ -4,7 +4,7 @@ import { formatMebibytes } from "../../cli/flags/size.ts";
 import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
-import type { SettingDetails } from "../../node/services/setting-details.ts";
+import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
 import { endingText } from "../timeline/step-sentences.ts";

@@ -12,7 +12,7 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import { getVm } from "../../../src/machine/state/query.ts";
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
-import { volumeAdvice } from "../../../src/node/services/volume-advice.ts";
+import { volumeAdvice } from "../../../src/node/services/disks/volume-advice.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { movingDisks } from "./moving-disks.ts";

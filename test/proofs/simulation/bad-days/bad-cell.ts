@@ -7,7 +7,7 @@ import { roundKey } from "../../../../src/machine/model/round-record.ts";
 import { holdsData } from "../../../../src/machine/model/volume-record.ts";
 import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
-import { volumeAdvice } from "../../../../src/node/services/volume-advice.ts";
+import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import { eachPause, type SimulationParts, type SimulationResult } from "../../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";

@@ -28,11 +28,11 @@ import { withNewDisk } from "../../../../src/machine/model/vm-disks.ts";
 import { withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
 import { withNextSettings } from "../../../../src/machine/model/vm-size.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
-import { vmSpecOf } from "../../../../src/node/services/requested-spec.ts";
+import { vmSpecOf } from "../../../../src/node/services/vms/requested-spec.ts";
 import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
 import { vmView } from "../../../../src/node/services/views.ts";
-import { planOf } from "../../../../src/node/services/vm-plan.ts";
-import { patchFor } from "../../../../src/node/services/vm-settings.ts";
+import { planOf } from "../../../../src/node/services/vms/vm-plan.ts";
+import { patchFor } from "../../../../src/node/services/vms/vm-settings.ts";
 import {
   readVmCreateRequest,
   readVmResponse,

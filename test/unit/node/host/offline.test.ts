@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { digest, rowsOf } from "../../../../src/machine/state/state.ts";
-import type { BackupHead } from "../../../../src/node/services/backup-head.ts";
+import type { BackupHead } from "../../../../src/node/services/backups/backup-head.ts";
 import { bestOf, readEvidence, recoverIn, restoreIn, type Evidence } from "../../../../src/node/host/offline.ts";
 import { openSqliteStorage } from "../../../../src/storage/sqlite.ts";
 import { verifyTraces } from "../../../../src/verify/check.ts";

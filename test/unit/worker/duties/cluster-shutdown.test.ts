@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import { shutdownStatus } from "../../../../src/machine/decisions/shutdown-status.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { runningRound } from "../../../../src/machine/model/round-record.ts";
-import { isStarted } from "../../../../src/node/services/setting-details.ts";
+import { isStarted } from "../../../../src/node/services/vms/setting-details.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
 import { LeaderDuties } from "../../../../src/worker/duties/leader-duties.ts";
 import { create, name, report } from "../../machine/machine-log.ts";

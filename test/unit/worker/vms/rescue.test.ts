@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { rescueOf } from "../../../../src/machine/decisions/rescue.ts";
 import { rescueLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
-import { faultAdvice } from "../../../../src/node/services/volume-advice.ts";
+import { faultAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 

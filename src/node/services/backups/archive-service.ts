@@ -1,0 +1,245 @@
+/**
+ * Volumes of VMs for archives: `vm backup` reads them as they are at one point in time, and `vm restore` sends them for
+ * new VMs. Any node accepts these requests and forwards them to the worker that has or gets the volume.
+ */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { commandProblem } from "../../../machine/check-command.ts";
+import { planVm } from "../../../machine/decisions/plan.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { levelOf } from "../../../machine/model/level.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import type { NodeId, VmRecord, VmSpec } from "../../../machine/model/records.ts";
+import { copyKey } from "../../../machine/model/volume-record.ts";
+import type {
+  HeldDisk,
+  HoldDiskRequest,
+  IncomingDisk,
+  ReceiveDiskRequest,
+  VmResponse,
+  VmRestoreRequest,
+} from "../../../transport/messages.generated.ts";
+import type { Connection } from "../../../transport/client.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { kindOf, titleOf } from "../../../base/workload-name.ts";
+import { withBoundVolume } from "../vms/bound-vms.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { growthHandlers } from "../disks/disk-growth.ts";
+import { replaceDisk } from "./disk-replacement.ts";
+import { requireResources } from "../consoles/host-access.ts";
+import { readAs, requireCluster, timeoutOf } from "../service-parts.ts";
+import { requireWholeSnapshot } from "../../host/concrete.ts";
+import { chooseSnapshot, searchSnapshots } from "../snapshots/snapshot-search.ts";
+import { type SnapshotCalls, snapshotHandlers } from "../snapshots/snapshot-service.ts";
+import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { askOwner } from "../consoles/vm-streams.ts";
+import { requireVolumeLevel } from "../disks/volume-service.ts";
+import { needsNvram } from "../../../machine/model/pc-settings.ts";
+import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
+
+type ArchiveHandlers = Pick<
+  ServiceHandlers["vm"],
+  | SnapshotCalls
+  | "growDisk"
+  | "extendDisk"
+  | "holdDisk"
+  | "readHeldDisk"
+  | "receiveDisk"
+  | "writeDisk"
+  | "createWithDisk"
+  | "replaceDisk"
+>;
+type ChangeVm = (asked: VmRestoreRequest, command: VmCommand, context: CallContext) => Promise<Init<VmResponse>>;
+
+export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): ArchiveHandlers {
+  return {
+    ...growthHandlers(parts),
+    ...snapshotHandlers(parts),
+    holdDisk: (request, context) => holdDisk(parts, request, context),
+    async *readHeldDisk(request, context) {
+      requireCluster(parts);
+      if (request.nodeId === parts.self) return yield* parts.heldVolumes.read(request);
+      const worker = dialWorker(parts, request.nodeId, context);
+      try {
+        yield* worker.vm.readHeldDisk(request);
+      } finally {
+        worker.close();
+      }
+    },
+    receiveDisk: (request, context) => receiveDisk(parts, request, context),
+    async writeDisk(chunk, context) {
+      requireCluster(parts);
+      if (chunk.nodeId === parts.self) await parts.incomingVolumes.write(chunk);
+      else await atWorker(parts, chunk.nodeId, context, (worker) => worker.vm.writeDisk(chunk));
+      return {};
+    },
+    createWithDisk: (request, context) => createWithDisk(parts, request, context, changeVm),
+    replaceDisk: async (request, context) =>
+      replaceDisk(parts, request, { uuid: request.savedUuid, spec: specOf(parts, request.spec) }, context),
+  };
+}
+
+async function* holdDisk(
+  parts: VmServiceParts,
+  request: HoldDiskRequest,
+  context: CallContext,
+): AsyncGenerator<Init<HeldDisk>> {
+  await readAs(parts, { consistent: true }, context);
+  const vm = vmNamed(parts, parseWorkload("vm", request.name));
+  if (request.snapshot !== "") return yield* holdSnapshot(parts, vm, request.snapshot, context);
+  const node = request.node === "" ? vm.owner : parts.resolveNode(request.node);
+  if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
+  if (vm.owner === parts.self) {
+    await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
+    yield* parts.heldVolumes.hold(vm, context.signal, request);
+  } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
+}
+
+async function* holdSnapshot(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  label: string,
+  context: CallContext,
+): AsyncGenerator<Init<HeldDisk>> {
+  const chosen = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
+  requireWholeSnapshot(chosen);
+  if (chosen.node === parts.self) {
+    await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
+    return yield* parts.heldVolumes.holdSnapshot(vm, chosen.name, chosen.description?.layout, context.signal);
+  }
+  const worker = dialWorker(parts, chosen.node, context);
+  try {
+    yield* worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` });
+  } finally {
+    worker.close();
+  }
+}
+
+/** Holds a copy that a former worker of the VM keeps. */
+async function* holdCopy(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  node: NodeId,
+  context: CallContext,
+): AsyncGenerator<Init<HeldDisk>> {
+  const { name } = vm.spec;
+  const copy = parts.replica.machine.copies.get(copyKey(vm.uuid, node));
+  if (copy === undefined || copy.isForgotten === true)
+    throw new UserError("NOT_FOUND", `node ${node} keeps no copy of the disk of ${titleOf(name)}`, {
+      next: `See \`blixard volume list\`.`,
+    });
+  if (node === parts.self) {
+    await recordAccess(parts, context, "vm-read-disk", name);
+    return yield* parts.heldVolumes.holdCopy(vm, context.signal);
+  }
+  const worker = dialWorker(parts, node, context);
+  try {
+    yield* worker.vm.holdDisk({ name, node });
+  } finally {
+    worker.close();
+  }
+}
+
+async function* receiveDisk(
+  parts: VmServiceParts,
+  request: ReceiveDiskRequest,
+  context: CallContext,
+): AsyncGenerator<Init<IncomingDisk>> {
+  await readAs(parts, { consistent: true }, context);
+  const { bytes } = request;
+  if (bytes > 0) requireVolumeLevel(parts);
+  const node = request.replaces ? parts.resolveNode(request.node) : placeFor(parts, request);
+  if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
+  if (node === parts.self)
+    return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID() }, context.signal);
+  const worker = dialWorker(parts, node, context);
+  try {
+    yield* worker.vm.receiveDisk({ ...request, node });
+  } finally {
+    worker.close();
+  }
+}
+
+/**
+ * Chooses the worker as `vm create` would, but prefers that of a volume with the same content, which can share its
+ * blocks or is copied fastest there. Throws if the VM cannot be created now.
+ */
+function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
+  const spec = specOf(parts, text);
+  if (node === "" && likeNodeId !== "" && planVm(parts.replica.machine, spec, likeNodeId).fits) return likeNodeId;
+  const plan = planVm(parts.replica.machine, spec, node === "" ? undefined : parts.resolveNode(node));
+  if (plan.refusal !== null) throw new UserError(plan.refusal.code, plan.refusal.message);
+  if (plan.fits && plan.node !== null) return plan.node;
+  throw new UserError("NO_CAPACITY", `no worker has room for ${titleOf(spec.name)}`, {
+    next: `See \`blixard worker list\`.`,
+  });
+}
+
+/** Parses the specification in an archive, which may have been written by another cluster or changed by hand. */
+function specOf(parts: VmServiceParts, text: string): VmSpec {
+  let spec: unknown;
+  try {
+    spec = JSON.parse(text);
+  } catch {
+    throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
+  }
+  const command = { kind: "vm-create", spec, uuid: "planned", start: false };
+  const problem = commandProblem(command, levelOf(parts.replica.machine));
+  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${problem}`);
+  const valid = spec as VmSpec;
+  if (kindOf(valid.name) !== "vm") throw new UserError("INVALID_ARGUMENT", `${titleOf(valid.name)} is not a VM`);
+  // The cluster would put the NVRAM where the volume that is sent has its first disk.
+  if (needsNvram(valid) && valid.nvram === undefined)
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "the specification of the VM is refused: UEFI and a TPM need the field nvram",
+    );
+  return valid;
+}
+
+/** Creates the VM on the worker that has received its volume. */
+async function createWithDisk(
+  parts: VmServiceParts,
+  request: VmRestoreRequest,
+  context: CallContext,
+  changeVm: ChangeVm,
+): Promise<Init<VmResponse>> {
+  requireCluster(parts);
+  const { nodeId: node, uuid, start, chunks, bytes } = request;
+  const spec = specOf(parts, request.spec);
+  requireResources(context.caller, spec);
+  if (node !== parts.self)
+    return atWorker(parts, node, context, (worker, timeoutMs) => worker.vm.createWithDisk(request, { timeoutMs }));
+  const asked = { kind: "vm-create", spec, uuid, start, node } as const;
+  const timed = request.choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
+  const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, timed) : timed;
+  if (bytes === 0) return changeVm(request, command, context);
+  const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
+  const exists = async (): Promise<boolean> => {
+    await readAs(parts, { consistent: true }, context);
+    return parts.replica.machine.vmUuids.has(uuid);
+  };
+  return parts.incomingVolumes.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
+}
+
+async function atWorker<T>(
+  parts: VmServiceParts,
+  node: NodeId,
+  context: CallContext,
+  ask: (worker: Connection, timeoutMs: number) => Promise<T>,
+): Promise<T> {
+  const worker = dialWorker(parts, node, context);
+  try {
+    return await ask(worker, timeoutOf(context));
+  } finally {
+    worker.close();
+  }
+}
+
+function dialWorker(parts: VmServiceParts, node: NodeId, context: CallContext): Connection {
+  const worker = parts.dialNode(node, timeoutOf(context), context.caller);
+  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
+  return worker;
+}

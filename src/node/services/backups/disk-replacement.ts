@@ -1,0 +1,128 @@
+/**
+ * `vm restore --in-place`: a stopped VM gets a volume that a client has sent. Nothing changes before the volume is
+ * complete and durable on the worker of the VM. Then one rename replaces the file.
+ */
+
+import { UserError } from "../../../base/errors.ts";
+import { datedName } from "../../../base/snapshot-name.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import { withDisks } from "../../../machine/decisions/disk-addition.ts";
+import { findImage } from "../../../machine/decisions/image.ts";
+import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import type { VmSettings } from "../../../machine/model/commands.ts";
+import { instanceIdOf, needsSeed, originFor, originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
+import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
+import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { hasVolumeHere } from "../../worker/held-volumes.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { requireResources } from "../consoles/host-access.ts";
+import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { callOwner } from "../consoles/vm-streams.ts";
+import { needsNvram } from "../../../machine/model/pc-settings.ts";
+
+/** The VM of a backup. */
+export interface SavedVm {
+  readonly uuid: string;
+  readonly spec: VmSpec;
+}
+
+interface Replacement {
+  /** The disks that the VM has afterwards. */
+  readonly layout: Volume;
+  /** What must change in the VM before it gets the volume. Its present content works with these changes, too. */
+  readonly changes: Pick<VmSettings, "volumes" | "settings">;
+}
+
+export async function replaceDisk(
+  parts: VmServiceParts,
+  request: ReplaceDiskRequest,
+  saved: SavedVm,
+  context: CallContext,
+): Promise<Init<ReplaceDiskResponse>> {
+  const name = parseWorkload("vm", request.name);
+  await readAs(parts, { consistent: true }, context);
+  const vm = vmNamed(parts, name);
+  requireResources(context.caller, vm.spec);
+  if (vm.owner !== parts.self) return callOwner(parts, vm, context, (owner) => owner.vm.replaceDisk(request));
+  const { layout, changes } = planReplacement(parts.replica.machine, vm, saved);
+  if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
+  const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
+  if (request.uuid === "") return answer;
+  const prepare = async (): Promise<VmRecord> => {
+    // The VM may have changed while its volume arrived. From here on, it cannot start.
+    await readAs(parts, { consistent: true }, context);
+    const now = vmNamed(parts, name);
+    const planned = planReplacement(parts.replica.machine, now, saved);
+    if (now.uuid !== vm.uuid || now.owner !== parts.self || JSON.stringify(planned.layout) !== request.layout)
+      throw new UserError("CONFLICT", `${titleOf(name)} has changed while its disks were sent`, {
+        next: "Its disks were not replaced. Run the command again.",
+      });
+    await recordAccess(parts, context, "vm-restore-in-place", name);
+    if (Object.keys(planned.changes).length > 0)
+      await parts.requests.execute(oneTimeEnvelope({ kind: "vm-set", name, ...planned.changes }), timeoutOf(context));
+    return now;
+  };
+  const former = datedName("before-restore");
+  const sent = { chunks: request.chunks, diskMib: layout.diskMib };
+  await parts.incomingVolumes.handOver(request.uuid, sent, (file) =>
+    parts.snapshots.replace(vm.uuid, file, former, prepare),
+  );
+  return { ...answer, former };
+}
+
+/**
+ * Decides how `vm` takes the disks of a backup, or throws. It keeps its own disks, because its snapshots and copies
+ * have their layout: it only gains the disks and the sizes that it lacks.
+ */
+function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Replacement {
+  const { name } = vm.spec;
+  const title = titleOf(name);
+  const next = "Restore the backup as a new VM: leave out --in-place, and give --name.";
+  if (vm.desired !== "stopped" || vm.migration !== undefined || !hasNoProcess(vm))
+    throw new UserError("WRONG_STATE", `${title} must be stopped before its disks are replaced`, {
+      next: `Run \`blixard vm stop ${name} --wait\`.`,
+    });
+  if (!hasVolumeHere(vm)) throw new UserError("WRONG_STATE", `${title} has no disk yet`, { next });
+  const { spec } = withNextSettings(vm);
+  const hasSeed = needsSeed(spec, findImage(state, spec.image, spec.imageDigest)?.manifest);
+  const difference = differenceOf({ uuid: vm.uuid, spec }, saved, hasSeed);
+  if (difference !== null)
+    throw new UserError("CONFLICT", `the backup is of another machine than ${title}: ${difference}`, { next });
+  const volumes = disksOf(saved.spec)
+    .filter((disk) => disk.diskMib > (disksOf(spec).find((own) => own.name === disk.name)?.diskMib ?? 0))
+    .map((disk) => ({ name: disk.name, diskMib: disk.diskMib }));
+  const larger = withDisks(state, vm, volumes);
+  if ("accepted" in larger) throw new UserError(larger.code, textOf(larger.message, levelOf(state)));
+  // The guest in the backup may have configured its network for other MAC addresses.
+  const origin = originFor(saved.spec, saved.uuid);
+  const isOwn = originOf(saved.spec.cloudInit) === undefined && `${origin.macs}` === `${originFor(spec, vm.uuid).macs}`;
+  const needsOrigin = hasSeed && !isOwn && originOf(spec.cloudInit) === undefined;
+  return {
+    layout: { diskMib: larger.spec.diskMib, disks: disksOf(larger.spec), ...(spec.nvram && { nvram: spec.nvram }) },
+    changes: {
+      ...(volumes.length > 0 && { volumes }),
+      ...(needsOrigin && { settings: { cloudInit: withOrigin(spec.cloudInit ?? {}, origin) } }),
+    },
+  };
+}
+
+/** Returns why the guest of the backup cannot run in the VM, or null. */
+function differenceOf(vm: SavedVm, saved: SavedVm, hasSeed: boolean): string | null {
+  const [own, other] = [vm, saved].map(({ spec }) => disksOf(spec).find(({ port }) => port === 0)?.name);
+  if (vm.spec.driver !== saved.spec.driver) return `it has the driver ${saved.spec.driver}`;
+  if (own !== undefined && other !== undefined && own !== other) return `it boots from a disk named ${other}`;
+  if (needsNvram(saved.spec) && vm.spec.nvram === undefined) return "it has UEFI variables or a TPM";
+  if (hasSeed && instanceIdOf(vm.spec, vm.uuid) !== instanceIdOf(saved.spec, saved.uuid))
+    return "cloud-init would repeat the first boot over the restored disks";
+  return null;
+}

@@ -1,0 +1,184 @@
+/** Handlers with which workers list and restore the files of schedules. No request names a path. */
+
+import { createHash } from "node:crypto";
+import { UserError, withAdvice } from "../../../base/errors.ts";
+import { backupLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import type { NodeId, VmSpec } from "../../../machine/model/records.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { TargetOfSchedule } from "../../../schedule/target-task.ts";
+import type { Connection } from "../../../transport/client.ts";
+import type {
+  BackupFileView,
+  ListBackupFilesRequest,
+  ListBackupFilesResponse,
+  RestoreBackupRequest,
+  RestoreView,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { DialNode } from "../../host/concrete.ts";
+import { clientIdOf } from "../../requests/client-id.ts";
+import type { TargetReadings } from "../../worker/target-readings.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { requireResources } from "../consoles/host-access.ts";
+import { readAs, requireCluster, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export type RestoreHandlers = Pick<ServiceHandlers["cluster"], "listBackupFiles" | "restoreBackup" | "listRestores">;
+
+interface Parts extends ServiceParts {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly dialNode: DialNode;
+  readonly resolveNode: (node: string) => NodeId;
+  readonly targetReadings: TargetReadings;
+}
+
+/** So many workers are asked, one after the other, for a target that all of them reach. */
+const sharedReaders = 3;
+const pageFiles = 200;
+const restoresMs = 3_000;
+
+export function restoreHandlers(parts: Parts): RestoreHandlers {
+  return {
+    async listBackupFiles(asked, context) {
+      const target = await targetOf(parts, asked.schedule, context);
+      return asked.onlyHere ? ownFiles(parts, target, asked) : allFiles(parts, target, asked, context);
+    },
+    async restoreBackup(asked, context) {
+      const target = await targetOf(parts, asked.schedule, context);
+      const node = parts.resolveNode(asked.worker);
+      if (!parts.replica.machine.workers.has(node))
+        throw new UserError("INVALID_ARGUMENT", `${asked.worker} is no worker`, {
+          next: "Name the worker that has listed the file.",
+        });
+      if (node === parts.self.id) return restoreHere(parts, target, asked, context);
+      return atWorker(parts, node, context, (worker) => worker.cluster.restoreBackup(asked));
+    },
+    async listRestores({ onlyHere }, context) {
+      requireCluster(parts);
+      const { machine } = parts.replica;
+      const own = parts.targetReadings.restores.map((restore) => ({ ...restore, worker: parts.self.name }));
+      if (onlyHere) return { restores: own };
+      const isLocal = machine.schedules.keys().some((name) => machine.schedules.get(name)?.settings.local === true);
+      const others = readersOf(machine, isLocal).filter((node) => node !== parts.self.id);
+      const brief = { ...context, deadlineMs: Math.min(context.deadlineMs, restoresMs) };
+      const answers = await Promise.allSettled(
+        others.map((node) => atWorker(parts, node, brief, (worker) => worker.cluster.listRestores({ onlyHere: true }))),
+      );
+      const all = [...own, ...answers.flatMap((answer) => ("value" in answer ? answer.value.restores : []))];
+      return { restores: all.sort((one, other) => other.begunMs - one.begunMs) };
+    },
+  };
+}
+
+async function targetOf(parts: Parts, name: string, context: CallContext): Promise<TargetOfSchedule> {
+  await readAs(parts, { consistent: true }, context);
+  requireLevel(parts, backupLevel, "there are schedules of backups");
+  const schedule = parseName(name, "schedule name");
+  const record = parts.replica.machine.schedules.get(schedule);
+  if (record === undefined)
+    throw new UserError("NOT_FOUND", `there is no schedule ${schedule}`, { next: "See `blixard backup list`." });
+  const { settings, encryption, isUsed = false } = record;
+  return { schedule, settings, isUsed, ...(encryption && { encryption }) };
+}
+
+/** Every node chooses the same workers, so each finds the restores that another has begun. */
+function readersOf({ workers, leases }: MachineState, isLocal: boolean): readonly NodeId[] {
+  const nameOf = (node: NodeId): string => workers.get(node)?.name ?? node;
+  const alive = workers.keys().filter((node) => leases.get(node)?.held === true);
+  return alive
+    .sort((one, other) => nameOf(one).localeCompare(nameOf(other)))
+    .slice(0, isLocal ? Infinity : sharedReaders);
+}
+
+async function atWorker<T>(parts: Parts, node: NodeId, context: CallContext, ask: (to: Connection) => Promise<T>) {
+  const worker = parts.dialNode(node, Math.ceil(timeoutOf(context)), context.caller);
+  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
+  return ask(worker).finally(() => worker.close());
+}
+
+/** Returns the page after the key `after`, the newest file first. Workers may list the same file. */
+function pageOf(files: readonly BackupFileView[], after: string, hasMore = false): ListBackupFilesResponse {
+  const distinct = new Map(files.toReversed().map((file) => [file.key, file]));
+  const keys = [...distinct.keys()].filter((key) => after === "" || key < after).sort();
+  const page = keys.slice(-pageFiles).reverse();
+  const truncated = hasMore || keys.length > pageFiles;
+  return { files: page.map((key) => distinct.get(key) as BackupFileView), truncated, failures: [] };
+}
+
+async function ownFiles(parts: Parts, target: TargetOfSchedule, { vm: wanted, after }: ListBackupFilesRequest) {
+  const listed = await parts.targetReadings.list(target);
+  const { vms } = parts.replica.machine;
+  const names = new Map<string, string>();
+  for (const name of vms.keys()) {
+    const vm = vms.peek(name);
+    if (vm !== undefined && vm.desired !== "deleted") names.set(vm.uuid.slice(0, 8), name);
+  }
+  const files = listed.map(({ file, vm, tag, takenMs, bytes }): BackupFileView => {
+    const key = `${String(takenMs).padStart(15, "0")} ${file}`;
+    const presentName = vm === "" ? "" : (names.get(tag) ?? "");
+    return { key, file, vm, source: tag, presentName, takenMs, bytes, worker: parts.self.name };
+  });
+  return pageOf(
+    files.filter(({ vm, presentName }) => wanted === "" || vm === wanted || presentName === wanted),
+    after,
+  );
+}
+
+async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBackupFilesRequest, context: CallContext) {
+  const { machine } = parts.replica;
+  const { local } = target.settings;
+  const readers = readersOf(machine, local);
+  const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
+  const each = { ...context, deadlineMs: (context.deadlineMs * 0.9) / (local ? 1 : sharedReaders) };
+  const [answers, failures]: [ListBackupFilesResponse[], string[]] = [[], []];
+  const ask = async (node: NodeId): Promise<void> => {
+    try {
+      answers.push(
+        await (node === parts.self.id
+          ? ownFiles(parts, target, asked)
+          : atWorker(parts, node, each, (worker) => worker.cluster.listBackupFiles({ ...asked, onlyHere: true }))),
+      );
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      failures.push(`worker ${nameOf(node)} cannot read the target: ${withAdvice(error)}`);
+    }
+  };
+  if (local) await Promise.all(readers.map(ask));
+  else for (const node of readers) if (answers.length === 0) await ask(node);
+  if (answers.length === 0)
+    throw new UserError("FAILED", failures[0] ?? "no worker answers, so the target cannot be read", {
+      next: "See `blixard worker list`. `blixard backup list --files` reads the target from your own machine.",
+    });
+  const silent = local ? machine.workers.keys().filter((node) => !readers.includes(node)) : [];
+  failures.push(...silent.map((node) => `worker ${nameOf(node)} does not answer, and may have further files`));
+  const hasMore = answers.some(({ truncated }) => truncated);
+  const files = answers.flatMap((answer) => answer.files).sort((one, other) => one.worker.localeCompare(other.worker));
+  return { ...pageOf(files, asked.after, hasMore), failures };
+}
+
+/** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
+async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: RestoreBackupRequest, context: CallContext) {
+  const { caller } = context;
+  const { request, file, inPlace, start } = asked;
+  const name = parseName(asked.name, "VM name");
+  if (request === null || request.client === "")
+    throw new UserError("INVALID_ARGUMENT", "the request has no id, so it could not be repeated safely", {
+      next: "Send `request` with a client id.",
+    });
+  const permit = async (spec: VmSpec): Promise<void> => {
+    const present = parts.replica.machine.vms.get(name);
+    requireResources(caller, spec);
+    if (present !== undefined && inPlace) requireResources(caller, present.spec);
+    if (present !== undefined && !inPlace)
+      throw new UserError("ALREADY_EXISTS", `VM ${name} exists already`, { next: "Give the new VM another name." });
+    if (parts.targetReadings.restores.some((other) => other.name === name && other.state === "running"))
+      throw new UserError("CONFLICT", `VM ${name} is being restored already`, { next: "Wait for that restore." });
+    await recordAccess(parts, context, "backup-restore", name);
+  };
+  const order = { file, name, inPlace, start };
+  const same = JSON.stringify([clientIdOf(caller, request.client), request.sequence, target.schedule, order]);
+  const id = createHash("sha256").update(same).digest("hex").slice(0, 32);
+  const by = caller.kind === "user" ? caller.name : "@local";
+  const restore = await parts.targetReadings.restore(target, { ...order, id, by }, permit);
+  return { ...restore, worker: parts.self.name } satisfies RestoreView;
+}

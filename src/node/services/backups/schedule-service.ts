@@ -1,0 +1,193 @@
+/** Handlers for schedules of backups. */
+
+import { nextRunMs } from "../../../schedule/due-runs.ts";
+import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
+import { UserError } from "../../../base/errors.ts";
+import { largeBackupLevel } from "../../../base/schedule-limits.ts";
+import { workerFor } from "../../../machine/decisions/backup-turns.ts";
+import { backupLevel, levelOf, singleBackupLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import type {
+  BackupCommand,
+  BackupRecord,
+  OfferedKey,
+  S3Access,
+  ScheduleRecord,
+  ScheduleSettings,
+} from "../../../machine/model/schedule-record.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import { BackupKey } from "../../../system/backup-key.ts";
+import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { uuidOf } from "../vms/vm-service.ts";
+
+export type ScheduleHandlers = Pick<
+  ServiceHandlers["cluster"],
+  "setSchedule" | "removeSchedule" | "runSchedule" | "listBackups" | "readScheduleKey"
+>;
+
+const pageRows = 500;
+
+export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
+  const { replica, requests } = parts;
+  const execute = async (asked: Asked, command: BackupCommand, context: CallContext) => {
+    requireLevel(parts, backupLevel, "there are schedules of backups");
+    const envelope = hashedEnvelope(parts, asked, command, context);
+    const { index, value } = await requests.execute<{ changed?: boolean; runMs?: number; newKeyId?: string }>(
+      envelope,
+      timeoutOf(context),
+    );
+    return { index, changed: true, ...value };
+  };
+  const nameOf = (asked: { readonly name: string }) => parseName(asked.name, "schedule name");
+  return {
+    async setSchedule(asked, context) {
+      const name = nameOf(asked);
+      const stored = async (): Promise<ScheduleRecord | undefined> => {
+        await readAs(parts, { consistent: true }, context);
+        return replica.machine.schedules.get(name);
+      };
+      const command = commandOf(parts, asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
+      const { newKeyId, ...answer } = await execute(asked, { ...command, name }, context);
+      // If the request is repeated, the key is that of its first attempt.
+      const encryption = (await stored())?.encryption;
+      const isMade = newKeyId !== undefined && newKeyId === encryption?.keyId && asked.recoveryKey === "";
+      const schedule = scheduleView(name, { settings: command.settings, ...(encryption && { encryption }) });
+      return { ...answer, schedule, recoveryKey: isMade ? (encryption.key ?? "") : "" };
+    },
+    async removeSchedule(asked, context) {
+      const name = nameOf(asked);
+      const before = replica.machine.schedules.get(name);
+      const answer = await execute(asked, { kind: "backup-remove", name }, context);
+      return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
+    },
+    async runSchedule(asked, context) {
+      if (asked.vm !== "") requireLevel(parts, singleBackupLevel, "a schedule can back up one VM alone");
+      const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };
+      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone }, context);
+    },
+    async listBackups({ read, prefix, after, onlyProblems }, context) {
+      const freshness = await readAs(parts, read, context);
+      const { machine } = replica;
+      const isWanted = (key: string): boolean =>
+        key > after && key.startsWith(prefix) && (!onlyProblems || machine.backups.peek(key)?.problem !== undefined);
+      const keys = machine.backups.keys().filter(isWanted);
+      const schedules = after === "" && !onlyProblems ? machine.schedules.keys() : [];
+      return {
+        freshness,
+        schedules: schedules.map((name) => {
+          const record = machine.schedules.get(name) as ScheduleRecord;
+          return { ...scheduleView(name, record), id: record.id };
+        }),
+        backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
+        truncated: keys.length > pageRows,
+      };
+    },
+    readScheduleKey: async (asked, context) => readKeys(parts, nameOf(asked), context),
+  };
+}
+
+async function readKeys(parts: ServiceParts, name: string, context: CallContext) {
+  await readAs(parts, { consistent: true }, context);
+  const { settings: { s3 } = {}, encryption } = parts.replica.machine.schedules.get(name) ?? {};
+  if (s3 === undefined && encryption === undefined)
+    throw new UserError("NOT_FOUND", `there is no schedule ${name} with a target in S3 or with encryption`, {
+      next: "See `blixard backup list`.",
+    });
+  await recordAccess(parts, context, "backup-read-key", name);
+  return { accessKey: s3?.accessKey ?? "", secretKey: s3?.secretKey ?? "", recoveryKey: encryption?.key ?? "" };
+}
+
+function needsStoredAccess({ schedule, key }: SetScheduleRequest): boolean {
+  return Boolean(schedule?.endpoint) && !key?.accessKey && !key?.secretKey;
+}
+
+function commandOf(parts: ServiceParts, asked: SetScheduleRequest, stored: S3Access | undefined) {
+  const [settings, encryption] = [settingsOf(asked, stored), offerOf(asked)];
+  if ((encryption ?? settings.parallel ?? settings.bandwidthMib ?? settings.test) !== undefined)
+    requireLevel(parts, largeBackupLevel, "schedules of backups can have encryption, limits and tests");
+  return { kind: "backup-schedule", id: uuidOf(asked.request), settings, ...(encryption && { encryption }) } as const;
+}
+
+function offerOf({ schedule, recoveryKey }: SetScheduleRequest): OfferedKey | undefined {
+  const isChosen = recoveryKey !== "";
+  if (!isChosen && schedule?.encrypt !== true) return undefined;
+  const key = isChosen ? BackupKey.parse(recoveryKey) : BackupKey.random();
+  return { keyId: key.id, key: key.recoveryKey, ...(isChosen && { isChosen }) };
+}
+
+/** Stored credentials are never sent to another endpoint. */
+function accessOf(asked: SetScheduleRequest, endpoint: string, stored: S3Access | undefined) {
+  const { accessKey = "", secretKey = "" } = (stored?.endpoint === endpoint ? stored : asked.key) ?? {};
+  if (accessKey !== "" || secretKey !== "") return { accessKey, secretKey };
+  throw new UserError("INVALID_ARGUMENT", `schedule ${asked.name} needs an S3 access key for its endpoint`, {
+    next: "Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY, or send `key`.",
+  });
+}
+
+function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): ScheduleSettings {
+  const { schedule } = asked;
+  if (schedule === null) throw new UserError("INVALID_ARGUMENT", "the request has no schedule");
+  const { all, vms, cluster, minutes, zone, to, local, endpoint, region, keep, parallel, bandwidthMib, test } =
+    schedule;
+  const problem = zoneProblem(zone);
+  if (problem !== null)
+    throw new UserError("INVALID_ARGUMENT", problem, { next: "Give a name such as Europe/Berlin or UTC." });
+  return {
+    ...{ all, ...(vms.length > 0 && { vms }), cluster, zone, to, local },
+    minutes: [...new Set(minutes)].sort((one, other) => one - other),
+    ...(endpoint !== "" && { s3: { endpoint, region, ...accessOf(asked, endpoint, stored) } }),
+    keep: Object.fromEntries(Object.entries(keep ?? {}).filter(([, count]) => count !== 0)),
+    ...(parallel !== 0 && { parallel }),
+    ...(bandwidthMib !== 0 && { bandwidthMib }),
+    // The state machine refuses other words.
+    ...(test !== "" && { test: test as "weekly" }),
+  };
+}
+
+/** It has no field for a key. */
+function scheduleView(
+  name: string,
+  { settings, encryption }: Pick<ScheduleRecord, "settings" | "encryption">,
+): Omit<ScheduleView, "id"> {
+  const {
+    all,
+    vms = [],
+    cluster,
+    minutes,
+    zone,
+    to,
+    local,
+    s3,
+    keep,
+    parallel = 0,
+    bandwidthMib = 0,
+    test = "",
+  } = settings;
+  return {
+    ...{ name, all, vms, cluster, minutes, zone, to, local, endpoint: s3?.endpoint ?? "", region: s3?.region ?? "" },
+    keep: { latest: 0, days: 0, weeks: 0, months: 0, years: 0, ...keep },
+    ...{ parallel, bandwidthMib, test, encrypt: encryption !== undefined, keyId: encryption?.keyId ?? "" },
+    lacksKey: encryption !== undefined && encryption.key === undefined,
+    encryptedSinceMs: encryption?.sinceMs ?? 0,
+    nextRunMs: nextRunMs(minutes, TimeZone.find(zone) ?? new TimeZone("UTC"), Date.now()),
+  };
+}
+
+function backupView(machine: MachineState, key: string): BackupView {
+  const record = machine.backups.peek(key) as BackupRecord;
+  const { schedule, vm, uuid, runMs, state, turn, problem, good, effort } = record;
+  const present = getVmByUuid(machine, uuid);
+  return {
+    ...{ key, schedule, uuid, runMs, state, vm: present?.spec.name ?? vm },
+    isBlocked: problem !== undefined && workerFor(machine, record, present) === undefined,
+    ...{ turn: turn?.index ?? 0, worker: machine.workers.get(turn?.node ?? "")?.name ?? "" },
+    ...{ problem: problem?.kind ?? "", why: textOf(problem?.text ?? "", levelOf(machine)) },
+    ...{ file: "", takenMs: 0, bytes: 0, verifiedMs: 0, testedMs: 0, ...good },
+    ...{ durationMs: 0, diskReadBytes: 0, targetReadBytes: 0, endedMs: 0, ...effort },
+  };
+}

@@ -1,0 +1,373 @@
+/** Handlers of the gRPC service `Cluster`. */
+
+import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import { isBound } from "../../../machine/model/bond.ts";
+import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
+import { listVms } from "../../../machine/state/query.ts";
+import { strandedAdvice, UserError } from "../../../base/errors.ts";
+import type { CheckpointStore } from "../../../trace/checkpoint-files.ts";
+import type {
+  CallerStatus,
+  ClusterStatusResponse,
+  Freshness,
+  MachineUse,
+  NodeStatusRequest,
+  NodeStatusResponse,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { type DialNode, monotonicClock } from "../../host/concrete.ts";
+import type { Reload } from "../../host/reload.ts";
+import type { Certificates } from "../../membership/certificates.ts";
+import type { DuplicateCheck } from "../../membership/duplicate-check.ts";
+import type { Levels } from "../../membership/levels.ts";
+import type { Membership } from "../../membership/membership.ts";
+import type { Command, Envelope } from "../../../machine/model/commands.ts";
+import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
+import { isCheckOn, listCheckpoints, wantedVoters } from "../../../machine/state/query.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
+import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { backUp } from "../backups/backup-service.ts";
+import type { BackupParts } from "../backups/backup-service.ts";
+import { joinCluster, type JoinParts } from "./join-service.ts";
+import { StopNotice } from "./stop-notice.ts";
+import type { TraceReading } from "../traces/trace-reading.ts";
+import { readCheckpoint, recordCheckpoint, setCheck } from "../traces/trace-service.ts";
+import type { FailoverHandlers } from "../workers/failover-service.ts";
+import type { MaintenanceHandlers } from "../workers/maintenance-service.ts";
+import type { RestoreHandlers } from "../backups/restore-service.ts";
+import type { ScheduleHandlers } from "../backups/schedule-service.ts";
+import type { LoginHandlers } from "../logins/login-service.ts";
+import type { WebHandlers } from "../logins/web-service.ts";
+import type { ApiTokenHandlers } from "../logins/api-token-service.ts";
+import type { UserHandlers } from "../logins/user-service.ts";
+import { acknowledgeViolation, reportViolation } from "../traces/violation-service.ts";
+import { readEvents } from "../monitoring/event-service.ts";
+import { damagedDisks } from "../disks/damage-view.ts";
+import { missingCopies } from "../disks/second-copy-view.ts";
+import { groupStatus } from "../views.ts";
+import type { ProjectHandlers } from "../vms/project-service.ts";
+import type { NetworkHandlers } from "../networks/network-service.ts";
+import { type NotifyHandlers, targetViews } from "../monitoring/notify-service.ts";
+import { preferLeader } from "./region-service.ts";
+import { shardingOf, type ShardHandlers } from "../kv/shard-service.ts";
+import { isShardName, openedFor, preferInShard, transferInShard, wholeTreeOf } from "../kv/shard-orders.ts";
+import type { ShutdownHandlers } from "./shutdown-service.ts";
+
+export interface ClusterServiceParts extends BackupParts, AddressParts, JoinParts {
+  readonly duplicateCheck: () => DuplicateCheck;
+  readonly membership: () => Membership;
+  readonly self: { readonly id: string; readonly name: string };
+  readonly levels: Levels;
+  readonly certificates: Certificates;
+  readonly dialNode: DialNode;
+  readonly traceReading: TraceReading;
+  readonly checkpointStore: CheckpointStore;
+  readonly nodeStatus: () => Init<NodeStatusResponse>;
+  readonly machineUse: () => Promise<MachineUse>;
+  readonly reload: Reload;
+  /** Milliseconds until the lease of this worker ends; null: no VMs run here. */
+  readonly leaseLeftMs: () => number | null;
+  /** Gets the lease for a restart of this daemon, if it can. */
+  readonly prepareRestart: () => Promise<void>;
+}
+
+type ClusterHandlers = Omit<
+  ServiceHandlers["cluster"],
+  | keyof ScheduleHandlers
+  | keyof RestoreHandlers
+  | keyof FailoverHandlers
+  | keyof NotifyHandlers
+  | keyof MaintenanceHandlers
+  | keyof ShutdownHandlers
+  | keyof ShardHandlers
+  | keyof ApiTokenHandlers
+  | keyof UserHandlers
+  | keyof WebHandlers
+  | keyof LoginHandlers
+  | keyof ProjectHandlers
+  | keyof NetworkHandlers
+  | "networkStatus"
+  | "tunnelKey"
+>;
+
+export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
+  const { replica, self, clusterId, epoch } = parts;
+  return {
+    ...daemonItself(parts),
+    async identify(asked, context) {
+      parts.duplicateCheck().noteQuestion(asked, context.caller);
+      return {
+        nodeId: self.id,
+        name: self.name,
+        clusterId: clusterId(),
+        epoch: epoch(),
+        instance: parts.duplicateCheck().instance,
+        program: parts.levels.program(),
+        removedIndex: replica.machine.former.get(asked.nodeId)?.removedIndex ?? 0,
+        timeMs: Date.now(),
+        ...addressesFor(parts, asked.nodeId, context),
+      };
+    },
+    readdress: (asked, context) => readdress(parts, asked, context),
+    async initialize(_request, context) {
+      return { clusterId: await parts.membership().initialize(timeoutOf(context)), nodeId: self.id };
+    },
+    async createToken(asked, context) {
+      requireCluster(parts);
+      const ttlMs = (asked.ttlSeconds === 0 ? 3600 : asked.ttlSeconds) * 1000;
+      const envelope = (command: Command): Envelope => hashedEnvelope(parts, asked, command, context);
+      return parts.membership().createToken(envelope, asked.name, ttlMs, timeoutOf(context));
+    },
+    joinCluster: (asked, context) => joinCluster(parts, asked, context),
+    async addMember({ nodeId: id, name, address, token, standby, program }, context) {
+      const joiner = { id, name, address, ...(standby ? { standby: true as const } : {}) };
+      const { caller } = context;
+      const added = await parts.membership().addMember(joiner, token, program?.most ?? 1, caller, timeoutOf(context));
+      return {
+        ...added,
+        epoch: epoch(),
+        program: parts.levels.program(),
+        configuration: Buffer.from(JSON.stringify(added.configuration)),
+      };
+    },
+    async removeMember({ node, keepDisks }, context) {
+      requireCluster(parts);
+      if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
+      await recordAccess(parts, context, "cluster-remove", node);
+      const { id, index } = await parts.membership().changes.remove(node, timeoutOf(context), keepDisks);
+      return { nodeId: id, configurationIndex: index };
+    },
+    ...memberChanges(parts),
+    ...orders(parts),
+    async clusterStatus({ read, withCopies }, context) {
+      const status = statusOf(parts, await readAs(parts, read, context));
+      if (!withCopies) return status;
+      const failingTargets = targetViews(replica.machine).filter(({ failure }) => failure !== "");
+      const [missing, damaged] = await Promise.all([missingCopies(replica.machine), damagedDisks(replica.machine)]);
+      return { ...status, failingTargets, missingCopies: missing, damagedDisks: damaged };
+    },
+
+    ...traceChecks(parts),
+    ...clusterStreams(parts),
+  };
+}
+
+function statusOf(parts: ClusterServiceParts, freshness: Init<Freshness>): Init<ClusterStatusResponse> {
+  const { replica, clusterId, epoch } = parts;
+  return {
+    freshness,
+    clusterId: clusterId(),
+    epoch: epoch(),
+    group: groupStatus(replica),
+    level: parts.levels.program().level,
+    ...votersOf(parts),
+    checkpoints: listCheckpoints(replica.machine),
+    checkOn: isCheckOn(replica.machine),
+    acknowledgements: listAcknowledgements(replica.machine),
+    tree: wholeTreeOf(replica.machine),
+    sharding: shardingOf(replica.machine),
+  };
+}
+
+function traceChecks(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "recordCheckpoint" | "setCheck" | "reportViolation" | "acknowledgeViolation"> {
+  return {
+    recordCheckpoint: (request, context) => recordCheckpoint(parts, request, context),
+    setCheck: (request, context) => setCheck(parts, request, context),
+    reportViolation: (request, context) => reportViolation(parts, request, context),
+    acknowledgeViolation: (request, context) => acknowledgeViolation(parts, request, context),
+  };
+}
+
+function clusterStreams(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "events" | "trace" | "readCheckpoint" | "backup"> {
+  const { self, traceReading } = parts;
+  return {
+    async *trace(request, { signal }) {
+      const isOwn = ["", self.id].includes(request.node);
+      yield* traceReading.read(
+        { ...request, node: isOwn ? self.id : parts.membership().resolve(request.node).id },
+        signal,
+      );
+    },
+    readCheckpoint: ({ hash }) => readCheckpoint(parts.checkpointStore, hash),
+    events: (request, context) => readEvents(parts, request, context),
+    async *backup(request, context) {
+      await recordAccess(parts, context, "cluster-backup", parts.self.name);
+      yield* backUp(parts, request, context);
+    },
+  };
+}
+
+/** Handlers of requests that the leader carries out. */
+function orders(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "raiseLevel" | "secure" | "rotateCa" | "transferLeadership"> {
+  const { requests, replica, self } = parts;
+  return {
+    async secure(_request, context) {
+      requireCluster(parts);
+      await recordAccess(parts, context, "cluster-secure", "cluster");
+      const without = await parts.certificates.secure(timeoutOf(context));
+      return { without: without.map(({ name }) => name) };
+    },
+    async rotateCa({ finish }, context) {
+      requireCluster(parts);
+      await recordAccess(parts, context, "cluster-rotate-ca", finish ? "finish" : "cluster");
+      await parts.certificates.rotate(finish, timeoutOf(context));
+      return {};
+    },
+    async raiseLevel({ without, hold }, context) {
+      requireCluster(parts);
+      await recordAccess(parts, context, hold ? "cluster-hold-level" : "cluster-upgrade", "cluster");
+      const members = without.map((node) => parts.membership().resolve(node).id);
+      const level = hold ? parts.levels.next() : parts.levels.targetLevel(members);
+      await requests.changeLevel(
+        hold ? { kind: "hold-level", level } : { kind: "raise-level", level, without: members },
+        timeoutOf(context),
+      );
+      return { level };
+    },
+    async transferLeadership({ node, group }, context) {
+      requireCluster(parts);
+      const member = node === "" ? null : parts.membership().resolve(node);
+      if (isShardName(group)) return transferInShard(parts, group, member, context);
+      const to = member?.id ?? null;
+      await recordAccess(parts, context, "cluster-transfer", node || "cluster");
+      await requests.transfer(to, timeoutOf(context));
+      const former = self.id;
+      const deadline = Date.now() + timeoutOf(context);
+      // The former leader reports only that it has stepped down. The new leader is known when this node receives a
+      // message from it.
+      const settled = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
+      while (Date.now() < deadline && !settled()) await requests.nextChange(50);
+      return { leaderId: replica.raft.leader ?? (to === former ? former : "") };
+    },
+  };
+}
+
+/** Handlers for the daemon itself. Its status shows whether it is about to stop. */
+function daemonItself(
+  parts: ClusterServiceParts,
+): Pick<ServiceHandlers["cluster"], "nodeStatus" | "nodeSettings" | "reloadNode" | "announceStop" | "stopNode"> {
+  const notice = new StopNotice(monotonicClock);
+  return {
+    async nodeStatus({ nodeId, withUse, keys }, context) {
+      if (nodeId !== "" && nodeId !== parts.self.id) return statusOfMember(parts, { nodeId, withUse }, context);
+      const use = withUse ? await parts.machineUse() : null;
+      const opened = await openedFor(parts, keys, timeoutOf(context));
+      const status = parts.nodeStatus();
+      return {
+        ...status,
+        stopping: status.stopping === true || notice.isInForce,
+        use,
+        caller: callerStatus(context),
+        opened,
+        duplicatedIds: parts.duplicateCheck().duplicated,
+      };
+    },
+    nodeSettings: () => Promise.resolve(parts.reload.settings),
+    async reloadNode(_request, context) {
+      await recordAccess(parts, context, "node-reload", parts.self.name, true);
+      return parts.reload.run();
+    },
+    async announceStop({ withdraw }) {
+      if (withdraw) notice.withdraw();
+      else notice.announce();
+      return {};
+    },
+    async stopNode({ announced, forRestart }, context) {
+      if (announced && !notice.isInForce)
+        throw new UserError("WRONG_STATE", "the safe stop took too long, so other nodes may count on this one again", {
+          node: parts.self.id,
+          next: "Try again.",
+        });
+      notice.announce();
+      await recordAccess(parts, context, "node-stop", parts.self.name, true);
+      if (forRestart) await parts.prepareRestart();
+      parts.stopSoon("asked to stop");
+      const bound = listVms(parts.replica.machine, parts.self.id).filter((vm) => isBound(vm) && !hasNoProcess(vm));
+      return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
+    },
+  };
+}
+
+function callerStatus({ caller }: CallContext): CallerStatus | null {
+  if (caller.kind === "local") return { name: "@local", role: caller.role };
+  return caller.kind === "user" ? { name: caller.name, role: caller.role } : null;
+}
+
+async function statusOfMember(
+  { dialNode, self }: ClusterServiceParts,
+  { nodeId: node, withUse }: Pick<NodeStatusRequest, "nodeId" | "withUse">,
+  context: CallContext,
+): Promise<Init<NodeStatusResponse>> {
+  const member = dialNode(node, timeoutOf(context), context.caller);
+  if (member === null) throw new UserError("NOT_FOUND", `no member has the id ${node}`);
+  try {
+    return await member.cluster.nodeStatus({ withUse });
+  } catch (error) {
+    if (!(error instanceof UserError) || error.code !== "UNAUTHENTICATED") throw error;
+    throw new UserError("WRONG_STATE", `it does not trust ${self.name}; ${strandedAdvice}`);
+  } finally {
+    member.close();
+  }
+}
+
+function votersOf({
+  replica: { machine },
+}: ClusterServiceParts): Pick<ClusterStatusResponse, "wantedVoters" | "votersHeld"> {
+  if (levelOf(machine) < voterLevel) return { wantedVoters: 0, votersHeld: false };
+  const { count, isHeld } = wantedVoters(machine);
+  return { wantedVoters: count, votersHeld: isHeld };
+}
+
+/** Handlers of changes to existing members. */
+function memberChanges(
+  parts: ClusterServiceParts,
+): Pick<
+  ServiceHandlers["cluster"],
+  "replaceMembers" | "promoteMember" | "preferLeader" | "setVoters" | "setTreeLimit"
+> {
+  return {
+    async replaceMembers({ leaving, entering }, context) {
+      requireCluster(parts);
+      if (leaving.length === 0 || entering.length === 0)
+        throw new UserError("INVALID_ARGUMENT", "say who leaves and who takes their place");
+      await recordAccess(parts, context, "cluster-replace", `${leaving.join(", ")} by ${entering.join(", ")}`);
+      const { index, complete } = await parts.membership().changes.replace(leaving, entering, timeoutOf(context));
+      return { configurationIndex: index, complete };
+    },
+    async promoteMember({ node }, context) {
+      requireCluster(parts);
+      await recordAccess(parts, context, "cluster-promote", node);
+      const { id, index } = await parts.membership().changes.promote(node, timeoutOf(context));
+      return { nodeId: id, configurationIndex: index };
+    },
+    async setVoters(asked, context) {
+      requireLevel(parts, voterLevel, "it limits the number of voters");
+      const { count: present } = wantedVoters(parts.replica.machine);
+      const count = asked.count === 0 ? present : asked.count;
+      const command = { kind: "voters-set", count, isHeld: asked.hold } as const;
+      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      return { count };
+    },
+    async setTreeLimit(asked, context) {
+      requireLevel(parts, treeLimitLevel, "its keys can have a limit");
+      const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
+      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      return { tree: wholeTreeOf(parts.replica.machine) };
+    },
+    async preferLeader(asked, context) {
+      requireCluster(parts);
+      if (isShardName(asked.group))
+        return preferInShard(parts, asked, asked.node === "" ? null : parts.membership().resolve(asked.node), context);
+      await recordAccess(parts, context, "cluster-prefer", asked.node || (asked.region === "" ? "none" : "a region"));
+      return preferLeader(parts, parts.membership().changes, asked, context);
+    },
+  };
+}

@@ -1,0 +1,108 @@
+/** Status of this node for `NodeStatus`. */
+
+import type { X509Certificate } from "node:crypto";
+import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import type { DriverName, NodeId } from "../../../machine/model/records.ts";
+import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { Replica } from "../../../replica/replica.ts";
+import type { Loop } from "../../../shell/loop.ts";
+import type { Storage } from "../../../storage/storage.ts";
+import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../../transport/messages.generated.ts";
+import type { PeerTransport } from "../../../transport/transport.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { Probe } from "../../../vm/driver.ts";
+import { build } from "../../host/concrete.ts";
+import type { DaemonConfig } from "../../host/config.ts";
+import type { OwnIdentity } from "../../host/own-identity.ts";
+import type { CheckDuty } from "../../membership/check-duty.ts";
+import type { Certificates } from "../../membership/certificates.ts";
+import type { WebDuty } from "../../membership/web-duty.ts";
+import type { Levels } from "../../membership/levels.ts";
+import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
+import { groupStatus, treeSizeOf } from "../views.ts";
+import type { Shards } from "../../shards/shards.ts";
+import { takeoverLack } from "../../../machine/decisions/takeover.ts";
+
+export interface StatusParts {
+  readonly config: Pick<DaemonConfig, "dataDir">;
+  readonly identity: OwnIdentity;
+  readonly address: string;
+  readonly uptimeSeconds: number;
+  readonly replica: Replica;
+  readonly shards: Shards;
+  readonly levels: Levels;
+  readonly transport: Pick<PeerTransport, "contact">;
+  readonly storage: Storage;
+  readonly loop: Pick<Loop, "diskLatencyMs">;
+  readonly probes: ReadonlyMap<DriverName, Probe>;
+  readonly checkDuty: Pick<CheckDuty, "status">;
+  readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
+  readonly maintenance: {
+    readonly status: Pick<NodeStatusResponse, "stopping" | "endingGuests" | "boot" | "mayRun" | "mayReboot">;
+  };
+  readonly keys: Pick<NodeKeys, "own" | "authorities">;
+  readonly certificates: Pick<Certificates, "canSign">;
+}
+
+export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
+  const { config, identity, address, uptimeSeconds, replica, levels, transport, storage, probes } = parts;
+  const { nodeId, name, incarnation } = identity.stored;
+  const { databaseBytes, walBytes, writeP50Ms, writeP99Ms } = storage.status();
+  const group = groupStatus(replica);
+  const groupMembers = group.members?.map((member) => ({ ...member, ...transport.contact(member.id ?? "") })) ?? [];
+  const shards = parts.shards.groups.shards.map((shard) => shard.replica);
+  return {
+    nodeId,
+    name,
+    clusterId: identity.clusterId,
+    incarnation,
+    epoch: identity.epoch,
+    address,
+    pid: process.pid,
+    uptimeSeconds,
+    ...build,
+    dataDir: config.dataDir,
+    program: levels.program(),
+    web: parts.webDuty.status,
+    nextLevel: levels.nextSummary,
+    groups: [{ ...group, members: groupMembers }, ...shards.map(groupStatus)],
+    databaseBytes,
+    walBytes,
+    writeP50Ms,
+    writeP99Ms,
+    diskLatencyMs: Math.floor(parts.loop.diskLatencyMs),
+    traceCheck: parts.checkDuty.status,
+    certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
+    tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
+    secondCopies: secondCopiesOf(replica.machine, nodeId),
+    ...parts.maintenance.status,
+    canSign: parts.certificates.canSign,
+    drivers: [...probes].map(([name, { available, reason, version: of, accel, withoutKvm }]) => {
+      return { name, available, detail: reason ?? `${of ?? ""} ${accel}`.trim(), withoutKvm: withoutKvm ?? null };
+    }),
+  };
+}
+
+export function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
+  return [...machine.secondCopies].flatMap(([uuid, nodeId]) => {
+    const vm = getVmByUuid(machine, uuid);
+    if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
+    // Only a running VM fills its copy.
+    if (vm.desired !== "running" || hasNoProcess(vm)) return [];
+    const inSync = copyInSync(machine, vm) !== undefined;
+    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, lacks: takeoverLack(machine, vm) ?? "" }];
+  });
+}
+
+function certificatesOf(
+  { own, authorities }: StatusParts["keys"],
+  consoleMs: number | null,
+): readonly Init<CertificateStatus>[] {
+  const expiryOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
+  return [
+    ...(own === null ? [] : [{ kind: "node", expiresMs: expiryOf(own.certificate) }]),
+    ...authorities.map((authority) => ({ kind: "authority", expiresMs: expiryOf(authority) })),
+    ...(consoleMs === null ? [] : [{ kind: "console", expiresMs: consoleMs }]),
+  ];
+}

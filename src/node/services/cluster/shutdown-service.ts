@@ -1,0 +1,45 @@
+/** Handlers for the shutdown and the startup of the whole cluster. */
+
+import { shutdownStatus } from "../../../machine/decisions/shutdown-status.ts";
+import { shutdownLevel } from "../../../machine/model/level.ts";
+import type { Name, NodeId } from "../../../machine/model/records.ts";
+import type { ClusterShutdownCommand } from "../../../machine/model/shutdown-record.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { surveyMembers, type SurveyParts } from "./member-survey.ts";
+import { type Asked, hashedEnvelope, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
+import { type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { presentBoot } from "../../host/concrete.ts";
+
+export type ShutdownHandlers = Pick<ServiceHandlers["cluster"], "beginShutdown" | "beginStartup" | "getShutdown">;
+
+export function shutdownHandlers(
+  parts: ServiceParts & SurveyParts & { readonly self: { readonly id: NodeId } },
+): ShutdownHandlers {
+  const prepare = async (context: CallContext): Promise<void> => {
+    await readAs(parts, { consistent: true }, context);
+    requireLevel(parts, shutdownLevel, "the whole cluster can shut down and start");
+  };
+  const execute = async (asked: Asked, command: ClusterShutdownCommand, context: CallContext) => {
+    await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+    return shutdownStatus(parts.replica.machine);
+  };
+  return {
+    async beginShutdown(asked, context) {
+      await prepare(context);
+      const survey = await surveyMembers(parts, memberTimeOf(context));
+      const machines = survey.flatMap(({ id, name, status }) => {
+        // If no machine were awaited, the cluster would start again at once.
+        const boot = id === parts.self.id ? presentBoot() : status?.boot;
+        return boot === undefined ? [] : [{ node: id, name: name as Name, boot }];
+      });
+      return execute(asked, { kind: "cluster-shutdown", machines }, context);
+    },
+    async beginStartup(asked, context) {
+      await prepare(context);
+      return execute(asked, { kind: "cluster-startup" }, context);
+    },
+    async getShutdown({ read }, context) {
+      return { freshness: await readAs(parts, read, context), ...shutdownStatus(parts.replica.machine) };
+    },
+  };
+}

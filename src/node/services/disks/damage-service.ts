@@ -1,0 +1,54 @@
+/** Damaged disks: what users see of them, their acknowledgement, and starts with what is left. */
+
+import { UserError } from "../../../base/errors.ts";
+import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import type { VmAnswered } from "../../../machine/model/commands.ts";
+import { damageLevel } from "../../../machine/model/level.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import type { VmNameRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { damageViews } from "./damage-view.ts";
+import { hashedEnvelope, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { callOwner } from "../consoles/vm-streams.ts";
+
+export function damageHandlers(
+  parts: VmServiceParts,
+): Pick<ServiceHandlers["vm"], "acknowledgeDamage" | "salvageDisk"> {
+  return {
+    acknowledgeDamage: (request, context) => acknowledge(parts, request, context),
+    async salvageDisk({ name }, context) {
+      await readAs(parts, { consistent: true }, context);
+      const vm = vmNamed(parts, parseWorkload("vm", name));
+      return { dataNote: vm.owner === parts.self && mayBeSalvaged(vm) ? await parts.salvage(vm) : "" };
+    },
+  };
+}
+
+async function acknowledge(parts: VmServiceParts, request: VmNameRequest, context: CallContext) {
+  await readAs(parts, { consistent: true }, context);
+  requireLevel(parts, damageLevel, "the cluster records damaged disks");
+  const name = parseWorkload("vm", request.name);
+  const damages = damageViews(parts.replica.machine, vmNamed(parts, name));
+  const envelope = hashedEnvelope(parts, request, { kind: "volume-acknowledge", name }, context);
+  const { index } = await parts.requests.execute<VmAnswered>(envelope, timeoutOf(context));
+  return { index, damages };
+}
+
+function mayBeSalvaged(vm: VmRecord): boolean {
+  return vm.disk === "made" && vm.migration === undefined && hasNoProcess(vm);
+}
+
+/** Lets a VM whose worker has a lease go on with a damaged file. Returns a sentence about that, or "". */
+export async function salvageAtOwner(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<string> {
+  if (!mayBeSalvaged(vm)) return "";
+  if (vm.owner === parts.self) return parts.salvage(vm);
+  try {
+    return (await callOwner(parts, vm, context, (owner) => owner.vm.salvageDisk({ name: vm.spec.name }))).dataNote;
+  } catch (error) {
+    // The caller goes on as for an intact file: it refuses the loss while the worker has its lease.
+    if (error instanceof UserError && ["NOT_IMPLEMENTED", "UNREACHABLE"].includes(error.code)) return "";
+    throw error;
+  }
+}

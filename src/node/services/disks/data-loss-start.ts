@@ -1,0 +1,105 @@
+/** `vm start --accept-data-loss`: lets a VM start without its volume, which is on a worker that does not answer. */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { chooseSource } from "../../../machine/decisions/data-loss.ts";
+import { isExpired } from "../../../machine/decisions/lease.ts";
+import { placeAtCopy } from "../../../machine/decisions/placement.ts";
+import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import type { VmNameRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import { callRoll } from "../../membership/roll-call.ts";
+import { salvageAtOwner } from "./damage-service.ts";
+import { hashedEnvelope, memberTimeOf, readAs, timeoutOf } from "../service-parts.ts";
+import type { VmServiceParts } from "../vms/vm-service-parts.ts";
+import { requireVolumeLevel } from "./volume-service.ts";
+
+/** Returns a sentence about the data with which the VM starts; "" if it keeps its volume. */
+export async function giveUpVolume(
+  parts: VmServiceParts,
+  request: VmNameRequest,
+  context: CallContext,
+): Promise<string> {
+  await readAs(parts, { consistent: true }, context);
+  requireVolumeLevel(parts);
+  const { machine } = parts.replica;
+  const vm = getVm(machine, parseWorkload("vm", request.name));
+  if (vm?.disk !== "made" && vm?.disk !== "given-up") return "";
+  const { name } = vm.spec;
+  const inSync = copyInSync(machine, vm)?.node;
+  const isLost = isExpired(machine, vm.owner);
+  const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
+  if (salvaged !== "") return salvaged;
+  if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))
+    return isLost ? `VM ${name} loses nothing: its copy on ${workerName(machine, inSync)} is in sync` : "";
+  // The state machine refuses a VM whose worker has a lease.
+  const from = isLost ? sourceOf(machine, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
+  if (from !== null) await requireAnswer(parts, vm, from, context);
+  const named = from !== null && levelOf(machine) >= copyOrderLevel ? { from } : {};
+  const id = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
+  const envelope = hashedEnvelope(parts, { request: id }, { kind: "volume-give-up", name, ...named }, context);
+  await parts.requests.execute(envelope, timeoutOf(context));
+  const source = from === null ? "with an empty disk" : `from the copy on ${workerName(machine, from)}`;
+  return `VM ${name} starts ${source}; its disk on ${workerName(machine, vm.owner)} is kept`;
+}
+
+/** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */
+function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
+  const source = chooseSource(machine, vm, from);
+  if ("accepted" in source) throw new UserError(source.code, textOf(source.message, levelOf(machine)));
+  const node = source.copy?.node ?? null;
+  if (levelOf(machine) < copyOrderLevel) requireOwnChoice(machine, vm, node);
+  return node;
+}
+
+/** Below level 7, the command cannot name a copy, and the state machine chooses by its own rule. */
+function requireOwnChoice(machine: MachineState, vm: VmRecord, wanted: NodeId | null): void {
+  const { name } = vm.spec;
+  const below = `below level ${copyOrderLevel}`;
+  const upgrade = "Or raise the level: `blixard cluster upgrade` says how.";
+  const inSync = copyInSync(machine, vm);
+  if (inSync !== undefined) {
+    const worker = workerName(machine, inSync.node);
+    throw new UserError(
+      "WRONG_STATE",
+      `${below}, VM ${name} waits for its copy in sync on ${worker}, which has failed`,
+      {
+        next: `Start ${worker}. If it is lost for good, remove it with \`blixard worker remove ${worker}\`. ${upgrade}`,
+      },
+    );
+  }
+  const placed = placeAtCopy(machine, { ...vm, desired: "running" });
+  const resting = placeAtCopy(machine, vm);
+  const [other] = [placed, resting].flatMap((one) =>
+    one === null || "accepted" in one || one.placement.node === wanted ? [] : [one.placement.node],
+  );
+  if (other === undefined || wanted === null) return;
+  const worker = workerName(machine, wanted);
+  throw new UserError(
+    "WRONG_STATE",
+    `${below}, VM ${name} can start only from the copy on ${workerName(machine, other)}`,
+    {
+      next: `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with the copy on ${worker}. ${upgrade}`,
+    },
+  );
+}
+
+/** A worker that has just died still has its lease. */
+async function requireAnswer(parts: VmServiceParts, vm: VmRecord, node: NodeId, context: CallContext): Promise<void> {
+  const silent = await callRoll(parts, memberTimeOf(context), (hasAnswered) => (hasAnswered(node) ? null : node));
+  if (silent === null) return;
+  const worker = workerName(parts.replica.machine, node);
+  throw new UserError(
+    "WRONG_STATE",
+    `VM ${vm.spec.name} would start from its copy on ${worker}, which does not answer`,
+    {
+      node,
+      next: `Start ${worker}, or wait until \`blixard worker list\` shows that it has failed.`,
+    },
+  );
+}

@@ -1,0 +1,88 @@
+/** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
+
+import { mayRunUnseen } from "../../../machine/decisions/bond.ts";
+import { broughtSource } from "../../../machine/decisions/brought-disk.ts";
+import { isExpired } from "../../../machine/decisions/lease.ts";
+import { volumeWait } from "../../../machine/decisions/local-volume.ts";
+import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/data-loss.ts";
+import { placeBeside } from "../../../machine/decisions/placement.ts";
+import { decideRescue, rescueOf } from "../../../machine/decisions/rescue.ts";
+import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import { formerWorkerAdvice } from "./brought-view.ts";
+
+/** Returns "" if the VM has all its data, or can get it by itself. */
+export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
+  const brought = broughtSource(machine, vm)?.kind;
+  if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
+  if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
+  if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
+  const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
+  const copy = copyInSync(machine, vm);
+  if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
+    const placed = placeWithoutVolume(machine, vm);
+    const again = `\`blixard vm start ${vm.spec.name} --accept-data-loss\` chooses again`;
+    return "accepted" in placed ? `${textOf(placed.message, levelOf(machine))}; ${again}` : "";
+  }
+  if (isLost && copy !== undefined && isAlive(machine, copy.node)) {
+    const placed = placeBeside(machine, vm, copy);
+    return "accepted" in placed ? textOf(placed.message, levelOf(machine)) : "";
+  }
+  return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
+}
+
+/** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
+export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): string {
+  const { name } = vm.spec;
+  const [worker, level] = [workerName(machine, vm.owner), levelOf(machine)];
+  const command = rescueOf(machine, vm, fault);
+  const decision = decideRescue(machine, command, 0);
+  const to = `its second copy on ${workerName(machine, command.to ?? "")}`;
+  if (decision.accepted)
+    return level < rescueLevel
+      ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
+      : `it restarts from ${to} by itself`;
+  if (vm.migration !== undefined) return "";
+  const why = wantsSecondCopy(vm.spec) ? `${textOf(decision.message, level)}; ` : "";
+  if (fault === "full") return `${why}make room on ${worker}, and the guest continues by itself`;
+  return `${why}look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
+}
+
+function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
+  const worker = workerName(machine, owner);
+  const back = machine.former.has(owner)
+    ? `\`blixard join TOKEN --keep-disks\` on ${worker} ends it there, and keeps its disk`
+    : `start the daemon on ${worker}, which adopts it or starts it again`;
+  return `${back}. If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
+}
+
+function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
+  const { owner } = vm;
+  const { name } = vm.spec;
+  const worker = workerName(machine, owner);
+  const back = machine.former.has(owner)
+    ? formerWorkerAdvice(machine, vm)
+    : `start the daemon on ${worker}, and ${name} starts there with all its data`;
+  const start = `\`blixard vm start ${name} --accept-data-loss\``;
+  const source = chooseSource(machine, vm);
+  if ("accepted" in source) return `${back}. ${start} is refused: ${textOf(source.message, levelOf(machine))}`;
+  const other =
+    source.copy === null ? "with an empty disk" : `from the older copy on ${workerName(machine, source.copy.node)}`;
+  return `${back}. To start it elsewhere ${other}: ${start}`;
+}
+
+/** The VM has started without these volumes, which may therefore have data that its present volume lacks. */
+function adviceForOtherVolumes(machine: MachineState, { spec: { name }, uuid }: VmRecord): string {
+  return listCopies(machine, uuid)
+    .filter(({ isOnly, isForgotten }) => isOnly === true && isForgotten !== true)
+    .map(({ node }) => {
+      const worker = workerName(machine, node);
+      const use = `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with it`;
+      return `worker ${worker} keeps a disk of ${name} that may have data which this one lacks: ${use}, \`blixard volume forget ${name} ${worker}\` deletes it`;
+    })
+    .join("; ");
+}

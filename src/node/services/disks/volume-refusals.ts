@@ -1,0 +1,82 @@
+/** Refuses requests that would separate a VM from its volume, or delete the last copy of the volume. */
+
+import { UserError } from "../../../base/errors.ts";
+import { mayHaveData } from "../../../machine/decisions/local-volume.ts";
+import { copyObjection } from "../../../machine/decisions/copy-guard.ts";
+import { getVm, getVmByUuid, listVms } from "../../../machine/state/query.ts";
+import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
+import { hasVolume, type CopyRecord } from "../../../machine/model/volume-record.ts";
+import { kindOf } from "../../../base/workload-name.ts";
+import { errorOf } from "../../membership/guarded-copies.ts";
+import type { VmHere } from "../../peers.ts";
+import { slicesOf } from "../slices.ts";
+
+export interface RefusalParts {
+  readonly replica: { readonly machine: MachineState };
+  readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
+}
+
+/** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
+export async function refuseMigrationFromVolume(parts: RefusalParts, name: string, to?: NodeId): Promise<void> {
+  const { machine } = parts.replica;
+  const vm = getVm(machine, name);
+  if (vm === undefined || to === vm.owner || !(await hasDataAtOwner(parts, vm))) return;
+  const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;
+  throw new UserError(
+    "WRONG_STATE",
+    `VM ${name} has a disk on worker ${worker}, and a disk cannot be moved to another worker yet`,
+    {
+      node: vm.owner,
+      next: `Leave it on ${worker}: when that machine is restarted, the VM starts there again with its disk.`,
+    },
+  );
+}
+
+/** Throws if worker `node` has VMs with volumes, because they could not leave it. */
+export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId): Promise<void> {
+  const { machine } = parts.replica;
+  const worker = machine.workers.get(node);
+  if (worker?.admin !== "active") return;
+  const names: string[] = [];
+  for await (const vms of slicesOf(listVms(machine, node))) {
+    const held = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
+    names.push(...vms.filter((_, place) => held[place]).map(({ spec }) => spec.name));
+  }
+  if (names.length === 0) return;
+  const have = names.length === 1 ? `VM ${names[0]} has its disk` : `VMs ${names.join(", ")} have their disks`;
+  throw new UserError(
+    "WRONG_STATE",
+    `worker ${worker.name} cannot be drained: ${have} there, and a disk cannot be moved to another worker yet`,
+    {
+      node,
+      next: "Move the other VMs with `blixard vm migrate`. When the machine is restarted, VMs with disks start there again.",
+    },
+  );
+}
+
+/**
+ * Throws if the worker of the VM does not confirm that it has the volume. This copy may then be the best one that is
+ * left.
+ */
+export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Promise<void> {
+  const { machine } = parts.replica;
+  const vm = getVmByUuid(machine, copy.uuid);
+  const isConfirmed = vm?.disk === "made" && (await parts.askOwner(vm)).hasData === true;
+  const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
+  const objection = copyObjection(machine, sacrifice, () => isConfirmed);
+  if (objection !== null) throw errorOf(machine, sacrifice, objection);
+}
+
+/**
+ * Asks the worker whether the VM has data, since the volume may be lost. If the worker does not answer, a VM that has
+ * ever been started counts as one with data.
+ */
+async function hasDataAtOwner(parts: RefusalParts, vm: VmRecord): Promise<boolean> {
+  const { name, driver, diskMib } = vm.spec;
+  if (kindOf(name) !== "vm" || (diskMib === 0 && driver !== "runner")) return false;
+  // The volume moves with its VM.
+  if (levelOf(parts.replica.machine) >= volumeLevel && hasVolume(vm.spec)) return false;
+  return (await parts.askOwner(vm)).hasData ?? mayHaveData(vm);
+}

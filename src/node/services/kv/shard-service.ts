@@ -1,0 +1,70 @@
+/** Handlers of the calls that set up and recover shards. */
+
+import { UserError } from "../../../base/errors.ts";
+import { shardLevel } from "../../../machine/model/level.ts";
+import { shardName } from "../../../machine/model/shard-layout.ts";
+import type { ShardRecord } from "../../../machine/model/shard-record.ts";
+import { listShards, wantedLayout } from "../../../machine/state/shards.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { Sharding } from "../../../transport/messages.generated.ts";
+import type { ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { recoveryOf } from "../../../shell/shards/shard-recovery.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { hashedEnvelope, memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export type ShardHandlers = Pick<ServiceHandlers["cluster"], "setShards" | "recoverShard">;
+
+export function shardHandlers(parts: ServiceParts): ShardHandlers {
+  const { replica, requests, shards } = parts;
+  return {
+    async setShards(asked, context) {
+      requireLevel(parts, shardLevel, "its keys can be in shards");
+      const { count, depth, voters } = asked;
+      const more = { ...(depth === null ? {} : { depth }), ...(voters === null ? {} : { voters }) };
+      await requests.execute(
+        hashedEnvelope(parts, asked, { kind: "shards-set", count, ...more }, context),
+        timeoutOf(context),
+      );
+      return { sharding: shardingOf(replica.machine) };
+    },
+
+    async recoverShard(asked, context) {
+      requireLevel(parts, shardLevel, "its keys can be in shards");
+      await requests.linearize(timeoutOf(context));
+      const record = shardNamed(replica.machine, asked.group);
+      const survivors = await shards.survivors(record, memberTimeOf(context));
+      const command = recoveryOf(record, survivors, replica.raft.self, asked.empty);
+      if (!asked.dryRun) {
+        const envelope = hashedEnvelope(parts, asked, command, context);
+        await recordAccess(parts, context, "cluster-recover", asked.group);
+        await requests.execute(envelope, timeoutOf(context));
+      }
+      return { founderId: command.founder, survivors: survivors.map((one) => ({ ...one, nodeId: one.node })) };
+    },
+  };
+}
+
+/** Returns the shard with this name, or throws. */
+export function shardNamed(meta: MachineState, name: string): ShardRecord {
+  const record = meta.shards.get(name);
+  if (record !== undefined) return record;
+  throw new UserError("NOT_FOUND", `there is no shard ${JSON.stringify(name)}`, {
+    next: "See `blixard cluster status`.",
+  });
+}
+
+/** Returns null for a cluster that has not asked for shards. */
+export function shardingOf(meta: MachineState): Init<Sharding> | null {
+  const { count, depth, voters } = wantedLayout(meta);
+  if (count === 0) return null;
+  const shards = listShards(meta).map((record) => ({
+    group: shardName(record.shard),
+    id: record.group ?? "",
+    state: record.founder === null ? "open" : record.source === undefined ? "founding" : "recovering",
+    founderId: record.founder ?? "",
+    ...{ voterIds: record.voters, learnerIds: record.learners, leavingIds: record.leaving },
+    preferredId: record.preferred ?? "",
+  }));
+  return { count, depth, voters, shards };
+}

@@ -1,0 +1,61 @@
+/** Handlers that create and revoke tokens for the HTTP API. Only the answer contains a token; the log has its hash. */
+
+import { randomUUID } from "node:crypto";
+import { formatApiToken } from "../../../base/api-token-form.ts";
+import { UserError } from "../../../base/errors.ts";
+import { type ApiToken, apiTokenInfo, longestApiTokenMs } from "../../../machine/model/api-token.ts";
+import type { Command } from "../../../machine/model/commands.ts";
+import { apiTokenLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import type { CreateApiTokenRequest, CreateApiTokenResponse } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { createSecret, hashOfSecret } from "../../host/concrete.ts";
+import { clientIdOf } from "../../requests/client-id.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { type ServiceParts, hashedEnvelope, requireLevel, timeoutOf } from "../service-parts.ts";
+import { roleOf } from "./user-service.ts";
+
+export type ApiTokenHandlers = Pick<ServiceHandlers["cluster"], "createApiToken" | "revokeApiToken">;
+
+const defaultTtlSeconds = 30 * 86_400;
+
+export function apiTokenHandlers(parts: ServiceParts): ApiTokenHandlers {
+  return {
+    createApiToken: (asked, context) => createToken(parts, asked, context),
+    async revokeApiToken(asked, context) {
+      requireLevel(parts, apiTokenLevel, "users can have API tokens");
+      const [name, id] = [parseName(asked.name, "user name"), parseName(asked.id, "token id")];
+      const envelope = hashedEnvelope(parts, asked, { kind: "api-token-revoke", name, id }, context);
+      const { index } = await parts.requests.execute(envelope, timeoutOf(context));
+      return { index };
+    },
+  };
+}
+
+async function createToken(
+  parts: ServiceParts,
+  asked: CreateApiTokenRequest,
+  context: CallContext,
+): Promise<CreateApiTokenResponse> {
+  requireLevel(parts, apiTokenLevel, "users can have API tokens");
+  const name = parseName(asked.name, "user name");
+  const ttlMs = (asked.ttlSeconds || defaultTtlSeconds) * 1000;
+  if (ttlMs > longestApiTokenMs)
+    throw new UserError("INVALID_ARGUMENT", "an API token is valid for at most 365 days", {
+      next: "Give a shorter time.",
+    });
+  const token = formatApiToken(name, createSecret());
+  const command: Command = {
+    ...{ kind: "api-token-create", name, sha256: hashOfSecret(token), ttlMs },
+    ...(asked.role === "" ? {} : { role: roleOf(asked.role) }),
+    ...(asked.label === "" ? {} : { label: parseName(asked.label, "label") }),
+  };
+  const { requests } = parts;
+  const first = await requests.execute<ApiToken>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  if (first.value.sha256 === command.sha256) return { token, info: apiTokenInfo(first.value) };
+  // This is a repeated request, whose first response was lost together with the token.
+  const another = { ...command, replaces: first.value.sha256 };
+  const envelope = oneTimeEnvelope(another, clientIdOf(context.caller, randomUUID()));
+  const { value } = await requests.execute<ApiToken>(envelope, timeoutOf(context));
+  return { token, info: apiTokenInfo(value) };
+}

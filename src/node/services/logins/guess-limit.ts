@@ -1,0 +1,77 @@
+/**
+ * Slows down the guessing of passwords. Failures count against the address that they come from, never against the user
+ * alone, so a stranger cannot lock a user out. A browser that has logged in before has a count of its own, which also
+ * holds if it shares its address with a stranger.
+ */
+
+import { parseIp } from "../../../base/ip-address.ts";
+
+export interface Guesser {
+  /** IP address. */
+  readonly source: string;
+  readonly name: string;
+  /** A mark that was verified. */
+  readonly device: string | null;
+}
+
+interface Count {
+  readonly failures: number;
+  readonly atMs: number;
+}
+
+/** Failures without a pause: for one name, and for all names of one address. */
+const free = { name: 5, source: 20 };
+const longestPauseMs = 60_000;
+const forgetMs = 15 * 60_000;
+const mostCounts = 10_000;
+
+export class GuessLimit {
+  /** The latest last. */
+  readonly #counts = new Map<string, Count>();
+
+  /**
+   * Returns how long the guesser must wait, or 0. Then the attempt counts as a failure until `succeed` is called, so
+   * that attempts at the same time get no more than those in a row.
+   */
+  begin(guesser: Guesser, nowMs: number): number {
+    const counts = keysOf(guesser).map(([key, allowed]) => {
+      const known = this.#counts.get(key);
+      const { failures, atMs } =
+        known !== undefined && nowMs - known.atMs < forgetMs ? known : { failures: 0, atMs: 0 };
+      const pauseMs = Math.min(longestPauseMs, 1_000 * 2 ** (failures - allowed));
+      return { key, failures, waitMs: failures < allowed ? 0 : atMs + pauseMs - nowMs };
+    });
+    const waitMs = Math.max(0, ...counts.map((count) => count.waitMs));
+    if (waitMs > 0) return waitMs;
+    for (const { key, failures } of counts) {
+      this.#counts.delete(key);
+      this.#counts.set(key, { failures: failures + 1, atMs: nowMs });
+    }
+    for (const key of this.#counts.keys()) {
+      if (this.#counts.size <= mostCounts) break;
+      this.#counts.delete(key);
+    }
+    return 0;
+  }
+
+  /** The address gets back only this attempt. Otherwise its own account would give a guesser new ones. */
+  succeed(guesser: Guesser): void {
+    for (const [key, allowed] of keysOf(guesser)) {
+      const count = this.#counts.get(key);
+      if (count === undefined || allowed === free.name) this.#counts.delete(key);
+      else this.#counts.set(key, { ...count, failures: count.failures - 1 });
+    }
+  }
+}
+
+function keysOf({ source, name, device }: Guesser): readonly (readonly [key: string, allowed: number])[] {
+  if (device !== null) return [[`device ${device}`, free.name]];
+  const address = parseIp(source);
+  // One machine may have a whole /64.
+  const network =
+    address === null ? "" : `${address.family}/${address.family === 6 ? address.value >> 64n : address.value}`;
+  return [
+    [`name ${network} ${name.slice(0, 64)}`, free.name],
+    [`source ${network}`, free.source],
+  ];
+}

@@ -1,0 +1,205 @@
+/** Handlers for the web process. It passes on what browsers send; only the daemon decides who they are. */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { validateCommand } from "../../../machine/apply.ts";
+import { type Name, isName } from "../../../machine/model/names.ts";
+import { clientOfUser } from "../../../machine/model/requester.ts";
+import type { LoginOpened, OidcSettings, WebCommand } from "../../../machine/model/web-record.ts";
+import { holderOf, oidcUserOf, webSettingsOf } from "../../../machine/state/logins.ts";
+import { getUser } from "../../../machine/state/query.ts";
+import type { Clock } from "../../../shell/ports.ts";
+import type {
+  LoginTicket,
+  OidcLoginRequest,
+  PasswordRequest,
+  WebLogin,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { type DialNode, createSecret, hashOfSecret, monotonicClock, wallClock } from "../../host/concrete.ts";
+import type { Log } from "../../host/log.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { GuessLimit, type Guesser } from "./guess-limit.ts";
+import { LoginQueue } from "./login-queue.ts";
+import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
+import { OidcProvider } from "./oidc-provider.ts";
+import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
+import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { webCallerOf } from "./web-limits.ts";
+
+export interface LoginParts extends ServiceParts {
+  readonly log: Log;
+  readonly keys: NodeKeys;
+  readonly dialNode: DialNode;
+}
+
+export type LoginHandlers = Pick<
+  ServiceHandlers["cluster"],
+  | "checkLogin"
+  | "passwordLogin"
+  | "setPassword"
+  | "beginOidcLogin"
+  | "finishOidcLogin"
+  | "createLoginTicket"
+  | "moveLogin"
+  | "logout"
+>;
+
+export function loginHandlers(parts: LoginParts): LoginHandlers {
+  const { replica, requests } = parts;
+  const logins = new Logins(parts, monotonicClock);
+  const holder = (secret: string) => webCallerOf(replica.machine, secret);
+  return {
+    async checkLogin({ secret }, context) {
+      // A follower may not have applied a login that another node has just opened.
+      if (holder(secret) === undefined) await requests.linearize(memberTimeOf(context)).catch(() => undefined);
+      const { name, role } = holder(secret) ?? {};
+      if (name !== undefined && role !== undefined) return { name, role };
+      throw new UserError("UNAUTHENTICATED", "the login or token is not valid, or has ended", {
+        next: "Log in again.",
+      });
+    },
+    passwordLogin: (asked, context) => logins.byPassword(asked, context),
+    setPassword: (asked, context) => logins.byLink(asked, context),
+    beginOidcLogin: async (asked) => ({ url: await logins.providerUrl(asked) }),
+    finishOidcLogin: (asked, context) => logins.byProvider(asked, context),
+    async createLoginTicket({ secret }) {
+      const [login, { sealKey }] = [hashOfSecret(secret), parts.keys];
+      const isValid = sealKey !== null && replica.machine.logins.has(login);
+      return { ticket: isValid ? ticketOf(login, replica.raft.self, sealKey) : "" };
+    },
+    moveLogin: (asked, context) => logins.byTicket(asked, context),
+    async logout({ secret }, context) {
+      const [user, login] = [holder(secret), hashOfSecret(secret)];
+      if (user === undefined || !replica.machine.logins.has(login)) return {};
+      const envelope = oneTimeEnvelope({ kind: "web-logout", login }, clientOfUser(user.number, randomUUID()));
+      await requests.execute(envelope, timeoutOf(context));
+      await requests.linearize(timeoutOf(context));
+      return {};
+    },
+  };
+}
+
+class Logins {
+  readonly #parts: LoginParts;
+  readonly #clock: Clock;
+  readonly #limit = new GuessLimit();
+  readonly #queue = new LoginQueue();
+  readonly #provider = new OidcProvider();
+
+  constructor(parts: LoginParts, clock: Clock) {
+    this.#parts = parts;
+    this.#clock = clock;
+  }
+
+  /** An unknown name gets the same answer as a wrong password, after the same time. */
+  async byPassword({ name, password, source, device }: PasswordRequest, context: CallContext): Promise<Init<WebLogin>> {
+    await this.#parts.requests.linearize(timeoutOf(context));
+    const user = getUser(this.#parts.replica.machine, name)?.user;
+    const hash = user?.password;
+    const guesser = { source, name, device: isDeviceMark(device, hash) ? device : null };
+    this.#begin(guesser);
+    const isRight = await this.#queue.run(guesser.device !== null, () => isPassword(password, hash));
+    if (!isRight || user === undefined || hash === undefined) {
+      // A wrong name may be a password in the wrong field.
+      this.#parts.log.warn("a login was refused", { user: user === undefined ? "(unknown)" : name, source });
+      throw new UserError("UNAUTHENTICATED", "the name or the password is wrong", {
+        next: "If you have forgotten the password, ask an admin for a new link.",
+      });
+    }
+    this.#limit.succeed(guesser);
+    const command = { kind: "web-login", name: name as Name, password: hash } as const;
+    const opened = await this.#open((login) => ({ ...command, login }), user.number, source, context);
+    return { ...opened, device: guesser.device ?? deviceMark(hash) };
+  }
+
+  /** The secret of a link cannot be guessed. It is checked first, so that strangers cause no hash and no entry. */
+  async byLink(
+    { name, password, tokenSecret, source }: PasswordRequest,
+    context: CallContext,
+  ): Promise<Init<WebLogin>> {
+    const { replica, requests } = this.#parts;
+    await requests.linearize(timeoutOf(context));
+    const sha256 = hashOfSecret(tokenSecret);
+    const commandWith = (hash: string, login: string): WebCommand => {
+      return { kind: "web-password", name: name as Name, sha256, password: hash, login };
+    };
+    if (!isName(name) || validateCommand(replica.machine, commandWith("", sha256), wallClock()) !== undefined)
+      throw new UserError("UNAUTHENTICATED", "this link was used, has expired, or is incomplete", {
+        next: "Ask an admin for a new one, which `blixard user token NAME` prints.",
+      });
+    requireGoodPassword(password);
+    const hash = await this.#queue.run(true, () => hashPassword(password));
+    const number = getUser(replica.machine, name)?.user.number;
+    const opened = await this.#open((login) => commandWith(hash, login), number, source, context);
+    return { ...opened, device: deviceMark(hash) };
+  }
+
+  async byTicket({ ticket, source }: LoginTicket, context: CallContext): Promise<Init<WebLogin>> {
+    const { replica, requests, keys, dialNode } = this.#parts;
+    const from = await loginOfTicket(ticket, keys.sealKey, dialNode);
+    await requests.linearize(timeoutOf(context));
+    const user = holderOf(replica.machine, from, wallClock());
+    if (user === undefined) throw notMoved("it has ended");
+    return this.#open((login) => ({ kind: "web-move", from, login }), user.number, source, context);
+  }
+
+  providerUrl({ seed, url }: OidcLoginRequest): Promise<string> {
+    return this.#provider.begin(this.#oidc(), seed, url);
+  }
+
+  async byProvider({ seed, url, source }: OidcLoginRequest, context: CallContext): Promise<Init<WebLogin>> {
+    const { replica, requests, log } = this.#parts;
+    await requests.linearize(timeoutOf(context));
+    const settings = this.#oidc();
+    const { issuer } = settings;
+    // Each attempt makes this daemon call the provider.
+    const guesser = { source, name: `/${hashOfSecret(seed)}`, device: null };
+    this.#begin(guesser);
+    const { subject, names, role } = await this.#provider.finish(settings, seed, url);
+    this.#limit.succeed(guesser);
+    const known = oidcUserOf(replica.machine, issuer, subject);
+    if (role !== null) {
+      const command = { kind: "web-oidc-login", issuer, subject, names, role } as const;
+      return this.#open((login) => ({ ...command, login }), known?.user.number, source, context);
+    }
+    log.warn("a login was refused, because no group of the user has a role", { subject, source });
+    if (known !== undefined)
+      await requests.execute(oneTimeEnvelope({ kind: "user-remove", name: known.name as Name }), timeoutOf(context));
+    throw new UserError("FORBIDDEN", "none of your groups has a role in this cluster", {
+      next: "Ask an admin to add you to one of the groups that `blixard cluster web` shows.",
+    });
+  }
+
+  #oidc(): OidcSettings {
+    const { oidc } = webSettingsOf(this.#parts.replica.machine);
+    if (oidc !== undefined) return oidc;
+    throw new UserError("WRONG_STATE", "this cluster has no provider of OpenID Connect", { next: "Use a password." });
+  }
+
+  #begin(guesser: Guesser): void {
+    const waitMs = this.#limit.begin(guesser, this.#clock());
+    if (waitMs === 0) return;
+    const next = `Try again in ${Math.ceil(waitMs / 1000)} s.`;
+    throw new UserError("OVERLOADED", "too many logins have failed from your address", { next });
+  }
+
+  /** `number` is that of the user, unless the login adds one. Returns when this node knows the login. */
+  async #open(
+    commandWith: (login: string) => WebCommand,
+    number: number | undefined,
+    source: string,
+    context: CallContext,
+  ): Promise<Init<WebLogin>> {
+    const { requests, log } = this.#parts;
+    const secret = createSecret();
+    const client = number === undefined ? undefined : clientOfUser(number, randomUUID());
+    const envelope = oneTimeEnvelope(commandWith(hashOfSecret(secret)), client);
+    const { value } = await requests.execute<LoginOpened>(envelope, timeoutOf(context));
+    await requests.linearize(timeoutOf(context));
+    log.info("a user has logged in", { user: value.name, source });
+    return { ...value, secret };
+  }
+}

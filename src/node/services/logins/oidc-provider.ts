@@ -1,0 +1,114 @@
+/** Asks the provider of OpenID Connect. The daemon does that itself, so that the web process can claim no identity. */
+
+import { createHash } from "node:crypto";
+import type { Configuration } from "openid-client";
+import { UserError } from "../../../base/errors.ts";
+import { type Name, isName } from "../../../machine/model/names.ts";
+import { type Role, roles } from "../../../machine/model/role.ts";
+import type { OidcSettings } from "../../../machine/model/web-record.ts";
+
+export interface OidcIdentity {
+  readonly subject: string;
+  /** For a new user, the best first. */
+  readonly names: readonly Name[];
+  /** Null: none of the groups has a role. */
+  readonly role: Role | null;
+}
+
+type Claims = Readonly<Record<string, unknown>> & { readonly sub: string };
+
+const timeoutS = 8;
+const keepMs = 300_000;
+const library = () => import("openid-client");
+
+export class OidcProvider {
+  #known: { readonly settings: string; readonly atMs: number; readonly found: Promise<Configuration> } | null = null;
+
+  /** Throws if the provider does not describe itself as this issuer. */
+  async check(settings: OidcSettings): Promise<void> {
+    await discover(settings);
+  }
+
+  /** Returns the address at which the provider asks the user. */
+  async begin(settings: OidcSettings, seed: string, returnUrl: string): Promise<string> {
+    const [client, configuration] = await Promise.all([library(), this.#configuration(settings)]);
+    const { state, nonce, verifier } = secretsOf(seed);
+    const offered = configuration.serverMetadata().scopes_supported ?? ["profile", "email"];
+    const scopes = ["profile", "email", "groups"].filter((scope) => offered.includes(scope));
+    return client.buildAuthorizationUrl(configuration, {
+      ...{ redirect_uri: returnUrl, scope: ["openid", ...scopes].join(" "), state, nonce },
+      ...{ code_challenge: await client.calculatePKCECodeChallenge(verifier), code_challenge_method: "S256" },
+    }).href;
+  }
+
+  /** `url` is the address to which the provider has sent the browser back. */
+  async finish(settings: OidcSettings, seed: string, url: string): Promise<OidcIdentity> {
+    const [client, configuration] = await Promise.all([library(), this.#configuration(settings)]);
+    const { state, nonce, verifier } = secretsOf(seed);
+    try {
+      const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier, idTokenExpected: true };
+      const tokens = await client.authorizationCodeGrant(configuration, new URL(url), checks);
+      const claims = tokens.claims() as Claims;
+      const mayAsk =
+        !(settings.groupsClaim in claims) && configuration.serverMetadata().userinfo_endpoint !== undefined;
+      const more = mayAsk ? await client.fetchUserInfo(configuration, tokens.access_token, claims.sub) : {};
+      return identityOf(settings, { ...more, ...claims });
+    } catch (error) {
+      throw new UserError("UNAUTHENTICATED", `the provider has not confirmed the login: ${reasonOf(error)}`, {
+        next: "Log in again.",
+      });
+    }
+  }
+
+  /** Strangers can begin logins, so even a failure is kept for some seconds. */
+  #configuration(settings: OidcSettings): Promise<Configuration> {
+    const [text, atMs] = [JSON.stringify(settings), performance.now()];
+    if (this.#known?.settings === text && atMs < this.#known.atMs + keepMs) return this.#known.found;
+    const known = { settings: text, atMs, found: discover(settings) };
+    known.found.catch(() => (known.atMs = performance.now() - keepMs + 2_000));
+    return (this.#known = known).found;
+  }
+}
+
+async function discover({ issuer, clientId, clientSecret }: OidcSettings): Promise<Configuration> {
+  const client = await library();
+  const url = new URL(issuer);
+  const execute = [
+    client.enableNonRepudiationChecks,
+    ...(url.protocol === "http:" ? [client.allowInsecureRequests] : []),
+  ];
+  const proof = clientSecret === undefined ? client.None() : client.ClientSecretBasic(clientSecret);
+  return client.discovery(url, clientId, undefined, proof, { execute, timeout: timeoutS }).catch((error: unknown) => {
+    throw new UserError("FAILED", `the provider at ${issuer} cannot be used: ${reasonOf(error)}`, {
+      next: "Check that the voters reach this issuer, and trust its certificate.",
+    });
+  });
+}
+
+/** Only the browser that has begun a login has the seed, so no other one can finish it. */
+function secretsOf(seed: string): Readonly<Record<"state" | "nonce" | "verifier", string>> {
+  if (!/^[\w-]{32,64}$/.test(seed))
+    throw new UserError("UNAUTHENTICATED", "this browser has not begun a login", { next: "Log in again." });
+  const derived = (use: string): string => createHash("sha256").update(`${use} ${seed}`).digest("base64url");
+  return { state: derived("state"), nonce: derived("nonce"), verifier: derived("verifier") };
+}
+
+export function identityOf({ issuer, groupsClaim, roles: mapped }: OidcSettings, claims: Claims): OidcIdentity {
+  const groups = [claims[groupsClaim]].flat();
+  const role = roles.findLast((one) => mapped.some((entry) => entry.role === one && groups.includes(entry.group)));
+  const wish = [claims["preferred_username"], claims["email"]].find((one) => typeof one === "string") ?? "";
+  const plain = (wish.split("@")[0] ?? "").normalize("NFKD").replaceAll(/\p{M}/gu, "").toLowerCase();
+  const name = plain
+    .replaceAll(/[^a-z0-9]+/g, "-")
+    .slice(0, 40)
+    .replaceAll(/^-|-$/g, "");
+  const hash = createHash("sha256").update(`${issuer} ${claims.sub}`).digest("hex");
+  const names = [name, `${name}-${hash.slice(0, 6)}`, `user-${hash.slice(0, 20)}`].filter(isName);
+  return { subject: claims.sub, names, role: role ?? null };
+}
+
+function reasonOf(error: unknown): string {
+  const { message, error: code, cause } = error as Error & { readonly error?: unknown };
+  const detail = typeof code === "string" ? code : cause instanceof Error ? cause.message : "";
+  return `${message}${detail === "" ? "" : ` (${detail})`}`.slice(0, 300);
+}

@@ -1,0 +1,154 @@
+/** Handlers for users: administrators manage them, and users register their keys. */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { validateCommand } from "../../../machine/apply.ts";
+import { apiTokenInfo } from "../../../machine/model/api-token.ts";
+import type { Command } from "../../../machine/model/commands.ts";
+import { type CredentialAnswered, type TokenIssued, nodeSubject } from "../../../machine/model/credential-record.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import { clientOfUser } from "../../../machine/model/requester.ts";
+import { type Role, roles } from "../../../machine/model/role.ts";
+import { getUser, listAuthorities, listUsers, signingPin } from "../../../machine/state/query.ts";
+import { members } from "../../../raft/configuration.ts";
+import { committedConfiguration } from "../../../raft/state.ts";
+import type {
+  ContactsResponse,
+  LoginRequest,
+  LoginResponse,
+  UserTokenResponse,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { createSecret, formatToken, hashOfSecret } from "../../host/concrete.ts";
+import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
+import { clientIdOf } from "../../requests/client-id.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { type WebParts, welcomeLink } from "./web-service.ts";
+
+export type UserServiceParts = WebParts;
+
+export type UserHandlers = Pick<
+  ServiceHandlers["cluster"],
+  "addUser" | "createUserToken" | "listUsers" | "setUserRole" | "removeUser" | "login" | "contacts"
+>;
+
+const defaultTtlSeconds = 3600;
+
+export function userHandlers(parts: UserServiceParts): UserHandlers {
+  const { requests, replica } = parts;
+  const nameOf = (name: string) => parseName(name, "user name");
+  return {
+    addUser(asked, context) {
+      const [name, role] = [nameOf(asked.name), roleOf(asked.role)];
+      return issueToken(parts, asked, context, (token) => ({ kind: "user-add", name, role, ...token }));
+    },
+    createUserToken(asked, context) {
+      const name = nameOf(asked.name);
+      return issueToken(parts, asked, context, (token) => ({ kind: "user-token", name, ...token }));
+    },
+    async listUsers({ read }, context) {
+      const freshness = await readAs(parts, read, context);
+      const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
+        ...{ name, role: user.role, keys },
+        ...{ invited: user.token !== null, hasPassword: user.password !== undefined, issuer: user.oidc?.issuer ?? "" },
+        apiTokens: user.apiTokens?.map(apiTokenInfo),
+      }));
+      return { freshness, users };
+    },
+    async setUserRole(asked, context) {
+      requireCluster(parts);
+      const command: Command = { kind: "user-role", name: nameOf(asked.name), role: roleOf(asked.role) };
+      const envelope = hashedEnvelope(parts, asked, command, context);
+      const { index, value } = await requests.execute<CredentialAnswered>(envelope, timeoutOf(context));
+      return { index, changed: value.changed };
+    },
+    async removeUser(asked, context) {
+      requireCluster(parts);
+      const envelope = hashedEnvelope(parts, asked, { kind: "user-remove", name: nameOf(asked.name) }, context);
+      const { index } = await requests.execute(envelope, timeoutOf(context));
+      return { index };
+    },
+    login: (request, context) => login(parts, request, context),
+    contacts: () => Promise.resolve(contactsOf(parts)),
+  };
+}
+
+export function roleOf(text: string): Role {
+  const role = roles.find((one) => one === text);
+  if (role !== undefined) return role;
+  throw new UserError("INVALID_ARGUMENT", `there is no role ${JSON.stringify(text.slice(0, 40))}`, {
+    next: `Use ${roles.join(", ")}.`,
+  });
+}
+
+/** Only the answer contains the secret; the log contains a hash. */
+async function issueToken(
+  parts: UserServiceParts,
+  asked: Asked & { readonly name: string; readonly ttlSeconds: number },
+  context: CallContext,
+  commandWith: (token: { readonly sha256: string; readonly ttlMs: number }) => Command,
+): Promise<Init<UserTokenResponse>> {
+  requireCluster(parts);
+  const { certificates, requests, replica } = parts;
+  // The user verifies this node by the pin, so wait until it has a certificate.
+  await certificates.settle(timeoutOf(context));
+  const pin = signingPin(replica.machine);
+  if (pin === null)
+    throw new UserError("WRONG_STATE", "the nodes of this cluster have no keys, so users cannot connect by TLS", {
+      next: "Run `blixard cluster secure`.",
+    });
+  const secret = createSecret();
+  const [sha256, ttlMs] = [hashOfSecret(secret), (asked.ttlSeconds || defaultTtlSeconds) * 1000];
+  const command = commandWith({ sha256, ttlMs });
+  const { value } = await requests.execute<TokenIssued>(
+    hashedEnvelope(parts, asked, command, context),
+    timeoutOf(context),
+  );
+  const token = formatToken({ name: asked.name, secret, pin });
+  const link = await welcomeLink(parts, asked.name, secret, context);
+  if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
+  // This is a repeated request, whose first response was lost together with the secret.
+  const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };
+  const envelope = oneTimeEnvelope(another, clientIdOf(context.caller, randomUUID()));
+  const { expiresAtMs } = (await requests.execute<TokenIssued>(envelope, timeoutOf(context))).value;
+  return { token, link, expiresAtMs };
+}
+
+async function login(
+  parts: UserServiceParts,
+  { name, secret }: LoginRequest,
+  context: CallContext,
+): Promise<Init<LoginResponse>> {
+  requireCluster(parts);
+  const { caller } = context;
+  const { replica, requests } = parts;
+  await requests.linearize(timeoutOf(context));
+  // The response to an earlier attempt may have been lost.
+  const isKnown = caller.kind === "user" && caller.name === name;
+  if (!isKnown) {
+    const publicKey = caller.kind === "stranger" ? caller.publicKey : undefined;
+    if (publicKey === undefined)
+      throw new UserError("UNAUTHENTICATED", "the connection proves no new key", { next: "Use `blixard login`." });
+    const command: Command = { kind: "user-login", name: parseName(name), sha256: hashOfSecret(secret), publicKey };
+    // Check the token before it is proposed, so that strangers cannot fill the log. Time 0 means the time of the log.
+    const refusal = validateCommand(replica.machine, command, 0);
+    if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: replica.raft.self });
+    const { number = 0 } = getUser(replica.machine, name)?.user ?? {};
+    await requests.execute(oneTimeEnvelope(command, clientOfUser(number, randomUUID())), timeoutOf(context));
+  }
+  return { role: getUser(replica.machine, name)?.user.role ?? "", contacts: contactsOf(parts) };
+}
+
+function contactsOf({ replica, clusterId }: ServiceParts): Init<ContactsResponse> {
+  const { machine, raft } = replica;
+  const { configuration } = committedConfiguration(raft);
+  return {
+    clusterId: clusterId(),
+    authorities: listAuthorities(machine).map(({ certificate }) => Buffer.from(certificate, "base64")),
+    nodes: members(configuration).map(({ id, name, address }) => ({
+      ...{ id, name, address },
+      keys: machine.credentials.get(nodeSubject(id))?.keys ?? [],
+    })),
+  };
+}

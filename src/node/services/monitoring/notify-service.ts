@@ -1,0 +1,92 @@
+/** Handlers for the targets of notifications. */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import type { WorkerAnswered } from "../../../machine/model/commands.ts";
+import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/incident-record.ts";
+import { notifyLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import { changesAfter } from "../../../machine/state/incidents.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { messageOf, testMessage } from "../../../notify/message.ts";
+import { checkTarget, destinationOf } from "../../../notify/target-settings.ts";
+import type { NotifyTargetView, SetNotifyTargetRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { DaemonConfig } from "../../host/config.ts";
+import { deliverBy } from "../../host/notify-process.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export type NotifyHandlers = Pick<
+  ServiceHandlers["cluster"],
+  "setNotifyTarget" | "removeNotifyTarget" | "testNotifyTarget" | "listNotifyTargets"
+>;
+
+export interface NotifyParts extends ServiceParts {
+  readonly config: Pick<DaemonConfig, "notifyCommand" | "name">;
+  readonly epoch: () => number;
+}
+
+const mostListed = 500;
+
+export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
+  const { replica, requests, config } = parts;
+  const nameOf = ({ name }: { readonly name: string }) => parseName(name, "target name");
+  const execute = async (asked: Asked, command: NotifyCommand, context: CallContext) => {
+    requireLevel(parts, notifyLevel, "there are notifications");
+    const envelope = hashedEnvelope(parts, asked, command, context);
+    const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    return { index, changed: value.changed };
+  };
+  return {
+    setNotifyTarget: async (asked, context) =>
+      execute(asked, { kind: "notify-set", name: nameOf(asked), settings: settingsOf(asked) }, context),
+    removeNotifyTarget: async (asked, context) =>
+      execute(asked, { kind: "notify-remove", name: nameOf(asked) }, context),
+    async testNotifyTarget(asked, context) {
+      await readAs(parts, { consistent: true }, context);
+      const name = nameOf(asked);
+      const settings = replica.machine.targets.get(name)?.settings;
+      if (settings === undefined)
+        throw new UserError("NOT_FOUND", `there is no notification target ${name}`, {
+          next: "See `blixard notify list`.",
+        });
+      await recordAccess(parts, context, "notify-test", name);
+      const message = testMessage(parts.clusterId(), config.name, randomUUID(), Date.now());
+      const failure = await deliverBy(config.notifyCommand, { settings, message });
+      if (failure === null) return { nodeName: config.name };
+      throw new UserError("FAILED", `${config.name} could not notify ${destinationOf(settings)}: ${failure}`, {
+        next: `Correct the target with \`blixard notify add ${name}\`. Every voter must be able to reach it.`,
+      });
+    },
+    async listNotifyTargets({ read }, context) {
+      const freshness = await readAs(parts, read, context);
+      const open = changesAfter(replica.machine, 0).filter(({ incident }) => incident.over === undefined);
+      const { notices = [] } = open.length === 0 ? {} : messageOf("", parts.epoch(), open.slice(0, mostListed));
+      return { freshness, targets: targetViews(replica.machine), incidents: notices, incidentCount: open.length };
+    },
+  };
+}
+
+function settingsOf(asked: SetNotifyTargetRequest): TargetSettings {
+  const { webhook, mailTo: to, mailFrom, smtpServer, smtpUser: user, smtpPassword: password, everyMs } = asked;
+  const mail = { to, from: mailFrom || (to[0] ?? ""), server: smtpServer || "smtp://127.0.0.1:25" };
+  const settings = {
+    ...(webhook !== "" && { webhook }),
+    ...(to.length > 0 && { mail: { ...mail, ...(user !== "" && { login: { user, password } }) } }),
+    everyMs: everyMs || 60_000,
+  };
+  checkTarget(settings);
+  return settings;
+}
+
+/** They have no field for a secret. */
+export function targetViews(machine: MachineState): readonly NotifyTargetView[] {
+  const changes = changesAfter(machine, 0);
+  return machine.targets.keys().map((name) => {
+    const { settings, sentIndex, failure = "" } = machine.targets.get(name) as TargetRecord;
+    const [kind, destination] = [settings.mail === undefined ? "webhook" : "mail", destinationOf(settings)];
+    const unsent = changes.filter(({ index }) => index > sentIndex).length;
+    return { name, kind, destination, everyMs: settings.everyMs, unsent, failure };
+  });
+}

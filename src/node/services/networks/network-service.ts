@@ -1,0 +1,67 @@
+/** Handlers for networks. */
+
+import type { WorkerAnswered } from "../../../machine/model/commands.ts";
+import { levelOf, overlayLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import {
+  type NetworkCommand,
+  type NetworkRecord,
+  overlayProblem,
+  vmAddresses,
+} from "../../../machine/model/network-record.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { listNetworks } from "../../../machine/state/query.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import type { NetworkRequest, NetworkSettings, NetworkView } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type ClaimParts, knownNodes, refuseNodeInPool } from "../vms/node-claims.ts";
+
+export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" | "deleteNetwork" | "listNetworks">;
+
+export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandlers {
+  const { replica, requests } = parts;
+  const change = (kind: NetworkCommand["kind"]) => async (asked: NetworkRequest, context: CallContext) => {
+    requireLevel(parts, overlayLevel, "there are networks");
+    const name = parseName(asked.name, "network name");
+    const settings = kind === "network-create" && asked.settings !== null ? settingsOf(asked.settings) : {};
+    if (kind === "network-create" && asked.settings?.poolFirst)
+      refuseNodeInPool(knownNodes(parts), asked.settings.poolFirst, asked.settings.poolLast);
+    const envelope = hashedEnvelope(parts, asked, { kind, name, ...settings }, context);
+    const { index } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    const network = replica.machine.networks.get(name);
+    return { index, network: network === undefined ? null : viewOf(replica.machine, network) };
+  };
+  return {
+    createNetwork: change("network-create"),
+    deleteNetwork: change("network-delete"),
+    async listNetworks({ read }, context) {
+      const freshness = await readAs(parts, read, context);
+      const { machine } = replica;
+      return { freshness, networks: listNetworks(machine).map((network) => viewOf(machine, network)) };
+    },
+  };
+}
+
+/** Leaves out the fields that the request has not set. */
+function settingsOf(asked: NetworkSettings): object {
+  const { range, internal, encrypted, project, bridge, vlan, poolFirst: first, poolLast: last, gateway, dns } = asked;
+  const [pool, servers] = [(first || last) && { first, last }, dns.length > 0 && dns];
+  const fields = { range, internal, encrypted, project, bridge, vlan, pool, gateway, dns: servers };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
+}
+
+function viewOf(machine: MachineState, network: NetworkRecord): Init<NetworkView> {
+  const { name, number, pool, lastAddress: _, ...settings } = network;
+  const { first, last } = vmAddresses(network);
+  const absent = machine.workers.keys().flatMap((node) => {
+    const worker = machine.workers.get(node);
+    const problem = worker?.drivers.includes("qemu") === true ? overlayProblem(worker, network) : null;
+    return problem === null ? [] : [{ name: worker?.name ?? node, reason: textOf(problem, levelOf(machine)) }];
+  });
+  return {
+    ...{ name, number, vms: machine.networkVms.get(name)?.size ?? 0, addresses: last - first + 1, absent },
+    settings: { ...settings, poolFirst: pool?.first ?? "", poolLast: pool?.last ?? "" },
+  };
+}

@@ -1,0 +1,101 @@
+/** `snapshot restore`, on the worker of the VM. Disks that were deleted since the snapshot come back. */
+
+import { UserError } from "../../../base/errors.ts";
+import { datedName } from "../../../base/snapshot-name.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import type { Command } from "../../../machine/model/commands.ts";
+import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { disksOnlyIn, lackingDisks, originOf, withPresentNames } from "../../../machine/model/snapshot-layout.ts";
+import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { SnapshotProgress, SnapshotView } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { requireWholeSnapshot, type VolumeSnapshot } from "../../host/concrete.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
+import type { OnBytes } from "../../worker/snapshots.ts";
+import { timeoutOf } from "../service-parts.ts";
+import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
+import type { VmServiceParts } from "../vms/vm-service-parts.ts";
+
+/**
+ * Returns the disks of a snapshot, with their names after a rollback, if the rollback can use them. The lowest levels
+ * cannot give a VM its former disks, and others know a disk that has come back only by its name.
+ */
+function savedLayout(machine: MachineState, vm: VmRecord, { description }: VolumeSnapshot): Volume | undefined {
+  if (description === undefined || levelOf(machine) < patchLevel) return undefined;
+  return levelOf(machine) < revivalLevel ? description.layout : withPresentNames(vm, description.layout);
+}
+
+/** Returns the disks that a rollback creates again, and those that it leaves as they are. */
+export function rollbackEffects(
+  machine: MachineState,
+  vm: VmRecord,
+  snapshot: VolumeSnapshot,
+): Pick<SnapshotView, "deletedDisks" | "restoredNames" | "newerDisks"> {
+  const { spec } = vm;
+  const saved = savedLayout(machine, vm, snapshot) ?? spec;
+  const deleted = disksOnlyIn(saved, spec);
+  const original = disksOf(snapshot.description?.layout ?? spec);
+  return {
+    deletedDisks: deleted.map((disk) => original.find(({ offsetMib }) => offsetMib === disk.offsetMib)?.name ?? ""),
+    restoredNames: deleted.map(({ name }) => name),
+    newerDisks: disksOnlyIn(spec, saved).map(({ name }) => name),
+  };
+}
+
+export async function rollBack(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  label: string,
+  onBytes: OnBytes,
+  context: CallContext,
+): Promise<Init<SnapshotProgress>> {
+  if (vm.desired !== "stopped" || vm.migration !== undefined)
+    throw new UserError("WRONG_STATE", `${titleOf(vm.spec.name)} must be stopped before its disk is replaced`, {
+      next: `Run \`blixard vm stop ${vm.spec.name} --wait\`.`,
+    });
+  const snapshot = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
+  requireWholeSnapshot(snapshot);
+  const present = unchangedVm(parts, vm);
+  const saved = savedLayout(parts.replica.machine, present, snapshot);
+  const former = datedName("before");
+  const incomplete = await parts.snapshots.revert(present, {
+    snapshot,
+    saved,
+    former,
+    remote: new RemoteSnapshots(parts.dialNode),
+    addDisks: (now) => (saved === undefined ? Promise.resolve() : addDisks(parts, now, saved, context)),
+    onBytes,
+    signal: context.signal,
+  });
+  const warning = `the former file was damaged, so the newer disk ${incomplete.join(", ")} may lack data`;
+  return { done: true, former, warning: incomplete.length === 0 ? "" : warning };
+}
+
+/** Gives the VM the disks of the snapshot that it lacks. They are empty until the rollback is complete. */
+async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, context: CallContext): Promise<void> {
+  const { name } = vm.spec;
+  const volumes = lackingDisks(vm.spec, saved);
+  const deleted = disksOnlyIn(saved, vm.spec);
+  const detached = deleted.filter(({ isDetached }) => isDetached === true);
+  const revived = deleted.map((disk) => ({ name: disk.name, originMib: originOf(vm, disk) }));
+  const origins = levelOf(parts.replica.machine) < revivalLevel ? {} : { revived };
+  const commands: readonly Command[] = [
+    ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes, ...origins } as const]),
+    ...detached.map((disk) => ({ kind: "volume-attach", name, disk: disk.name, isAttached: false }) as const),
+  ];
+  for (const command of commands) await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));
+}
+
+/** The search can take seconds. */
+function unchangedVm({ replica }: VmServiceParts, { uuid, generation, spec }: VmRecord): VmRecord {
+  const now = getVmByUuid(replica.machine, uuid);
+  if (now?.generation === generation && now.migration === undefined) return now;
+  throw new UserError("CONFLICT", `${titleOf(spec.name)} was started, moved or deleted meanwhile`, {
+    next: `Its disk is unchanged. See \`blixard vm status ${spec.name}\`.`,
+  });
+}

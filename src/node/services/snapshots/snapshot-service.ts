@@ -1,0 +1,156 @@
+/**
+ * Snapshots of VMs. Any node lists them, by asking the workers that may store some. Changes are forwarded to the worker
+ * of the VM.
+ */
+
+import { UserError } from "../../../base/errors.ts";
+import { parseName, parseWorkload } from "../../../machine/model/names.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import type {
+  LocalSnapshotRequest,
+  SnapshotListRequest,
+  SnapshotListResponse,
+  SnapshotProgress,
+  SnapshotRequest,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import { reportUntil } from "../../worker/heartbeat.ts";
+import { hasVolumeHere } from "../../worker/held-volumes.ts";
+import { recordAccess } from "../logins/access-record.ts";
+import { readAs } from "../service-parts.ts";
+import { chooseSnapshot, copiesOf, searchSnapshots, withLabels } from "./snapshot-search.ts";
+import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { askOwner } from "../consoles/vm-streams.ts";
+import { splitSnapshotName } from "../../../base/snapshot-name.ts";
+import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
+import { isUuid } from "../../host/concrete.ts";
+import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
+import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
+
+const actions: readonly string[] = ["create", "restore", "delete"];
+
+export type SnapshotCalls =
+  "listSnapshots" | "changeSnapshot" | "listLocalSnapshots" | "readLocalSnapshot" | "deleteLocalSnapshot";
+
+export function snapshotHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], SnapshotCalls> {
+  return {
+    listSnapshots: (request, context) => listSnapshots(parts, request, context),
+    async *changeSnapshot(request, context) {
+      await readAs(parts, { consistent: true }, context);
+      const vm = vmNamed(parts, parseWorkload("vm", request.name));
+      const { action, snapshot } = request;
+      // The owner is not needed to delete a snapshot whose worker is named.
+      if (vm.owner === parts.self || (action === "delete" && splitSnapshotName(snapshot).worker !== undefined)) {
+        if (actions.includes(action)) await recordAccess(parts, context, `snapshot-${action}`, vm.spec.name);
+        yield* withProgress((onBytes) => change(parts, vm, request, onBytes, context));
+      } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.changeSnapshot(request, options));
+    },
+    async listLocalSnapshots(request) {
+      const found = await parts.snapshots.list(uuidIn(request));
+      return {
+        snapshots: found.map(({ name: snapshot, description, ...sizes }) => {
+          return { snapshot, ...sizes, description: description === undefined ? "" : JSON.stringify(description) };
+        }),
+      };
+    },
+    async *readLocalSnapshot(request) {
+      yield* parts.snapshots.read(uuidIn(request), request.snapshot, request.createdMs, request);
+    },
+    async deleteLocalSnapshot(request) {
+      await parts.snapshots.remove(uuidIn(request), request.snapshot, request.createdMs);
+      return {};
+    },
+  };
+}
+
+function uuidIn({ uuid }: LocalSnapshotRequest): string {
+  if (isUuid(uuid)) return uuid;
+  throw new UserError("INVALID_ARGUMENT", "the request does not contain the UUID of a VM");
+}
+
+async function listSnapshots(
+  parts: VmServiceParts,
+  request: SnapshotListRequest,
+  context: CallContext,
+): Promise<Init<SnapshotListResponse>> {
+  await readAs(parts, { consistent: true }, context);
+  const { machine } = parts.replica;
+  const vm = vmNamed(parts, parseWorkload("vm", request.name));
+  const { found, unreachable } = await searchSnapshots(parts, vm, context);
+  // If no worker answers, there is no list.
+  if (unreachable[0] !== undefined && unreachable.length === snapshotWorkers(machine, vm).length)
+    throw unreachable[0].error;
+  return {
+    nodeId: vm.owner,
+    nodeName: machine.workers.get(vm.owner)?.name ?? vm.owner,
+    snapshots: withLabels(found, vm.owner).map(([snapshot, one]) => {
+      const { createdMs, bytes, usedBytes, node: nodeId, nodeName } = one;
+      return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(machine, vm, one) };
+    }),
+    unreachable: unreachable.map(({ node, nodeName, error }) => {
+      const reported = storedSnapshots(machine, node).filter(({ uuid }) => uuid === vm.uuid);
+      return { nodeId: node, nodeName, reason: error.message, snapshots: reported.map(({ name }) => name) };
+    }),
+  };
+}
+
+type OnBytes = (bytes: number, total: number) => void;
+
+async function change(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  { snapshot, action }: SnapshotRequest,
+  onBytes: OnBytes,
+  context: CallContext,
+): Promise<Init<SnapshotProgress>> {
+  const { snapshots, self } = parts;
+  const { signal } = context;
+  const remote = new RemoteSnapshots(parts.dialNode);
+  const name = parseName(action === "create" ? snapshot : splitSnapshotName(snapshot).name, "snapshot name");
+  const title = titleOf(vm.spec.name);
+  if (action !== "delete" && !hasVolumeHere(vm)) throw new UserError("WRONG_STATE", `${title} has no disk yet`);
+  switch (action) {
+    case "create": {
+      await refuseNameElsewhere(parts, vm, name, context);
+      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, signal);
+      return { done: true, frozen, warning };
+    }
+    case "restore":
+      return rollBack(parts, vm, snapshot, onBytes, context);
+    case "delete": {
+      const search = await searchSnapshots(parts, vm, context);
+      for (const copy of copiesOf(search.found, chooseSnapshot(search, vm, snapshot)))
+        await (copy.node === self ? snapshots.remove(vm.uuid, name, copy.createdMs) : remote.remove(copy));
+      return { done: true };
+    }
+    default:
+      throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(action)} is not an action on a snapshot`);
+  }
+}
+
+/** A worker that does not answer does not prevent a snapshot, although it may have one of this name. */
+async function refuseNameElsewhere(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  name: string,
+  context: CallContext,
+): Promise<void> {
+  const { found } = await searchSnapshots(parts, vm, context);
+  const other = found.find((one) => one.name === name && one.node !== parts.self);
+  if (other !== undefined)
+    throw new UserError("ALREADY_EXISTS", `there is a snapshot ${name} already, on worker ${other.nodeName}`, {
+      next: "Choose another name.",
+    });
+}
+
+/** Reports the progress of `work` regularly, then its result. */
+async function* withProgress(
+  work: (onBytes: OnBytes) => Promise<Init<SnapshotProgress>>,
+): AsyncGenerator<Init<SnapshotProgress>> {
+  let latest: Init<SnapshotProgress> = {};
+  const done = work((bytes, total) => (latest = { bytes, total }));
+  yield* reportUntil(done, () => latest);
+  yield await done;
+}

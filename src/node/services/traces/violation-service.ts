@@ -1,0 +1,44 @@
+/** Takes reports of violations in the traces of nodes, and their acknowledgements. */
+
+import { UserError } from "../../../base/errors.ts";
+import { acknowledgeLevel, traceLevel } from "../../../machine/model/level.ts";
+import type { AcknowledgementRecord, ViolationAnswered } from "../../../machine/model/violation-record.ts";
+import { localAdministrator } from "../../../machine/state/author.ts";
+import type {
+  AcknowledgeViolationRequest,
+  ReportViolationRequest,
+  ReportViolationResponse,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { hashedEnvelope, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export async function reportViolation(
+  parts: ServiceParts,
+  request: ReportViolationRequest,
+  context: CallContext,
+): Promise<Init<ReportViolationResponse>> {
+  requireLevel(parts, traceLevel, "it records violations in traces");
+  const { nodeId: node, seq, law, detail } = request;
+  const envelope = hashedEnvelope(parts, request, { kind: "trace-violation", node, seq, law, detail }, context);
+  const { index, value } = await parts.requests.execute<ViolationAnswered>(envelope, timeoutOf(context));
+  return { index, changed: value.changed };
+}
+
+export async function acknowledgeViolation(
+  parts: ServiceParts,
+  request: AcknowledgeViolationRequest,
+  context: CallContext,
+): Promise<AcknowledgementRecord> {
+  requireLevel(parts, acknowledgeLevel, "violations in traces can be acknowledged");
+  const { lines, text } = request;
+  if (text.trim() === "") {
+    throw new UserError("INVALID_ARGUMENT", "the acknowledgement has no text", {
+      next: "Say what is known about the cause of the violation.",
+    });
+  }
+  const by = context.caller.kind === "user" ? context.caller.name : localAdministrator;
+  const command = { kind: "trace-acknowledge", by, text, ...(lines.length > 0 && { lines }) } as const;
+  const envelope = hashedEnvelope(parts, request, command, context);
+  return (await parts.requests.execute<AcknowledgementRecord>(envelope, timeoutOf(context))).value;
+}

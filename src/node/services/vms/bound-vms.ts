@@ -1,0 +1,65 @@
+/** What the services do for VMs that are bound to their worker (`machine/model/bond.ts`). */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { isOwnAddress } from "../../../base/loopback-address.ts";
+import { boundTo } from "../../../machine/decisions/bond.ts";
+import { findImage } from "../../../machine/decisions/image.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { bondLevel, levelOf } from "../../../machine/model/level.ts";
+import type { NodeId } from "../../../machine/model/records.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { members } from "../../../raft/configuration.ts";
+import { configurationInForce } from "../../../raft/state.ts";
+import { parseAddress } from "../../../transport/address.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import { knock } from "../../host/concrete.ts";
+import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+
+type Create = Extract<VmCommand, { kind: "vm-create" }>;
+
+/** Protects safety: a machine that answers in this time is not declared dead. Its kernel answers, not its daemon. */
+const knockMs = 1_500;
+
+/** Binds a new VM whose volume has one copy, unless its `failover` is given: no other worker could start it. */
+export function withBoundVolume(state: MachineState, command: Create): Create {
+  const { spec, volumes = [] } = command;
+  if (spec.failover !== undefined || wantsSecondCopy(spec) || levelOf(state) < bondLevel) return command;
+  const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
+  const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;
+  return hasDisk ? { ...command, spec: { ...spec, failover: "never" } } : command;
+}
+
+/** Lets the bound VMs of a worker leave it, because an operator asserts that its machine is off. */
+export async function releaseBoundVms(
+  parts: ServiceParts,
+  node: NodeId,
+  asserted: string,
+  context: CallContext,
+): Promise<void> {
+  await readAs(parts, { consistent: true }, context);
+  const { machine } = parts.replica;
+  const lease = machine.leases.get(node);
+  if (lease === undefined || boundTo(machine, node).length === 0) return;
+  await refuseAnswering(parts, node);
+  const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
+  // The id of the request belongs to the drain that follows.
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
+  await parts.requests.execute(hashedEnvelope(parts, { request }, command, context), timeoutOf(context));
+}
+
+/** A machine that refuses a connection is on. If it is this machine, only a daemon at the address says something. */
+async function refuseAnswering({ replica }: ServiceParts, node: NodeId): Promise<void> {
+  const member = members(configurationInForce(replica.raft).configuration).find(({ id }) => id === node);
+  if (member === undefined) return;
+  const { name, address } = member;
+  const { host, port } = parseAddress(address);
+  const answer = await knock(host, port, knockMs);
+  if (answer === "none" || (answer === "refused" && isOwnAddress(host))) return;
+  const how = answer === "accepted" ? "accepts connections" : "refuses connections, which only a running machine does";
+  throw new UserError("WRONG_STATE", `the machine of ${name} is not off: ${address} ${how}`, {
+    node,
+    next: "Start its daemon, which adopts its VMs; or turn the machine off and try again. Nothing was changed.",
+  });
+}

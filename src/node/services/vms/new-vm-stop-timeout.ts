@@ -1,0 +1,18 @@
+/** The stop timeout of a new VM whose request names none. */
+
+import { bootOf } from "../../../machine/decisions/pc.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { levelOf } from "../../../machine/model/level.ts";
+import { systemStopTimeoutMs } from "../../../machine/model/stop-timeout.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { stopTimeoutLevel } from "../../../base/stop-timeout.ts";
+
+type Create = Extract<VmCommand, { kind: "vm-create" }>;
+
+/** Gives a whole operating system time to shut down. Only requests that ask for it get this default. */
+export function withStopTimeout(state: MachineState, command: Create): Create {
+  const { spec } = command;
+  if (spec.stopTimeoutMs !== undefined || levelOf(state) < stopTimeoutLevel) return command;
+  if (bootOf(state, spec) === undefined) return command;
+  return { ...command, spec: { ...spec, stopTimeoutMs: systemStopTimeoutMs } };
+}

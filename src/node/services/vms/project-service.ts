@@ -1,0 +1,60 @@
+/** Handlers for projects and their limits. */
+
+import { UserError } from "../../../base/errors.ts";
+import type { WorkerAnswered } from "../../../machine/model/commands.ts";
+import { projectLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import { type ProjectCommand, resources } from "../../../machine/model/project-record.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { noUsage } from "../../../machine/state/views.ts";
+import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export type ProjectHandlers = Pick<
+  ServiceHandlers["cluster"],
+  "createProject" | "setProject" | "deleteProject" | "listProjects"
+>;
+
+export function projectHandlers(parts: ServiceParts): ProjectHandlers {
+  const { replica, requests } = parts;
+  const change = (kind: ProjectCommand["kind"]) => async (asked: ProjectRequest, context: CallContext) => {
+    requireLevel(parts, projectLevel, "there are projects");
+    const name = parseName(asked.name, "project name");
+    const command = kind === "project-delete" ? { kind, name } : { kind, name, limits: limitsOf(asked.limits) };
+    const envelope = hashedEnvelope(parts, asked, command, context);
+    const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    const { machine } = replica;
+    return { index, changed: value.changed, project: machine.projects.has(name) ? viewOf(machine, name) : null };
+  };
+  return {
+    createProject: change("project-create"),
+    setProject: change("project-set"),
+    deleteProject: change("project-delete"),
+    async listProjects({ read }, context) {
+      const freshness = await readAs(parts, read, context);
+      const { machine } = replica;
+      return { freshness, projects: machine.projects.keys().map((name) => viewOf(machine, name)) };
+    },
+  };
+}
+
+function limitsOf(asked: readonly ProjectResource[]): Readonly<Record<string, number | null>> {
+  const unknown = asked.find(({ resource }) => !resources.some((known) => known === resource));
+  if (unknown !== undefined)
+    throw new UserError("INVALID_ARGUMENT", `there is no resource ${JSON.stringify(unknown.resource.slice(0, 40))}`, {
+      next: `Use ${resources.join(", ")}.`,
+    });
+  return Object.fromEntries(asked.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null]));
+}
+
+function viewOf(machine: MachineState, name: string): ProjectView {
+  const [limits = {}, usage = noUsage] = [machine.projects.get(name), machine.projectUsage.get(name)];
+  return {
+    name,
+    resources: resources.map((resource) => ({
+      ...{ resource, used: usage[resource] },
+      ...{ isLimited: limits[resource] !== undefined, limit: limits[resource] ?? 0 },
+    })),
+  };
+}

@@ -1,0 +1,158 @@
+/** Converts requests to specifications of VMs, services and tasks. They are validated when the command is applied. */
+
+import { UserError } from "../../../base/errors.ts";
+import type { CloudInit } from "../../../machine/model/cloud-init.ts";
+import { levelOf, laterFields, lastLevel, overlayLevel } from "../../../machine/model/level.ts";
+import { parseName, parseWorkload } from "../../../machine/model/names.ts";
+import type {
+  HealthCheck,
+  HealthProbe,
+  Name,
+  Nic,
+  PlacementPolicy,
+  Program,
+  VmNetwork,
+  VmSpec,
+} from "../../../machine/model/records.ts";
+import type {
+  CloudInit as AskedCloudInit,
+  HealthCheck as HealthCheckMessage,
+  Nic as AskedNic,
+  PlacementWish as AskedPlacement,
+  Program as ProgramMessage,
+  VmCreateRequest,
+  VmNetwork as AskedNetwork,
+} from "../../../transport/messages.generated.ts";
+import { plainSettings } from "../../../machine/model/vm-settings.ts";
+import type { WorkloadKind } from "../../../base/workload-name.ts";
+import { defaultMemoryMib } from "./default-memory.ts";
+import { requireLevel, type ServiceParts } from "../service-parts.ts";
+
+export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec {
+  const { driver, cpus, memoryMib, diskMib } = request;
+  if (driver !== "qemu" && driver !== "process" && driver !== "runner") {
+    throw new UserError("INVALID_ARGUMENT", `there is no driver ${JSON.stringify(driver)}`, {
+      next: "Use qemu, runner or process.",
+    });
+  }
+  const spec: VmSpec = {
+    name: parseWorkload("vm", request.name),
+    driver,
+    cpus: cpus === 0 ? 1 : cpus,
+    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.replica.machine, request) : memoryMib,
+    diskMib,
+    image: parseName(request.image === "" ? "default" : request.image, "image name"),
+    ...(request.imageDigest === "" ? {} : { imageDigest: request.imageDigest }),
+    ...optionalFieldsOf(request),
+  };
+  requireLevelOfSettings(parts, spec);
+  return spec;
+}
+
+/** Throws if the cluster is below the level that has introduced a setting of the specification. */
+export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
+  if (spec.nics?.some(({ network }) => network !== undefined)) requireLevel(parts, overlayLevel, "there are networks");
+  for (let level = lastLevel; level > levelOf(parts.replica.machine); level -= 1) {
+    const added = laterFields(level - 1, "vm-create");
+    const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));
+    if (setting !== undefined) requireLevel(parts, level, `VMs can have the setting ${setting.name}`);
+  }
+}
+
+/** With `cpus` 0, a service or a task reserves no processor. */
+export function programSpecOf(kind: WorkloadKind, request: VmCreateRequest, run: Program): VmSpec {
+  const { cpus, memoryMib } = request;
+  return {
+    name: parseWorkload(kind, request.name),
+    ...{ driver: "process", cpus, memoryMib: memoryMib === 0 ? 64 : memoryMib, diskMib: 0, image: "default" as Name },
+    run,
+    ...optionalFieldsOf(request),
+  };
+}
+
+export function programOf({ argv, env, cwd }: ProgramMessage): Program {
+  return { argv, ...(env.length === 0 ? {} : { env }), ...(cwd === "" ? {} : { cwd }) };
+}
+
+function optionalFieldsOf(request: VmCreateRequest): Partial<VmSpec> {
+  const { publish, restart, restartLimit, restartBackoffMs, health, labels, place } = request;
+  const { network, nics, cloudInit, folders, devices } = request;
+  return {
+    ...Object.fromEntries(plainSettings.flatMap(({ field }) => (request[field] ? [[field, request[field]]] : []))),
+    ...(publish.length === 0 ? {} : { publish: publish as unknown as NonNullable<VmSpec["publish"]> }),
+    ...(restart === ""
+      ? {}
+      : { restart: { when: restart as "always", limit: restartLimit, backoffMs: restartBackoffMs || 1_000 } }),
+    ...(health === null ? {} : { health: checkOf(health) }),
+    ...(labels.length === 0 ? {} : { labels }),
+    ...(place === null ? {} : { place: placeOf(place) }),
+    ...(network === null ? {} : { network: networkOf(network) }),
+    ...(nics.length === 0 ? {} : { nics: nics.map(nicOf) }),
+    ...(cloudInit === null ? {} : { cloudInit: cloudInitOf(cloudInit) }),
+    ...(folders.length === 0 ? {} : { folders: folders.map(({ name, path }) => ({ name, path })) }),
+    ...(devices.length === 0 ? {} : { devices }),
+  };
+}
+
+function cloudInitOf(asked: AskedCloudInit): CloudInit {
+  const { hostname, sshKeys, passwordHash, userData, networkConfig, metaData } = asked;
+  if (/^\$[^$]+\$[^$]*\$?$/.test(passwordHash))
+    throw new UserError("INVALID_ARGUMENT", "the hash of the password is incomplete, so it would become the password", {
+      next: "Give all of it, as in /etc/shadow; `openssl passwd -6` prints one.",
+    });
+  return {
+    ...(hostname === "" ? {} : { hostname }),
+    ...(sshKeys.length === 0 ? {} : { sshKeys }),
+    ...(passwordHash === "" ? {} : { passwordHash }),
+    ...(userData === "" ? {} : { userData }),
+    ...(networkConfig === "" ? {} : { networkConfig }),
+    ...(metaData === "" ? {} : { metaData }),
+  };
+}
+
+function networkOf({ bridge, address, gateway }: AskedNetwork): VmNetwork {
+  return { bridge, ...(address === "" ? {} : { address }), ...(gateway === "" ? {} : { gateway }) };
+}
+
+function nicOf({ network, bridge, vlan, mac, addresses, gateways, dns }: AskedNic): Nic {
+  if (network !== "" && (bridge !== "" || vlan !== 0 || gateways.length + dns.length > 0))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "a network decides the bridge, the VLAN, the gateway and the name servers",
+      {
+        next: "Give an interface in a network only an address and a MAC address.",
+      },
+    );
+  return {
+    ...(network === "" ? {} : { network }),
+    ...(bridge === "" ? {} : { bridge }),
+    ...(vlan === 0 ? {} : { vlan }),
+    ...(mac === "" ? {} : { mac }),
+    ...(addresses.length === 0 ? {} : { addresses }),
+    ...(gateways.length === 0 ? {} : { gateways }),
+    ...(dns.length === 0 ? {} : { dns }),
+  };
+}
+
+function checkOf({ kind, text, port, path, argv, intervalMs, timeoutMs, threshold }: HealthCheckMessage): HealthCheck {
+  const fields: Readonly<Record<string, object>> = {
+    console: { text },
+    tcp: { port },
+    http: { port, path },
+    exec: { argv },
+  };
+  const probe = { kind, ...fields[kind] } as HealthProbe;
+  return { probe, intervalMs: intervalMs || 10_000, timeoutMs: timeoutMs || 2_000, threshold: threshold || 3 };
+}
+
+function placeOf({ strategy, label, near, apart, preferNear, preferApart }: AskedPlacement): PlacementPolicy {
+  const named = label === "" ? {} : { label };
+  return {
+    strategy: (strategy || "most-available") as PlacementPolicy["strategy"],
+    ...named,
+    near,
+    apart,
+    preferNear,
+    preferApart,
+  };
+}

@@ -1,0 +1,61 @@
+/** Details of a VM: its record, its events, and the state of its process on the worker. */
+
+import { UserError } from "../../../base/errors.ts";
+import { eventsAfter } from "../../../machine/state/events.ts";
+import { levelOf } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { vmInWords } from "../../../machine/model/vm-text.ts";
+import type { VmInspectResponse, VmNameRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { inspectRun } from "../../host/concrete.ts";
+import { timeoutOf } from "../service-parts.ts";
+import { vmView, workerNames } from "../views.ts";
+import { silences } from "../workers/worker-health.ts";
+import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { freshness } from "../../requests/freshness.ts";
+
+/** Maximum number of events; the latest are returned. */
+const historyLimit = 100;
+
+/** Collects the details of a VM. If the worker does not answer, `missing` says why its part is absent. */
+export async function inspectVm(
+  parts: VmServiceParts,
+  { name }: VmNameRequest,
+  context: CallContext,
+): Promise<Init<VmInspectResponse>> {
+  const silenceOf = await silences(parts, timeoutOf(context));
+  const vm = vmNamed(parts, name);
+  const { machine } = parts.replica;
+  const history = eventsAfter(machine, 0, Infinity).events.filter(
+    ({ kind, subject }) => kind === "vm" && subject === name,
+  );
+  const answer = {
+    freshness: freshness(parts.replica, false),
+    vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),
+    record: JSON.stringify(vmInWords(vm, levelOf(machine))),
+    history: JSON.stringify(history.slice(-historyLimit)),
+  };
+  try {
+    return { ...answer, ...(await runOf(parts, vm, context)) };
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { ...answer, missing: error.message };
+  }
+}
+
+async function runOf(
+  parts: VmServiceParts,
+  { spec, uuid, owner }: VmRecord,
+  context: CallContext,
+): Promise<Pick<VmInspectResponse, "run" | "missing">> {
+  if (owner === parts.self) return { run: JSON.stringify(await inspectRun(parts.runDirectory(uuid))), missing: "" };
+  const asked = parts.dialNode(owner, timeoutOf(context) / 2, context.caller);
+  if (asked === null) throw new UserError("UNREACHABLE", `the address of its owner ${owner} is not known`);
+  try {
+    const { run, missing } = await asked.vm.inspect({ name: spec.name });
+    return { run, missing };
+  } finally {
+    asked.close();
+  }
+}

@@ -1,0 +1,102 @@
+/** `vm plan` and `apply`: what a request to create would do, and how an existing VM must change to satisfy it. */
+
+import { type ErrorCode, UserError } from "../../../base/errors.ts";
+import { commandProblem } from "../../../machine/check-command.ts";
+import { pinImage } from "../../../machine/decisions/image.ts";
+import { type Plan, planVm } from "../../../machine/decisions/plan.ts";
+import { decideSet } from "../../../machine/decisions/vm-change.ts";
+import { type Difference, differencesOf } from "../../../machine/decisions/vm-difference.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
+import { withNewDisk } from "../../../machine/model/vm-disks.ts";
+import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { getVm } from "../../../machine/state/query.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import { differingSettings, type SettingName } from "../../../machine/model/vm-settings.ts";
+import { keptDigest } from "./default-memory.ts";
+import { requireLevel, type ServiceParts } from "../service-parts.ts";
+import { isStarted } from "./setting-details.ts";
+import { changeNotes, patchFor } from "./vm-settings.ts";
+import { withAddresses } from "../../../machine/decisions/network-addresses.ts";
+
+export interface PlannedCreate extends Plan {
+  /** Null: there is no such VM. It has only the settings that `apply` of level 4 compares. */
+  readonly differences: readonly Difference[] | null;
+  /** Only for a VM that exists. */
+  readonly change?: PlannedChange;
+}
+
+export interface PlannedChange {
+  /** The differences that `PlannedCreate` lacks. */
+  readonly further: readonly Difference[];
+  /** Why `vm set` cannot remove the differences now. */
+  readonly refusal: { readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined } | null;
+  /** The settings that would wait for the next start. */
+  readonly nextStart: readonly SettingName[];
+  readonly notes: readonly string[];
+  /** See `isStarted`. */
+  readonly start: boolean | null;
+  readonly isPaused: boolean;
+}
+
+/** Returns what a create would do now. A malformed request is refused as in a create. */
+export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: "vm-create" }>): PlannedCreate {
+  const { machine } = parts.replica;
+  const { spec: asked, node, volumes = [] } = command;
+  const imageDigest = asked.imageDigest ?? keptDigest(machine, asked);
+  const pinned = pinImage(machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
+  const whole = "accepted" in pinned ? asked : pinned;
+  const spec = volumes.reduce(withNewDisk, whole);
+  // The default of the boot deadline may be longer than the time for a start, as in a create.
+  const checked = volumes.reduce(withNewDisk, { ...asked, diskMib: whole.diskMib });
+  const problem = commandProblem({ kind: "vm-create", spec: checked, uuid: "planned", start: true }, levelOf(machine));
+  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the command is refused: ${problem}`);
+  const plan = planVm(machine, spec, node);
+  const vm = getVm(machine, spec.name);
+  if (vm === undefined) return { ...plan, differences: null };
+  const [named, wanted] = [asked, whole].map((one) =>
+    volumes.reduce(withNewDisk, { ...one, diskMib: asked.diskMib }),
+  ) as [VmSpec, VmSpec];
+  const connected = withAddresses(machine, wanted, vm);
+  const all = differencesOf(vm, "accepted" in connected ? wanted : connected, asked.imageDigest);
+  const isFurther = ({ setting, needs }: Difference): boolean => setting === "description" || needs === "first-boot";
+  return {
+    ...plan,
+    differences: all.filter((difference) => !isFurther(difference)),
+    change: {
+      further: all.filter(isFurther),
+      ...outcomeOf(parts, vm, named, all),
+      ...{ start: isStarted(vm), isPaused: vm.desired === "paused" },
+    },
+  };
+}
+
+/** Decides the change as `vm set` would, without making it. */
+function outcomeOf(
+  parts: ServiceParts,
+  vm: VmRecord,
+  wanted: VmSpec,
+  differences: readonly Difference[],
+): Pick<PlannedChange, "refusal" | "nextStart" | "notes"> {
+  const { machine } = parts.replica;
+  const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => ({
+    refusal,
+    nextStart: differingSettings(after.spec, withNextSettings(after).spec),
+    notes: changeNotes(machine, vm, after),
+  });
+  if (differences.length === 0) return outcome(vm);
+  const names = differences.map(({ setting }) => setting);
+  try {
+    const later = differences.find(({ changeable, needs }) => !changeable && needs !== "new-vm");
+    if (later !== undefined) requireLevel(parts, patchLevel, `${later.setting} can be changed`);
+    const decision = decideSet(machine, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) }, 0);
+    if (!decision.accepted)
+      return outcome(vm, { code: decision.code, message: textOf(decision.message, levelOf(machine)) });
+    const [write] = decision.writes;
+    return outcome(write?.table === "vm" ? (write.record ?? vm) : vm);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return outcome(vm, { code: error.code, message: error.message, next: error.place.next });
+  }
+}

@@ -1,0 +1,78 @@
+/** Functions and dependencies that the services for VMs, services and tasks share. */
+
+import type { Duplex } from "node:stream";
+import { UserError } from "../../../base/errors.ts";
+import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { getVm } from "../../../machine/state/query.ts";
+import type {
+  VmCarryChunk,
+  VmCarryRequest,
+  VmDiskPiece,
+  VmDiskRequest,
+} from "../../../transport/messages.generated.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { RunDir, VmHandle } from "../../../vm/driver.ts";
+import { kindOf, titleOf } from "../../../base/workload-name.ts";
+import type { VmHere } from "../../peers.ts";
+import type { BroughtDisks } from "../../worker/brought-disks.ts";
+import type { HeldVolumes } from "../../worker/held-volumes.ts";
+import type { IncomingVolumes } from "../../worker/incoming-volumes.ts";
+import type { LocalNetworks } from "../../worker/local-networks.ts";
+import type { Snapshots } from "../../worker/snapshots.ts";
+import type { ServiceParts } from "../service-parts.ts";
+import type { Silence } from "../views.ts";
+import type { HealthParts, SilenceOf } from "../workers/worker-health.ts";
+import type { CopyKeeper } from "../../worker/copy-keeper.ts";
+import type { ClaimParts } from "./node-claims.ts";
+
+export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
+  readonly self: NodeId;
+  /** Returns the id of the member with this id or name. */
+  readonly resolveNode: (node: string) => NodeId;
+  readonly runDirectory: (uuid: string) => RunDir;
+  readonly handleOf: (uuid: string) => VmHandle | undefined;
+  /** Waits until `handleOf` tells whether the VM runs here. */
+  readonly whenAdopted: (uuid: string) => Promise<void>;
+  /** Returns the process id of a VM that runs here, or 0. */
+  readonly localPid: (uuid: string) => number;
+  /** Returns `isGone` of `VmHere` for a VM of this worker. */
+  readonly isGone: (uuid: string) => boolean;
+  /** Sends the memory of a VM that moves to another worker. */
+  readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
+  /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
+  readonly mirrorDisk: (move: VmCarryRequest, disk: Duplex) => void;
+  /** A section of the volume of a VM that moves from here. */
+  readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
+  readonly networks: Pick<LocalNetworks, "reach" | "examine">;
+  readonly heldVolumes: HeldVolumes;
+  readonly incomingVolumes: IncomingVolumes;
+  readonly snapshots: Snapshots;
+  readonly brought: Pick<BroughtDisks, "unknown" | "noteImported">;
+  readonly copyKeeper: Pick<CopyKeeper, "serve">;
+  /** Lets a VM of this worker go on with a damaged file. Returns a sentence about that, or "" if it is intact. */
+  readonly salvage: (vm: VmRecord) => Promise<string>;
+  /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
+  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
+}
+
+/** Returns what this node knows about the process of a VM, without a request to its worker. */
+export function knownHere(
+  parts: VmServiceParts,
+  { uuid, owner }: VmRecord,
+  silenceOf: SilenceOf,
+): Pick<VmHere, "pid" | "isGone"> & Silence {
+  return { pid: parts.localPid(uuid), isGone: owner === parts.self && parts.isGone(uuid), ...silenceOf(owner) };
+}
+
+/** Like `vmNamed`. For a VM of this worker, it waits until a restarted daemon knows the process. */
+export async function adoptedVm(parts: VmServiceParts, name: string): Promise<VmRecord> {
+  const { uuid, owner } = vmNamed(parts, name);
+  if (owner === parts.self) await parts.whenAdopted(uuid);
+  return vmNamed(parts, name);
+}
+
+export function vmNamed(parts: VmServiceParts, name: string): VmRecord {
+  const vm = getVm(parts.replica.machine, name);
+  if (vm !== undefined) return vm;
+  throw new UserError("NOT_FOUND", `there is no ${titleOf(name)}`, { next: `See \`blixard ${kindOf(name)} list\`.` });
+}

@@ -1,0 +1,336 @@
+/** Handlers of the gRPC service `Vm`. */
+
+import { UserError } from "../../../base/errors.ts";
+import { randomUUID } from "node:crypto";
+import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
+import { deletionLevel, levelOf, volumeLevel } from "../../../machine/model/level.ts";
+import { ranUnderFormerLease } from "../../../machine/decisions/lease.ts";
+import { type MigrationPlan, planMigration } from "../../../machine/decisions/migration-plan.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import { getVm, listVms } from "../../../machine/state/query.ts";
+import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
+import type {
+  Read,
+  RequestId,
+  VmCreateRequest,
+  VmListRequest,
+  VmListResponse,
+  VmMigrateRequest,
+  VmNameRequest,
+  VmRenameRequest,
+  VmResponse,
+  VmStopRequest,
+  VmView,
+} from "../../../transport/messages.generated.ts";
+import type { CallContext, InParts, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { kindOf, shortName, type WorkloadKind } from "../../../base/workload-name.ts";
+import { ConsoleRecords } from "../logins/access-record.ts";
+import { archiveHandlers } from "../backups/archive-service.ts";
+import { consoleOf } from "../consoles/console-stream.ts";
+import { maxMessageBytes, monotonicClock, vmViewBytes } from "../../host/concrete.ts";
+import { takesMemoryOfImage } from "./default-memory.ts";
+import { builtInImage } from "../../../machine/model/image-record.ts";
+import { withBoundVolume } from "./bound-vms.ts";
+import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
+import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
+import { ExecInputs } from "../consoles/exec-input.ts";
+import { guestField } from "./guest-machine.ts";
+import { requireResources } from "../consoles/host-access.ts";
+import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import type { Asked } from "../service-parts.ts";
+import { slicesOf } from "../slices.ts";
+import type { VmHere } from "../../peers.ts";
+import { type Silence, vmView, workerNames } from "../views.ts";
+import { inspectVm } from "./vm-inspect.ts";
+import { screenOf } from "../consoles/vm-screen.ts";
+import { sshOf } from "../consoles/vm-ssh.ts";
+import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { damageHandlers } from "../disks/damage-service.ts";
+import { giveUpVolume } from "../disks/data-loss-start.ts";
+import { volumeHandlers } from "../disks/volume-service.ts";
+import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
+import { execOf, typeAt } from "../consoles/vm-streams.ts";
+import { planOf } from "./vm-plan.ts";
+import { vmSpecOf } from "./requested-spec.ts";
+import { silences } from "../workers/worker-health.ts";
+import { freshness } from "../../requests/freshness.ts";
+import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
+import { withKeptVariables } from "./new-vm-firmware.ts";
+import { withStopTimeout } from "./new-vm-stop-timeout.ts";
+
+/** Executes a command through the log, and returns the VM as this node has applied it. */
+export async function changeVm(
+  parts: VmServiceParts,
+  asked: Asked,
+  command: VmCommand,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  requireCluster(parts);
+  if (command.kind === "vm-create") {
+    requireResources(context.caller, command.spec);
+    refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+  }
+  const { index } = await parts.requests.execute<VmAnswered>(
+    hashedEnvelope(parts, asked, command, context),
+    timeoutOf(context),
+  );
+  return respond(parts, nameAfter(command), index, false);
+}
+
+/** Returns the name of the VM after the command. */
+function nameAfter(command: VmCommand): Name {
+  if (command.kind === "vm-create") return command.spec.name;
+  return command.kind === "vm-rename" ? command.newName : command.name;
+}
+
+export async function* listKind(
+  parts: VmServiceParts,
+  kind: WorkloadKind,
+  { read, after, typed }: VmListRequest,
+  context: CallContext,
+): InParts<VmListResponse> {
+  yield { freshness: await readAs(parts, read, context) };
+  const silenceOf = await silences(parts, timeoutOf(context));
+  const { machine } = parts.replica;
+  const names = workerNames(machine);
+  const records = listVms(machine);
+  const isAsked = ({ spec }: VmRecord): boolean =>
+    kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
+  let [count, textBytes] = [0, 0];
+  for await (const slice of slicesOf(records)) {
+    const vms: Init<VmView>[] = [];
+    for (const vm of slice.filter(isAsked)) {
+      const view = vmView(machine, vm, names.get(vm.owner) ?? "", knownHere(parts, vm, silenceOf), typed);
+      textBytes += typed ? vmViewBytes(view) : textBytesOf(view);
+      const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
+      if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
+      vms.push(view);
+      count += 1;
+    }
+    if (after === null && textBytes + (typed ? count * framingBytes : 0) > maxMessageBytes)
+      throw new UserError(
+        "MESSAGE_TOO_LARGE",
+        `the list has ${records.filter(isAsked).length} records and exceeds the size of a message`,
+        {
+          next: "Ask for it in pages with the field `after`, or upgrade the client.",
+        },
+      );
+    yield { vms };
+  }
+}
+
+/** Most records in a page. */
+const pageLength = 500;
+/** Upper limit for the size of the fixed fields of a VM in a response. */
+const fixedBytes = 2_048;
+/** Upper limit for the tag and the length that precede a VM in a response. */
+const framingBytes = 8;
+
+/** Returns the size of the fields whose length users determine. */
+function textBytesOf({ details = "", placement = "", failure = "", exit = "" }: Init<VmView>): number {
+  return [details, placement, failure, exit].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+}
+
+export async function getNamed(
+  parts: VmServiceParts,
+  name: string,
+  read: Read | null,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  await readAs(parts, read, context);
+  const vm = vmNamed(parts, name);
+  const here = await parts.askOwner(vm, memberTimeOf(context));
+  const isSilent = here.hasData === undefined && vm.owner !== "";
+  const silence = isSilent ? (await silences(parts, timeoutOf(context)))(vm.owner) : {};
+  return respond(parts, vm.spec.name, vm.changedIndex, read?.consistent ?? false, { ...here, ...silence });
+}
+
+/** Returns the worker that the user chose, as a field of a command; no field if none was chosen. */
+export function placeAskedFor<Field extends "to" | "node">(
+  parts: VmServiceParts,
+  field: Field,
+  node: string,
+): Partial<Record<Field, NodeId>> {
+  return node === "" ? {} : ({ [field]: parts.resolveNode(node) } as Record<Field, NodeId>);
+}
+
+async function startVm(parts: VmServiceParts, request: VmNameRequest, context: CallContext): Promise<Init<VmResponse>> {
+  if (request.from !== "" && !request.acceptDataLoss)
+    throw new UserError("INVALID_ARGUMENT", "only a start that accepts the loss of data can name a copy", {
+      next: "Add --accept-data-loss, or leave out --from.",
+    });
+  const dataNote = request.acceptDataLoss ? await giveUpVolume(parts, request, context) : "";
+  const command = { kind: "vm-start", name: parseWorkload("vm", request.name) } as const;
+  return { ...(await changeVm(parts, request, command, context)), dataNote };
+}
+
+async function migrateVm(
+  parts: VmServiceParts,
+  request: VmMigrateRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  await readAs(parts, { consistent: true }, context);
+  const place = placeAskedFor(parts, "to", request.to);
+  const name = parseWorkload("vm", request.name);
+  await refuseMigrationFromVolume(parts, name, place.to);
+  const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
+  const command: VmCommand = request.live
+    ? { kind: "vm-carry", name, ...place, ...disk, ...(await guestField(parts, name, timeoutOf(context) / 2)) }
+    : { kind: "vm-migrate", name, ...place };
+  return changeVm(parts, request, command, context);
+}
+
+async function planCreate(parts: VmServiceParts, request: VmCreateRequest, context: CallContext) {
+  const fresh = await readAs(parts, { consistent: true }, context);
+  const command = createCommand(parts, request);
+  const plan = planOf(parts, command);
+  // A VM that exists keeps what it has.
+  if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
+  return { freshness: fresh, plan: JSON.stringify(plan) };
+}
+
+async function planMigrate(parts: VmServiceParts, name: Name, context: CallContext): Promise<MigrationPlan> {
+  await readAs(parts, { consistent: true }, context);
+  await refuseMigrationFromVolume(parts, name);
+  const { guest } = await guestField(parts, name, timeoutOf(context) / 2);
+  const vm = getVm(parts.replica.machine, name);
+  if (vm === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
+  return planMigration(parts.replica.machine, vm, guest);
+}
+
+async function renameVm(
+  parts: VmServiceParts,
+  request: VmRenameRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  requireLevel(parts, settingsLevel, "VMs can be renamed");
+  const [name, newName] = [request.name, request.newName].map((it) => parseWorkload("vm", it)) as [Name, Name];
+  return changeVm(parts, request, { kind: "vm-rename", name, newName }, context);
+}
+
+async function deleteVm(
+  parts: VmServiceParts,
+  request: VmNameRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  const [name, uuid] = [parseWorkload("vm", request.name), request.uuid];
+  if (uuid !== "") requireLevel(parts, deletionLevel, "VMs can be deleted by their uuid");
+  return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
+}
+
+export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "usage" | "importVolume"> {
+  const nameOf = (name: string): Name => parseWorkload("vm", name);
+  const inputs = new ExecInputs();
+  const consoleRecords = new ConsoleRecords(monotonicClock);
+  return {
+    create: (request, context) => createVm(parts, request, context),
+    start: (request, context) => startVm(parts, request, context),
+    stop: (request, context) => changeVm(parts, request, { kind: "vm-stop", ...stopOf("vm", request) }, context),
+    restart: (request, context) => changeVm(parts, request, { kind: "vm-restart", ...stopOf("vm", request) }, context),
+    migrate: (request, context) => migrateVm(parts, request, context),
+    planMigrate: ({ name }, context) => planMigrate(parts, nameOf(name), context),
+    set: (request, context) => setVm(parts, request, context),
+    rename: (request, context) => renameVm(parts, request, context),
+    async *carry(request, { signal }) {
+      requireCluster(parts);
+      yield* parts.sendMemory(request, signal);
+    },
+    mirrorDisk(move, disk) {
+      requireCluster(parts);
+      parts.mirrorDisk(move, disk);
+    },
+    async *readDisk(request) {
+      requireCluster(parts);
+      yield* parts.sendVolume(request);
+    },
+    ...archiveHandlers(parts, (asked, command, context) => changeVm(parts, asked, command, context)),
+    ...volumeHandlers(parts),
+    ...damageHandlers(parts),
+    pause: (request, context) => changeVm(parts, request, { kind: "vm-pause", name: nameOf(request.name) }, context),
+    resume: (request, context) => changeVm(parts, request, { kind: "vm-resume", name: nameOf(request.name) }, context),
+    delete: (request, context) => deleteVm(parts, request, context),
+    list: (request, context) => listKind(parts, "vm", request, context),
+    get: ({ name, read }, context) => getNamed(parts, name, read, context),
+    plan: (request, context) => planCreate(parts, request, context),
+    async type(request, context) {
+      requireCluster(parts);
+      await typeAt(parts, consoleRecords, request, context);
+      return {};
+    },
+    async inspect(request, context) {
+      await readAs(parts, { consistent: false }, context);
+      return inspectVm(parts, request, context);
+    },
+    logs: (request, context) => consoleOf(parts, request, context),
+    exec: (request, context) => execOf(parts, inputs, request, context),
+    vnc: (request, context) => screenOf(parts, inputs, request, context),
+    ssh: (request, context) => sshOf(parts, inputs, request, context),
+    async feed(request) {
+      requireCluster(parts);
+      return inputs.feed(request);
+    },
+  };
+}
+
+export function stopOf(kind: WorkloadKind, { name, force, graceMs }: VmStopRequest) {
+  return { name: parseWorkload(kind, name), force, ...(graceMs === 0 ? {} : { graceMs }) };
+}
+
+async function createVm(
+  parts: VmServiceParts,
+  request: VmCreateRequest,
+  context: CallContext,
+): Promise<Init<VmResponse>> {
+  const { bindsDisk, choosesStopTimeout, image } = request;
+  // Another node may have imported the image a moment ago.
+  if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
+    await readAs(parts, { consistent: true }, context);
+  const asked = withKeptVariables(parts.replica.machine, createCommand(parts, request));
+  const command = choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
+  return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
+}
+
+/**
+ * Returns the command that creates a VM. The uuid comes from the request id, so a repeated request creates no second
+ * VM.
+ */
+function createCommand(parts: VmServiceParts, request: VmCreateRequest): Extract<VmCommand, { kind: "vm-create" }> {
+  const { node, start } = request;
+  const spec = vmSpecOf(parts, request);
+  refuseTooSmall(spec);
+  const uuid = uuidOf(request.request);
+  const volumes = request.disks.length === 0 ? {} : { volumes: request.disks };
+  return { kind: "vm-create", spec, uuid, start, ...placeAskedFor(parts, "node", node), ...volumes };
+}
+
+/**
+ * Returns the id of the client session if this is its first request; a session is named by a UUID. Further VMs of the
+ * session get a random uuid.
+ */
+export function uuidOf(request: RequestId | null): string {
+  return request !== null && request.sequence === 1 && /^[0-9a-f-]{36}$/.test(request.client)
+    ? request.client
+    : randomUUID();
+}
+
+/** Response with the VM as this node has applied it. */
+function respond(
+  { replica }: VmServiceParts,
+  name: string,
+  index: number,
+  consistent: boolean,
+  here: VmHere & Silence = { pid: 0, doing: "" },
+): Init<VmResponse> {
+  const vm = getVm(replica.machine, name);
+  const fresh = freshness(replica, consistent);
+  if (vm === undefined) return { index, freshness: fresh };
+  const owner = workerNames(replica.machine).get(vm.owner) ?? "";
+  const view = vmView(replica.machine, vm, owner, here);
+  // When a worker has lost a VM and restarts it, the record still says `running`.
+  const observed = here.isUp === false && ranUnderFormerLease(replica.machine, vm) ? "pending" : view.observed;
+  const { diskFault } = here;
+  const advice =
+    diskFault === undefined ? volumeAdvice(replica.machine, vm) : faultAdvice(replica.machine, vm, diskFault);
+  return { index, freshness: fresh, vm: { ...view, observed, doing: here.doing, advice } };
+}

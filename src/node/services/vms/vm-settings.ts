@@ -1,0 +1,205 @@
+/** `vm set`: the cluster decides the new settings of a VM, and its worker enlarges the disk if that is one of them. */
+
+import { disksOf, rootDisk, usedMib } from "../../../machine/model/volume-layout.ts";
+import { UserError } from "../../../base/errors.ts";
+import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
+import { builtInImage } from "../../../machine/model/image-record.ts";
+import { parseWorkload } from "../../../machine/model/names.ts";
+import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
+import type { VmSetRequest, VmSetResponse } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
+import { builtInMemoryMib } from "../../host/concrete.ts";
+import { fitDisks } from "../disks/guest-disks.ts";
+import { hashedEnvelope, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { Affinity } from "../../../machine/decisions/affinity.ts";
+import { findImage } from "../../../machine/decisions/image.ts";
+import type { CloudInit } from "../../../machine/model/cloud-init.ts";
+import { originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
+import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { withNewDisk } from "../../../machine/model/vm-disks.ts";
+import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { getVm } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import { nicsOf } from "../../../machine/model/nic.ts";
+import {
+  differingSettings,
+  isSettingName,
+  patched,
+  patchOf,
+  type SettingName,
+  settingNames,
+  settingValue,
+  vmSettings,
+} from "../../../machine/model/vm-settings.ts";
+import { requireHostAccess, requireResources } from "../consoles/host-access.ts";
+import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
+import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
+
+/** The level of `vm set` and `vm rename`. */
+export const settingsLevel = 4;
+
+export async function setVm(
+  parts: VmServiceParts,
+  request: VmSetRequest,
+  context: CallContext,
+): Promise<Init<VmSetResponse>> {
+  requireLevel(parts, settingsLevel, "settings of VMs can be changed");
+  const name = parseWorkload(request.isService ? "service" : "vm", request.name);
+  const { cpus, memoryMib, diskMib, labels, clearLabels, restart, restartLimit, restartBackoffMs } = request;
+  if (request.isService) requireHostAccess(context.caller, "process");
+  const patch = request.settings.length === 0 ? {} : await requestedPatch(parts, name, request, context);
+  refuseNodeClaims(knownNodes(parts), name, patch.settings ?? {});
+  const before = getVm(parts.replica.machine, name);
+  if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
+  const command: VmCommand = {
+    kind: "vm-set",
+    name,
+    ...(cpus === 0 ? {} : { cpus }),
+    ...(memoryMib === 0 ? {} : { memoryMib }),
+    ...(diskMib === 0 ? {} : { diskMib, ...(request.disk === "" ? {} : { disk: request.disk }) }),
+    ...(request.eject ? { eject: true } : {}),
+    ...(labels.length === 0 && !clearLabels ? {} : { labels }),
+    ...(restart === ""
+      ? {}
+      : { restart: { when: restart as "always", limit: restartLimit, backoffMs: restartBackoffMs || 1_000 } }),
+    ...patch,
+  };
+  const { index, value } = await parts.requests.execute<VmAnswered>(
+    hashedEnvelope(parts, request, command, context),
+    timeoutOf(context),
+  );
+  const vm = vmNamed(parts, name);
+  const { next, spec } = vm;
+  const hasOtherDisks = patch.volumes !== undefined || patch.settings?.cdrom !== undefined;
+  const only = hasOtherDisks ? undefined : request.disk || undefined;
+  const diskWaitsFor = hasOtherDisks || diskMib > 0 ? await fitDisks(parts, vm, context, only) : "";
+  const size = next ?? spec;
+  return {
+    ...{ index, changed: value.changed, cpus: size.cpus, memoryMib: size.memoryMib, diskMib: usedMib(spec) },
+    ...{ labels: spec.labels ?? [], restart: spec.restart?.when ?? "never" },
+    cpusWait: next !== undefined && next.cpus !== spec.cpus,
+    memoryWaits: next !== undefined && next.memoryMib !== spec.memoryMib,
+    diskWaitsFor,
+    settings: request.settings,
+    nextStart: differingSettings(spec, withNextSettings(vm).spec),
+    notes: changeNotes(parts.replica.machine, before ?? vm, vm),
+  };
+}
+
+type Patch = Pick<VmSettings, "settings" | "volumes">;
+
+/** Returns the fields of the command for the settings that the request names. */
+async function requestedPatch(
+  parts: VmServiceParts,
+  name: string,
+  { settings, values, isService }: VmSetRequest,
+  context: CallContext,
+): Promise<Patch> {
+  const unknown = settings.find((setting) => !isSettingName(setting));
+  if (unknown !== undefined || values === null) {
+    const problem = unknown === undefined ? "settings need values" : `there is no setting ${JSON.stringify(unknown)}`;
+    throw new UserError("INVALID_ARGUMENT", problem, {
+      next: `Send \`values\` for some of: ${settingNames.join(", ")}.`,
+    });
+  }
+  const names = settings.filter(isSettingName);
+  requireLevel(parts, patchLevel, `${names.join(", ")} can be changed`);
+  await readAs(parts, { consistent: true }, context);
+  const vm = vmNamed(parts, name);
+  const { driver, image, imageDigest = "", run } = withNextSettings(vm).spec;
+  // The default of the memory depends on the image.
+  const kept = {
+    ...(names.includes("driver") ? {} : { driver }),
+    ...(names.includes("image") ? {} : { image, imageDigest }),
+  };
+  const asked = { ...values, ...kept, name: shortName(name) };
+  const wanted = isService
+    ? programSpecOf("service", asked, values.run === null ? (run ?? { argv: [] }) : programOf(values.run))
+    : values.disks.reduce(withNewDisk, vmSpecOf(parts, asked));
+  const patch = patchFor(vm, names, wanted);
+  // A health check can run a command, so the driver counts for all settings. Folders and devices count if they are new.
+  const { folders: _, devices: __, ...others } = vm.spec;
+  requireResources(context.caller, patched(others, patch.settings ?? {}));
+  return patch;
+}
+
+/** Returns the fields of a command that gives the VM these settings of `wanted`. Throws if no command can do so. */
+export function patchFor(vm: VmRecord, names: readonly SettingName[], wanted: VmSpec): Patch {
+  const present = withNextSettings(vm).spec;
+  const fixed = differingSettings(present, wanted).find(
+    (it) => names.includes(it) && vmSettings[it].needs === "new-vm",
+  );
+  if (fixed !== undefined) {
+    const [is, want] = [present, wanted].map((spec) => String(settingValue(fixed, spec)));
+    throw new UserError("CONFLICT", `${titleOf(present.name)} has ${fixed} ${is}, not ${want}; this cannot change`, {
+      next: `Keep ${fixed} ${is}, or create a second VM under another name.`,
+    });
+  }
+  const others = names.filter((name) => name !== "disk" && name !== "volume" && vmSettings[name].needs !== "new-vm");
+  const values = patched(wanted, { cloudInit: cloudInitWith(present, names, wanted) });
+  const settings = patchOf(
+    values,
+    others.flatMap((name) => vmSettings[name].fields),
+  );
+  if (names.includes("memory") || names.includes("image")) refuseTooSmall(patched(present, settings));
+  const first = disksOf(present).find(({ port }) => port === 0)?.name ?? rootDisk;
+  const volumes = disksOf(wanted)
+    .filter(({ port }) => names.includes(port === 0 ? "disk" : "volume"))
+    .map(({ name, port, diskMib }) => ({ name: port === 0 ? first : name, diskMib }));
+  return { settings, ...(volumes.length === 0 ? {} : { volumes }) };
+}
+
+/** Each part of the settings for the first boot changes by itself. A restored VM keeps its origin. */
+function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: VmSpec): CloudInit | null {
+  const named = names.flatMap((name) => vmSettings[name].part ?? []);
+  const parts = [
+    ...Object.entries(present.cloudInit ?? {}).filter(([part]) => !named.includes(part as keyof CloudInit)),
+    ...Object.entries(wanted.cloudInit ?? {}).filter(([part]) => named.includes(part as keyof CloudInit)),
+  ];
+  const origin = originOf(present.cloudInit);
+  if (origin !== undefined) return withOrigin(Object.fromEntries(parts), origin);
+  return parts.length === 0 ? null : Object.fromEntries(parts);
+}
+
+/** Returns what a change does not achieve by itself, not even at the next start. */
+export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
+  const [was, spec] = [withNextSettings(before).spec, withNextSettings(after).spec];
+  const changed = differingSettings(was, spec);
+  const title = titleOf(spec.name);
+  const notes: string[] = [];
+  const hasAddresses = [was, spec].some((one) => nicsOf(one).some(({ addresses }) => addresses !== undefined));
+  const isSystem = (spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot) !== undefined;
+  const late = changed.filter((name) => vmSettings[name].needs === "first-boot");
+  if (changed.includes("network") && hasAddresses && isSystem) late.push("network");
+  if (late.length > 0 && (after.generation > 1 || after.desired === "running"))
+    notes.push(
+      `cloud-init sets up ${late.join(", ")} at the first boot; if ${title} has booted, change it in the guest, too`,
+    );
+  const isPlaced = changed.includes("placement") || changed.includes("label");
+  const misplaced = isPlaced ? new Affinity(state, spec).problem(after.owner) : null;
+  if (misplaced !== null) {
+    const worker = state.workers.get(after.owner)?.name ?? after.owner;
+    const move = `blixard ${kindOf(spec.name)} migrate ${shortName(spec.name)}`;
+    notes.push(`${title} stays on ${worker}, which ${textOf(misplaced, levelOf(state))}; \`${move}\` moves it`);
+  }
+  if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
+    notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
+  if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")
+    notes.push(`${title} is bound to its worker; its second copy takes over by itself only with --failover lease`);
+  return notes;
+}
+
+/** Refuses too little memory for the built-in image. For imported images the catalogue knows how much they need. */
+export function refuseTooSmall({ name, driver, image, memoryMib, boot }: VmSpec): void {
+  if (driver !== "qemu" || boot !== undefined || image !== builtInImage || memoryMib >= builtInMemoryMib) return;
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `${titleOf(name)}: ${memoryMib} MiB of memory are too little for the image ${image}`,
+    { next: `Give it ${builtInMemoryMib} MiB or more.` },
+  );
+}

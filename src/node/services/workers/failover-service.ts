@@ -1,0 +1,47 @@
+/** `cluster failover`: the failover time of the whole cluster, and the leases that the workers have confirmed. */
+
+import { UserError } from "../../../base/errors.ts";
+import { failoverAfterOf, termsFor, usualLeaseMs } from "../../../machine/decisions/lease-terms.ts";
+import { failoverLimits } from "../../../machine/model/cluster-settings.ts";
+import { termsLevel } from "../../../machine/model/level.ts";
+import { listWorkers } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { FailoverTimes } from "../../../transport/messages.generated.ts";
+import type { ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+
+export type FailoverHandlers = Pick<ServiceHandlers["cluster"], "getFailover" | "setFailover">;
+
+export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
+  return {
+    async getFailover(_request, context) {
+      await readAs(parts, { consistent: true }, context);
+      return timesOf(parts.replica.machine);
+    },
+    async setFailover(asked, context) {
+      const { afterMs } = asked;
+      if (afterMs !== 0 && (afterMs < failoverLimits.leastMs || afterMs > failoverLimits.mostMs))
+        throw new UserError("INVALID_ARGUMENT", `the failover time cannot be ${afterMs} ms`, {
+          next: "Choose one from 5s to 1h.",
+        });
+      await readAs(parts, { consistent: true }, context);
+      requireLevel(parts, termsLevel, "the failover time can change while VMs run");
+      const command = { kind: "failover-set", afterMs } as const;
+      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      return timesOf(parts.replica.machine);
+    },
+  };
+}
+
+function timesOf(state: MachineState): Init<FailoverTimes> {
+  const afterMs = failoverAfterOf(state);
+  const wanted = afterMs === undefined ? undefined : termsFor(afterMs);
+  const workers = listWorkers(state).flatMap(({ worker: { node, name } }) => {
+    const lease = state.leases.get(node);
+    if (lease?.held !== true) return [];
+    const { leaseMs, killBudgetMs } = lease;
+    return [{ name, leaseMs, killBudgetMs, isSettled: leaseMs === (wanted?.leaseMs ?? usualLeaseMs(lease)) }];
+  });
+  return { afterMs: afterMs ?? 0, ...wanted, workers: workers.sort((one, other) => (one.name < other.name ? -1 : 1)) };
+}

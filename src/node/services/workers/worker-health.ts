@@ -1,0 +1,59 @@
+/** The health of workers, for views. Only the leader knows it (row W1), so other nodes ask the leader. */
+
+import type { NodeId } from "../../../machine/model/records.ts";
+import type { WorkerView } from "../../../transport/messages.generated.ts";
+import { usualLeaseMs } from "../../../machine/decisions/lease-terms.ts";
+import { overdueShare } from "../../../worker/duties/lease-book.ts";
+import type { DialNode } from "../../host/concrete.ts";
+import { lagOf } from "../../requests/freshness.ts";
+import type { ServiceParts } from "../service-parts.ts";
+import type { Silence } from "../views.ts";
+
+export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
+
+export interface HealthParts extends Pick<ServiceParts, "replica"> {
+  /** Health of workers as this node sees it. Valid only on the leader. */
+  readonly health: HealthOf;
+  readonly dialNode: DialNode;
+}
+
+const unknownHealth: HealthOf = () => ({ health: "unknown", silentMs: 0 });
+
+/** Returns the health of all workers. It is unknown if the leader does not answer in time. */
+export async function healthByNode(parts: HealthParts, timeoutMs: number): Promise<HealthOf> {
+  const { raft } = parts.replica;
+  if (raft.role === "Leader") return parts.health;
+  const leader = raft.leader === null ? null : parts.dialNode(raft.leader, timeoutMs);
+  if (leader === null) return unknownHealth;
+  try {
+    const { workers } = await leader.worker.list({ read: { consistent: false } }, { timeoutMs });
+    const byNode = new Map(workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
+    return (node) => byNode.get(node) ?? unknownHealth(node);
+  } catch {
+    return unknownHealth;
+  } finally {
+    leader.close();
+  }
+}
+
+/** Returns why the reports of a worker may be outdated; no field if nothing indicates that. */
+export type SilenceOf = (node: NodeId) => Silence;
+
+/** A view of VMs waits no longer for the leader. Then it shows the last reports. */
+const longestWaitMs = 2_000;
+
+/** Finds the workers whose reports may be outdated. `leftMs` is the time that the call has. */
+export async function silences(parts: HealthParts, leftMs: number): Promise<SilenceOf> {
+  const { machine, raft } = parts.replica;
+  if (machine.leases.keys().every((node) => node === raft.self)) return () => ({});
+  const healthOf = await healthByNode(parts, Math.ceil(Math.min(longestWaitMs, leftMs / 4)));
+  const leaderlessMs = raft.leader === null ? (lagOf(parts.replica) ?? process.uptime() * 1000) : 0;
+  return (node) => {
+    const lease = machine.leases.get(node);
+    if (node === raft.self || lease?.held !== true) return {};
+    if (leaderlessMs >= lease.leaseMs) return { leaderlessMs };
+    const { health, silentMs } = healthOf(node);
+    // A leader of an earlier release calls a worker with a long lease degraded between its renewals.
+    return health !== "healthy" && silentMs >= usualLeaseMs(lease) * overdueShare ? { silentMs } : {};
+  };
+}
