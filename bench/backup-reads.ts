@@ -28,7 +28,8 @@ const chance = new Chance(1);
 /** The first MiB keeps the boot loader. */
 function fill(path: string): void {
   const noise = createCipheriv("aes-128-ctr", randomBytes(16), randomBytes(16));
-  const [file, zeros] = [fs.openSync(path, "r+"), Buffer.alloc(mib)];
+  const file = fs.openSync(path, "r+");
+  const zeros = Buffer.alloc(mib);
   for (let at = 1; at < diskMib; at += 1) fs.writeSync(file, noise.update(zeros), 0, mib, at * mib);
   fs.closeSync(file);
 }
@@ -42,7 +43,8 @@ async function change(vm: WrittenVm, extentBytes: number): Promise<void> {
   });
   await vm.io(commands);
   // The monitor does not report a command that has failed.
-  const [file, last] = [fs.openSync(await vm.diskPath(), "r"), Buffer.alloc(extentBytes)];
+  const file = fs.openSync(await vm.diskPath(), "r");
+  const last = Buffer.alloc(extentBytes);
   fs.readSync(file, last, 0, extentBytes, Number(commands.at(-1)?.split(" ")[3]));
   fs.closeSync(file);
   if (!last.equals(fs.readFileSync(source))) throw new Error("QEMU has not written the changes");

@@ -98,7 +98,9 @@ const ticksPerSecond = 100;
 const pageBytes = 4096;
 
 export function usageOf(pids: readonly number[]): Usage {
-  let [cpuSeconds, residentBytes, writtenBytes] = [0, 0, 0];
+  let cpuSeconds = 0;
+  let residentBytes = 0;
+  let writtenBytes = 0;
   for (const pid of pids) {
     // The name of the program is in parentheses and may contain spaces.
     const fields = readFileSync(`/proc/${pid}/stat`, "utf8")

@@ -33,7 +33,9 @@ const stored = {
   group,
   hardState: { currentTerm: 1, votedFor: null },
   applied: { ...settled, index: 1, configurationIndex: 1 },
-  ...{ logStart: { index: 1, term: 1 }, entries: [], rows: [] },
+  logStart: { index: 1, term: 1 },
+  entries: [],
+  rows: [],
 };
 
 interface CoreNode {

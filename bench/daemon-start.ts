@@ -31,5 +31,6 @@ const median = (values: readonly number[]): number => values.toSorted((one, othe
 const pairs: (readonly [number, number])[] = [];
 for (let round = 0; round < rounds; round += 1) pairs.push([bareMs(), await daemonMs()]);
 rmSync(directory, { recursive: true });
-const [bare, daemon] = [median(pairs.map(([ms]) => ms)), median(pairs.map(([, ms]) => ms))];
+const bare = median(pairs.map(([ms]) => ms));
+const daemon = median(pairs.map(([, ms]) => ms));
 console.log(`node -e 0: ${bare.toFixed(0)} ms, a daemon: ${daemon} ms, × ${(daemon / bare).toFixed(1)}`);

@@ -40,7 +40,8 @@ const works: Readonly<Record<string, Work>> = {
   "the same, cached": { args: reads, isCached: true },
 };
 
-const [uring, direct] = [{ aio: "io_uring" }, { cache: { direct: true } }];
+const uring = { aio: "io_uring" };
+const direct = { cache: { direct: true } };
 const disk = volumeBlockdev(volumeNode, join(directory, "disk.raw")) as { readonly file: object };
 const fileWith = (options: object): object => ({ ...disk.file, ...options, locking: "off" });
 const nbd = (name: string, more = {}): object => ({
@@ -123,7 +124,8 @@ async function compare(table: Readonly<Record<string, object>>): Promise<void> {
     const rounds: number[][] = [];
     for (let round = 0; round < Number(values.rounds); round++) {
       // Every other round runs backwards, so that no row always follows the same one.
-      const [entries, seconds] = [[...Object.values(table).entries()], [] as number[]];
+      const entries = [...Object.values(table).entries()];
+      const seconds = [] as number[];
       for (const [at, nodes] of round % 2 === 0 ? entries : entries.toReversed())
         seconds[at] = await secondsOf(nodes, work);
       rounds.push(seconds);

@@ -25,7 +25,9 @@ const { values } = parseArgs({
     directory: { type: "string", default: tmpdir() },
   },
 });
-const [mib, dataMib, rounds] = [Number(values.mib), Number(values.data), Number(values.rounds)];
+const mib = Number(values.mib);
+const dataMib = Number(values.data);
+const rounds = Number(values.rounds);
 const mibBytes = 1024 * 1024;
 /** The data is written in pieces of this size, with holes between them. */
 const pieceMib = 8;
@@ -102,7 +104,8 @@ try {
   for (let at = 0; at < rounds; at += 1) all.push(await round(cluster, directory, `disk-${at}`));
   for (const way of Object.keys(all[0] ?? {})) {
     const of = (field: keyof Cost): number => median(all.map((costs) => costs[way]?.[field] ?? Number.NaN));
-    const [seconds, space] = [(of("ms") / 1_000).toFixed(2), Math.round(of("spaceMib"))];
+    const seconds = (of("ms") / 1_000).toFixed(2);
+    const space = Math.round(of("spaceMib"));
     process.stdout.write(`${way.padEnd(18)} ${seconds.padStart(6)} s  ${String(space).padStart(5)} MiB\n`);
   }
 } finally {

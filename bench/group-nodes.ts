@@ -207,7 +207,13 @@ function openLoop(
   const { tickMs, diskStallMs, rows, open } = limits;
   const here: Attempts[] = [];
   const loop = new Loop({
-    ...{ storage, trace, clock, timers, tickMs, diskStallMs, send },
+    storage,
+    trace,
+    clock,
+    timers,
+    tickMs,
+    diskStallMs,
+    send,
     output(group, output) {
       if (output.kind === "fetch-snapshot") stopAll(`${member.id} fell behind what ${output.from} keeps`);
       seats.get(group)?.attempts.settle(output);

@@ -68,7 +68,8 @@ async function measureSetting(setting: Setting, directory: string): Promise<read
   const generator = await LoadGenerator.start(join(directory, "load.log"));
   const points: ClusterPoint[] = [];
   // After the fast fill, many rows are not yet written to disk. The first measurement begins when they are.
-  let [fill, settleSeconds] = [true, setting.keys / settledPerSecond];
+  let fill = true;
+  let settleSeconds = setting.keys / settledPerSecond;
   for (const clients of clientCounts) {
     const measured = await quietRounds(rounds, async () => {
       const { keys, valueBytes } = setting;
@@ -83,7 +84,8 @@ async function measureSetting(setting: Setting, directory: string): Promise<read
         keys,
         fill,
       };
-      [fill, settleSeconds] = [false, 0];
+      fill = false;
+      settleSeconds = 0;
       return generator.measure(cluster, order);
     });
     points.push({ ...setting, clients, ...medians(measured), ...spreadOf(measured) });

@@ -126,7 +126,8 @@ report("  longest time without a write meanwhile", "restartPauseMs", gap, "ms");
 async function measureJoin(what: string, name: string, as: string): Promise<void> {
   const joiner = await startJoiner(directory, leader, name, nodeOptions);
   const target = (await appliedAt(leader)) as number;
-  let [joinMs, memberMs] = [0, 0];
+  let joinMs = 0;
+  let memberMs = 0;
   const pauseMs = await during(leader, async () => {
     const since = performance.now();
     const caught = caughtUp(joiner.port, target).then(() => (joinMs = performance.now() - since));

@@ -77,15 +77,26 @@ class Leader {
     const storage = await openSqliteStorage({ directory: join(directory, "storage") });
     await storage.load();
     const trace = openTraceWriter({
-      ...{ directory: join(directory, "traces"), node: self.id, name: self.name, cluster: "", incarnation: 1 },
-      ...{ version: "bench", rotateBytes: 64 * 1024 * 1024, timeMs: Date.now() },
+      directory: join(directory, "traces"),
+      node: self.id,
+      name: self.name,
+      cluster: "",
+      incarnation: 1,
+      version: "bench",
+      rotateBytes: 64 * 1024 * 1024,
+      timeMs: Date.now(),
     });
     const { transport } = await startTransport(self, directory, (message, theirs) => {
       trace.observe(theirs);
       loop.handle(group, { kind: "receive", message });
     });
     const loop: Loop = new Loop({
-      ...{ storage, trace, clock, timers, tickMs: never, diskStallMs: never },
+      storage,
+      trace,
+      clock,
+      timers,
+      tickMs: never,
+      diskStallMs: never,
       send: (message, own) => transport.send(message, own),
       output: (_, output) => void attempts.settle(output),
       gather: (busy) => attempts.gather(busy),
@@ -100,8 +111,14 @@ class Leader {
       count: new ProposalCount(group),
     });
     const replica = new Replica({
-      ...{ group, self: self.id, raft: defaultRaftOptions, rows: { maxRows: 65_536, maxDelayMs: 500 } },
-      ...{ random: seededRandom(1), trace, nowMs: 0, stored: undefined },
+      group,
+      self: self.id,
+      raft: defaultRaftOptions,
+      rows: { maxRows: 65_536, maxDelayMs: 500 },
+      random: seededRandom(1),
+      trace,
+      nowMs: 0,
+      stored: undefined,
     });
     loop.add(replica);
     loop.start();
@@ -110,8 +127,15 @@ class Leader {
     const entries = [makeEntry(1, 1, 0, "configuration", payload)];
     const message = {
       kind: "AppendEntriesRequest",
-      ...{ group, from: voters[0]?.id ?? "", to: self.id, term: 1, entries },
-      ...{ prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 1, round: 0 },
+      group,
+      from: voters[0]?.id ?? "",
+      to: self.id,
+      term: 1,
+      entries,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      leaderCommit: 1,
+      round: 0,
     } as const;
     loop.handle(group, { kind: "receive", message });
     const leader: Leader = new Leader(loop, attempts, replica.raft, time, 1000 / writesPerSecond);

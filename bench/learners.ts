@@ -56,7 +56,8 @@ interface Leader {
 }
 
 async function startLeader(learners: number): Promise<Leader> {
-  const [id, child] = [randomUUID(), await startProgram("learners-leader")];
+  const id = randomUUID();
+  const child = await startProgram("learners-leader");
   const voters = Number(values.voters);
   const configuration = await ask<Configuration>(members, { kind: "start", leader: id, voters, learners });
   await ask(child, { kind: "start", configuration, writesPerSecond: Number(values["writes-per-second"]) });

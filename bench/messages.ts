@@ -59,7 +59,8 @@ export function etcdLeads(status: Buffer): boolean {
 function* fieldsOf(message: Buffer): Generator<readonly [number, Buffer | bigint]> {
   let at = 0;
   const read = (): bigint => {
-    let [value, shift] = [0n, 0n];
+    let value = 0n;
+    let shift = 0n;
     for (;;) {
       const byte = message[at++] ?? 0;
       value |= BigInt(byte & 127) << shift;

@@ -53,13 +53,15 @@ async function drive(
 ): Promise<Measurement> {
   await prepare?.();
   const order: LoadOrder = {
-    ...{
-      target,
-      port: await cluster.leader(),
-      clients,
-      connections: target === "blixard-unary" ? Math.min(clients, 4) : 1,
-    },
-    ...{ warmUpSeconds, seconds, valueBytes: 256, keys: 10_000, tls },
+    target,
+    port: await cluster.leader(),
+    clients,
+    connections: target === "blixard-unary" ? Math.min(clients, 4) : 1,
+    warmUpSeconds,
+    seconds,
+    valueBytes: 256,
+    keys: 10_000,
+    tls,
   };
   return await generator.measure(cluster, order);
 }

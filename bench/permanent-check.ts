@@ -6,7 +6,8 @@ import { processorTimes } from "../src/checks/work-share.ts";
 import { blixard, type Cluster, startBlixard } from "./clusters.ts";
 import { LoadGenerator } from "./measure.ts";
 
-const [rounds, seconds] = [6, 10];
+const rounds = 6;
+const seconds = 10;
 /** The check reads new lines every 2 s, and checks them after the next round. */
 const mostBehindMs = 5_000;
 
@@ -38,8 +39,15 @@ export async function measurePermanentCheck(directory: string, log: (text: strin
     let before = await progressOf(cluster);
     for (let round = 1; round <= rounds; round++) {
       const { operationsPerSecond } = await generator.measure(cluster, {
-        ...{ target: "blixard-unary", port, clients: 1, connections: 1 },
-        ...{ warmUpSeconds: 0, seconds, valueBytes: 256, keys: 10_000, tls: false },
+        target: "blixard-unary",
+        port,
+        clients: 1,
+        connections: 1,
+        warmUpSeconds: 0,
+        seconds,
+        valueBytes: 256,
+        keys: 10_000,
+        tls: false,
       });
       const after = await progressOf(cluster);
       const elapsedMs = after.nowMs - before.nowMs;

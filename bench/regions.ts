@@ -56,7 +56,8 @@ async function measure(learner: TestNode, { kv }: Connection): Promise<void> {
   };
   const reads = [];
   for (let count = 0; count < 3_000; count++) reads.push(await read());
-  const [tookMs, lagMs] = [median(reads.map((it) => it.tookMs)), median(reads.map((it) => it.lagMs))];
+  const tookMs = median(reads.map((it) => it.tookMs));
+  const lagMs = median(reads.map((it) => it.lagMs));
   log(`a read at the learner takes ${tookMs.toFixed(2)} ms; its lag is ${lagMs} ms`);
   log(`the lag is at most ${Math.round(Math.max(...reads.map((it) => it.ageMs - it.lagMs)))} ms below the true age`);
   const errors = [];

@@ -24,7 +24,9 @@ import { bootMs, Fixture, start } from "../test/conformance/vm/fixture.ts";
 const { values } = parseArgs({
   options: { vms: { type: "string", default: "100" }, rounds: { type: "string", default: "21" } },
 });
-const [vmCount, rounds, guestCount] = [Number(values.vms), Number(values.rounds), 4];
+const vmCount = Number(values.vms);
+const rounds = Number(values.rounds);
+const guestCount = 4;
 const periodMs = 1_200;
 const fixture = new Fixture("qemu");
 const driver = fixture.driver();
@@ -58,7 +60,8 @@ async function costOf(handles: readonly VmHandle[], work: Work, other: Work) {
   const cost = { daemon: 0, qemu: 0 };
   for (let round = 0; round < rounds; round++)
     for (const [sign, act] of [[1, work] as const, [-1, other] as const]) {
-      const [before, own] = [threadTimes(handles), process.cpuUsage()];
+      const before = threadTimes(handles);
+      const own = process.cpuUsage();
       await Promise.all([act(round), delay(periodMs)]);
       const { user, system } = process.cpuUsage(own);
       cost.daemon += (sign * (user + system)) / 1000 / rounds;

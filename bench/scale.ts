@@ -33,8 +33,10 @@ function linearScale(highest: number, own?: readonly number[]): Scale {
 }
 
 function logScale(values: readonly number[], own?: readonly number[]): Scale {
-  const [low, high] = [stepBelow(Math.min(...values)), stepAbove(Math.max(...values))];
-  const [from, to] = [Math.log(low), Math.log(high === low ? low * 2 : high)];
+  const low = stepBelow(Math.min(...values));
+  const high = stepAbove(Math.max(...values));
+  const from = Math.log(low);
+  const to = Math.log(high === low ? low * 2 : high);
   return {
     at: (value) => (Math.log(value) - from) / (to - from),
     ticks: own ?? logTicks(Math.exp(from), Math.exp(to)),

@@ -65,7 +65,8 @@ async function compareGuests(): Promise<void> {
 async function longestGapMs(path: string, done: Promise<unknown>): Promise<number> {
   const over = new AbortController();
   void done.catch(() => undefined).then(() => over.abort());
-  let [writtenMs, longestMs] = [Date.now(), 0];
+  let writtenMs = Date.now();
+  let longestMs = 0;
   for (; !over.signal.aborted; await delay(1)) {
     const { mtimeMs } = statSync(path);
     [writtenMs, longestMs] = [Math.max(writtenMs, mtimeMs), Math.max(longestMs, mtimeMs - writtenMs)];
@@ -99,7 +100,8 @@ async function failCopy(): Promise<void> {
     ["the copy dies", "SIGKILL"],
     ["the copy hangs", "SIGSTOP"],
   ] as const) {
-    const [gaps, stops]: [number[], number[][]] = [[], []];
+    const gaps: number[] = [];
+    const stops: number[][] = [];
     for (let round = 0; round < rounds; round++) {
       // QEMU reports at most one failure of a copy in a second.
       await delay(2_000);

@@ -69,11 +69,13 @@ async function microsOfWrites(groups: readonly string[]): Promise<readonly numbe
   const rounds: number[][] = [];
   for (let round = 0; round < 5; round++) {
     const leaders = await Promise.all(groups.map((group) => shardLeader(cluster, group)));
-    const [before, beganMs] = [times(), performance.now()];
+    const before = times();
+    const beganMs = performance.now();
     await Promise.all(
       directories.map((one, at) => write(leaders[at % groups.length]!, each / 2, (n) => `${one}/${n % 5_000}`)),
     );
-    const [busy, idleFrom] = [since(before), times()];
+    const busy = since(before);
+    const idleFrom = times();
     await delay(performance.now() - beganMs);
     rounds.push(since(idleFrom).map((idle, at) => Math.max(0, busy[at]! - idle) / each));
   }
@@ -105,10 +107,8 @@ try {
   await delay(3_000);
   log(`${values.moved} keys move to the first shard: a writer waits ${await longestWait(1)} ms`);
   await write(await shardLeader(cluster, "shard-1"), Number(values.keys), (at) => `/many/${at}`);
-  const [holders, memories] = [
-    await votersOf(cluster, "shard-1"),
-    (nodes: readonly TestNode[]) => nodes.map(memoryOf).join(", "),
-  ];
+  const holders = await votersOf(cluster, "shard-1");
+  const memories = (nodes: readonly TestNode[]) => nodes.map(memoryOf).join(", ");
   const others = cluster.nodes.filter((node) => !holders.includes(node));
   log(`with ${values.keys} more keys, its voters have ${memories(holders)} MB, the others ${memories(others)} MB`);
   const one = await microsOfWrites(["shard-1"]);
@@ -120,7 +120,8 @@ try {
   log(
     `two shards: ${listed(two)}; the busiest needs ${(Math.max(...two) / Math.max(...one)).toFixed(2)} times as much`,
   );
-  const [inOne, inTwo] = [[] as number[], [] as number[]];
+  const inOne: number[] = [];
+  const inTwo: number[] = [];
   for (let round = 0; round < 500; round++) {
     inOne.push(await batchMs([`${directories[0]}/x`, `${directories[0]}/y`]));
     inTwo.push(await batchMs(directories.map((name) => `${name}/z`)));

@@ -51,11 +51,15 @@ const counts = values.clients.split(",").map(Number);
 const results = new Map<number, PairResult[]>(counts.map((clients) => [clients, []]));
 process.stdout.write("clients  ratio  half of the pairs      ops/s      CPU s/1,000\n");
 for (let round = 1; round <= Number(values.clusters); round++) {
-  const [secure, plain] = [await startSide(`secure-${round}`, true), await startSide(`plain-${round}`, false)];
+  const secure = await startSide(`secure-${round}`, true);
+  const plain = await startSide(`plain-${round}`, false);
   for (const [clients, measured] of results) {
     const result = await compare(secure, plain, {
-      ...{ target: "blixard-stream", pairs: Number(values.pairs), warmUpSeconds: 0.3 },
-      ...{ clients, seconds: Number(values.seconds) },
+      target: "blixard-stream",
+      pairs: Number(values.pairs),
+      warmUpSeconds: 0.3,
+      clients,
+      seconds: Number(values.seconds),
     });
     measured.push(result);
     const { ratio, lowerQuarter, upperQuarter, one, other } = result;

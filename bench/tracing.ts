@@ -71,13 +71,15 @@ function inBothStates(
   directory: string,
 ): { readonly traced: Side; readonly silent: Side; readonly bytes: () => readonly [traced: number, silent: number] } {
   const bytes: [traced: number, silent: number] = [0, 0];
-  let [state, counted] = [0, traceBytes(directory)];
+  let state = 0;
+  let counted = traceBytes(directory);
   const enter = async (next: number): Promise<void> => {
     if (next !== state) for (const pid of side.cluster.pids) process.kill(pid, "SIGUSR2");
     await pause(50);
     const now = traceBytes(directory);
     (bytes[state] as number) += now - counted;
-    [state, counted] = [next, now];
+    state = next;
+    counted = now;
   };
   return {
     traced: { ...side, prepare: () => enter(0) },
@@ -96,7 +98,10 @@ async function measure(traced: Side, silent: Side, clients: number) {
   } as const;
   const { ratio, lowerQuarter, upperQuarter, one, other } = await compare(traced, silent, options);
   return {
-    ...{ clients, ratio, lowerQuarter, upperQuarter },
+    clients,
+    ratio,
+    lowerQuarter,
+    upperQuarter,
     tracedPerSecond: one.operationsPerSecond,
     silentPerSecond: other.operationsPerSecond,
     cpuRatio: one.cpuSecondsPer1000 / other.cpuSecondsPer1000,

@@ -78,7 +78,8 @@ async function verify(directory: string, specDirectory: string): Promise<void> {
   marks.push({ lines: verdict.lines, seconds: cpuSeconds() });
   const rate = (from: number, to: number): number => {
     const inside = marks.filter(({ lines }) => lines >= verdict.lines * from && lines <= verdict.lines * to);
-    const [first, last] = [inside[0]!, inside.at(-1)!];
+    const first = inside[0]!;
+    const last = inside.at(-1)!;
     return (last.lines - first.lines) / (last.seconds - first.seconds);
   };
   // The first lines include the time to load the specification and to compile the code.

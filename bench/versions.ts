@@ -25,10 +25,8 @@ if (values.other === undefined) {
 }
 
 const directory = temporaryDirectory();
-const [here, there] = [
-  await startSide(directory, "this", values.this),
-  await startSide(directory, "other", values.other),
-];
+const here = await startSide(directory, "this", values.this);
+const there = await startSide(directory, "other", values.other);
 process.stdout.write("clients  ratio  half of the pairs      ops/s      p50 ms      p99 ms         CPU s/1,000\n");
 for (const clients of values.clients.split(",").map(Number)) {
   const options = {

@@ -22,8 +22,15 @@ export async function bundlePage(root, directory) {
   rmSync(directory, { recursive: true, force: true });
   const bundle = (names, more = {}) =>
     build({
-      ...{ bundle: true, minify: true, format: "esm", target: "es2022", legalComments: "none", logLevel: "error" },
-      ...{ entryPoints: names.map((name) => join(source, name)), outdir: directory, ...more },
+      bundle: true,
+      minify: true,
+      format: "esm",
+      target: "es2022",
+      legalComments: "none",
+      logLevel: "error",
+      entryPoints: names.map((name) => join(source, name)),
+      outdir: directory,
+      ...more,
     });
   // What the page imports on demand gets a file of its own, and what both need is in `chunk.js`.
   await bundle(["page.tsx"], { splitting: true, chunkNames: "[name]" });

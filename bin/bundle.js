@@ -71,8 +71,14 @@ export async function bundle(root, dist, includedModules) {
 function bundleThread(build, root, dist, schema) {
   const thread = "trace/upkeep-thread";
   return build({
-    ...{ bundle: true, platform: "node", format: "esm", target: "node20", charset: "ascii" },
-    ...{ minifySyntax: true, legalComments: "none", logLevel: "error" },
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    charset: "ascii",
+    minifySyntax: true,
+    legalComments: "none",
+    logLevel: "error",
     entryPoints: [join(root, `src/${thread}.ts`)],
     outfile: join(dist, `${thread}.js`),
     plugins: [schema],

@@ -24,7 +24,8 @@ export function missingS3Server(): string | null {
 }
 
 export async function startS3Server(directory: string): Promise<S3Server> {
-  const [address, root] = [await freeAddress(), join(directory, "s3")];
+  const address = await freeAddress();
+  const root = join(directory, "s3");
   const bucket = join(root, "backups");
   mkdirSync(bucket, { recursive: true });
   const flags = ["--addr", address, "--auth-key", `${s3Key.accessKey},${s3Key.secretKey}`];

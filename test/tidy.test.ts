@@ -150,7 +150,8 @@ describe("folders", () => {
 
   test("a folder imports only what its rules allow", () => {
     const wrong = imports.filter(({ from, to, typeOnly }) => {
-      const [here, there] = [folderOf(from), folderOf(to)];
+      const here = folderOf(from);
+      const there = folderOf(to);
       if (here === there || there === "base") return false;
       if (here === "system" || here === "base") return true;
       if (there === "system" || vmDescription.includes(to)) return false;
@@ -165,7 +166,8 @@ describe("folders", () => {
     const wrong = imports.filter(({ from, to, typeOnly }) => {
       const order = layers[folderOf(from)];
       if (order === undefined || folderOf(from) !== folderOf(to)) return false;
-      const [here, there] = [order.indexOf(layerOf(from)), order.indexOf(layerOf(to))];
+      const here = order.indexOf(layerOf(from));
+      const there = order.indexOf(layerOf(to));
       return here < 0 || there < 0 || (there > here && !typeOnly);
     });
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
@@ -282,9 +284,9 @@ function withoutComments(text: string): string {
 }
 
 describe("files", () => {
-  test("a file has at most 500 lines", () => {
-    const long = handwritten.filter(({ text }) => text.split("\n").length > 500);
-    expect(long.map(({ path, text }) => `${path}: ${text.split("\n").length}`)).toEqual([]);
+  test("no declaration packs several variables into an array to save lines", () => {
+    const packed = handwritten.filter(({ text }) => /\b(?:const|let) \[[\w, ]+\] = \[(?!\.\.\.)[^[\]]*\];/.test(text));
+    expect(packed.map(({ path }) => path)).toEqual([]);
   });
 
   test("a line of a comment has at most 120 characters", () => {

@@ -65,7 +65,8 @@ async function planResources(
   for (const kind of kinds) {
     const own = items.filter((item) => item.kind === kind);
     if (own[0] === undefined) continue;
-    const [{ level, needsAdmin, plan }, cluster] = [resourceKinds[kind], await clusterFacts(daemon)];
+    const { level, needsAdmin, plan } = resourceKinds[kind];
+    const cluster = await clusterFacts(daemon);
     if (cluster.level < level) {
       const why = `the cluster is at level ${cluster.level}; from level ${level} on, a file can have ${kind}s`;
       throw refusal(own[0], "WRONG_STATE", why, "Upgrade all nodes; see `blixard cluster upgrade`.");

@@ -30,7 +30,9 @@ export function isFormerVersion({ name, digest }: ImageView): boolean {
 }
 
 export const images: ResourceKind = {
-  ...{ flags, level: 6, needsAdmin: false },
+  flags,
+  level: 6,
+  needsAdmin: false,
   async exported(daemon, consistent) {
     const views = await listImages(daemon, consistent);
     return byNames(
@@ -60,7 +62,9 @@ function planned(daemon: DaemonSession, item: WantedItem, view: ImageView | unde
   const present = view && wordsOf(view);
   const wanted = withoutEmpty({
     url: isPublicUrl(url) ? shownUrl(url) : (present?.["url"] as string | undefined),
-    ...{ sha256, memory: memoryMib && sizeText(memoryMib), ready },
+    sha256,
+    memory: memoryMib && sizeText(memoryMib),
+    ready,
   });
   const change = changeOf(item, present, wanted, () =>
     importUrl(daemon, { url: url.href, sha256 }, { name, memoryMib, ready, newVersion: view !== undefined }),

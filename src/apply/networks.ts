@@ -15,7 +15,9 @@ async function listed(daemon: DaemonSession, consistent: boolean): Promise<reado
 const wordsOf = ({ settings }: NetworkView) => networkWords(settings ?? {});
 
 export const networks: ResourceKind = {
-  ...{ flags: networkFlags, level: 5, needsAdmin: true },
+  flags: networkFlags,
+  level: 5,
+  needsAdmin: true,
   exported: async (daemon, consistent) => byNames(await listed(daemon, consistent), wordsOf),
   async plan(daemon, items) {
     const views = new Map((await listed(daemon, true)).map((view) => [view.name, view]));

@@ -13,13 +13,17 @@ async function listed(daemon: DaemonSession, consistent: boolean): Promise<reado
 const noLimits = { cpus: "none", memory: "none", disk: "none", vms: "none" } as const;
 
 export const projects: ResourceKind = {
-  ...{ flags: limitFlags, level: 5, needsAdmin: true },
+  flags: limitFlags,
+  level: 5,
+  needsAdmin: true,
   exported: async (daemon, consistent) =>
     byNames(await listed(daemon, consistent), ({ resources }) => limitWords(resources)),
   async plan(daemon, items) {
     const views = new Map((await listed(daemon, true)).map((view) => [view.name, view]));
     return items.map((item) => {
-      const [{ name }, view, limits] = [item, views.get(item.name), limitsOf({ ...noLimits, ...item.flags })];
+      const { name } = item;
+      const view = views.get(item.name);
+      const limits = limitsOf({ ...noLimits, ...item.flags });
       const call = view === undefined ? "createProject" : "setProject";
       return changeOf(item, view && limitWords(view.resources), limitWords(limits), () =>
         daemon.write((asked, request, options) => asked.cluster[call]({ request, name, limits }, options)),

@@ -22,7 +22,8 @@ import type { Init } from "../transport/wire.ts";
 import { keptNote, missingSecret } from "./missing-secrets.ts";
 import { byNames, changeOf, refusal, type ResourceChange, type ResourceKind } from "./resource.ts";
 
-const [accessSecrets, keySecret] = [["access-key", "secret-key"], "recovery-key"] as const;
+const accessSecrets = ["access-key", "secret-key"] as const;
+const keySecret = "recovery-key";
 export const scheduleSecrets = [...accessSecrets, keySecret];
 
 const { "key-file": _, ...sharedFlags } = scheduleFlags;
@@ -51,7 +52,8 @@ async function listed(daemon: DaemonSession, consistent: boolean): Promise<reado
 
 export const schedules: ResourceKind = {
   flags: { ...sharedFlags, to: Flags.custom<string>({ parse: parseWholeTarget })({ required: true }) },
-  ...{ level: 5, needsAdmin: true },
+  level: 5,
+  needsAdmin: true,
   exported: async (daemon, consistent) =>
     byNames(await listed(daemon, consistent), (view) => {
       const secrets = [...(view.endpoint === "" ? [] : accessSecrets), ...(view.encrypt ? [keySecret] : [])];

@@ -27,7 +27,9 @@ export async function exportWhole(
   const all = async (kind: ResourceName) =>
     level < resourceKinds[kind].level ? {} : resourceKinds[kind].exported(daemon, consistent);
   const cluster = {
-    ...{ projects: await all("project"), networks: await all("network"), images: await all("image") },
+    projects: await all("project"),
+    networks: await all("network"),
+    images: await all("image"),
     ...wholeWorkloads(workloads.vms, workloads.services),
     schedules: await all("schedule"),
   };

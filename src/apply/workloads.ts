@@ -99,7 +99,8 @@ function withVariables(item: WantedItem, request: Request, view: VmView | undefi
 function afterNeighbours(wanted: readonly Wanted[]): readonly Wanted[] {
   const firstWith = new Map<string, Wanted>();
   for (const item of wanted.toReversed()) for (const label of item.request.labels ?? []) firstWith.set(label, item);
-  const [seen, ordered] = [new Set<Wanted>(), [] as Wanted[]];
+  const seen = new Set<Wanted>();
+  const ordered: Wanted[] = [];
   const add = (item: Wanted): void => {
     if (seen.has(item)) return;
     seen.add(item);

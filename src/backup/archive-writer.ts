@@ -23,7 +23,8 @@ import { VmArchive } from "./vm-archive.ts";
 
 const deflate = promisify(deflateRaw);
 
-const [samples, sampleBytes] = [32, 256];
+const samples = 32;
+const sampleBytes = 256;
 
 /** Random data, as on an encrypted disk, takes the most time to compress, and gains nothing. */
 function mayShrink(content: Buffer): boolean {

@@ -53,7 +53,9 @@ export async function writeBackupFile(
 ): Promise<{ readonly head: BackupHead; readonly rows: number; readonly bytes: number }> {
   try {
     const hash = createHash("sha256");
-    let [bytes, rows, last] = [0, 0, false];
+    let bytes = 0;
+    let rows = 0;
+    let last = false;
     let head: BackupHead | null = null;
     const line = async (text: string): Promise<void> => {
       const data = Buffer.from(`${text}\n`);

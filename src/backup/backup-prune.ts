@@ -101,7 +101,8 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
       next: "Update it, or name another one with --addr.",
     });
   const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
-  const [store, path] = [await storeOf(daemon, schedule, key), `${schedule.to}/${name}`];
+  const store = await storeOf(daemon, schedule, key);
+  const path = `${schedule.to}/${name}`;
   const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };
   const keep: KeepRule = Object.fromEntries(Object.entries(schedule.keep ?? {}).filter(([, count]) => count !== 0));
   const lastGood = new Set(backups.map(({ file }) => basename(file)));
@@ -124,7 +125,9 @@ async function carryOut(
   planned: readonly string[],
   progress: Progress,
 ): Promise<Pruning> {
-  const [pruned, notes, removals] = [[] as PrunedFile[], [...planned], [] as Removal[]];
+  const pruned: PrunedFile[] = [];
+  const notes = [...planned];
+  const removals: Removal[] = [];
   for (const plan of plans.filter(({ names }) => names.length > 0)) {
     const { subject, files, names, newest } = plan;
     const defect = newest === null ? null : await subject.defectOf(newest);

@@ -156,7 +156,8 @@ export async function storeOf(daemon: DaemonSession, schedule: ScheduleView, key
 async function filesIn(store: FileStore, folder: string, zone: string, depth: number): Promise<readonly FoundBackup[]> {
   const found: FoundBackup[] = [];
   for (const { name, bytes, isFolder } of await store.list(folder)) {
-    const [file, parsed] = [`${folder}/${name}`, parseFileName(name)];
+    const file = `${folder}/${name}`;
+    const parsed = parseFileName(name);
     if (!isFolder && parsed !== null) found.push({ ...parsed, file, bytes, store, zone });
     // Schedules have such names; `lost+found` has not.
     else if (isFolder && depth > 0 && /^[a-z0-9-]+$/.test(name))

@@ -73,11 +73,33 @@ const shared = null;
  * above have precedence.
  */
 const rules: Readonly<Record<SettingName, Rule | typeof shared>> = {
-  ...{ description: shared, driver: shared, image: shared, program: shared, cpus: shared, cpu: shared, memory: shared },
-  ...{ disk: shared, volume: shared, replicas: shared, offline: shared, share: shared, restart: shared },
-  ...{ failover: shared, "boot-deadline": shared, "start-within": shared, project: shared, priority: shared },
-  ...{ preempt: shared, "ssh-key": shared, "password-file": shared },
-  ...{ firmware: shared, tpm: shared, "disk-bus": shared, "nic-model": shared, hyperv: shared, clock: shared },
+  description: shared,
+  driver: shared,
+  image: shared,
+  program: shared,
+  cpus: shared,
+  cpu: shared,
+  memory: shared,
+  disk: shared,
+  volume: shared,
+  replicas: shared,
+  offline: shared,
+  share: shared,
+  restart: shared,
+  failover: shared,
+  "boot-deadline": shared,
+  "start-within": shared,
+  project: shared,
+  priority: shared,
+  preempt: shared,
+  "ssh-key": shared,
+  "password-file": shared,
+  firmware: shared,
+  tpm: shared,
+  "disk-bus": shared,
+  "nic-model": shared,
+  hyperv: shared,
+  clock: shared,
   "stop-timeout": shared,
   "start-order": shared,
   protect: {
@@ -186,7 +208,8 @@ export async function copyOf(original: VmSpec, copying: Copying): Promise<Copy> 
     }
     return { spec, leftOut };
   };
-  const [exclusive, contested] = [having("if-beside"), having("if-taken")];
+  const exclusive = having("if-beside");
+  const contested = having("if-taken");
   if (exclusive.length + contested.length === 0 || !(await copying.isBeside())) return without([]);
   const refusalWithout = (dropped: readonly SettingName[]): Promise<UserError | null> =>
     copying.refusalOf(without([...exclusive, ...dropped]).spec);

@@ -54,7 +54,11 @@ export function encryptedStore(inner: FileStore, encryption: Encryption): FileSt
       const key = (await encryption.key()).forWriting();
       const name = basename(path);
       const label: EncryptedLabel = {
-        ...{ blixard: "encrypted", format: 1, keyId: key.id, salt: randomBytes(32).toString("hex"), ...about },
+        blixard: "encrypted",
+        format: 1,
+        keyId: key.id,
+        salt: randomBytes(32).toString("hex"),
+        ...about,
         ...(parseFileName(name) !== null && { name }),
       };
       const draft = await inner.create(path, replace, storedBytesOf(mostBytes) + frameBytes);
@@ -70,7 +74,8 @@ function encryptedDraft(draft: Draft, label: EncryptedLabel, cipher: FileCipher)
   const line = Buffer.from(`${JSON.stringify(label)}\n`);
   const records = [line, cipher.sealLabel(line)];
   let rest: Buffer = Buffer.alloc(0);
-  let [chunks, contentBytes] = [0, 0];
+  let chunks = 0;
+  let contentBytes = 0;
   return {
     async append(data) {
       contentBytes += data.length;
@@ -135,7 +140,8 @@ function decryptedFile(file: StoredFile, path: string, { cipher, start, contentB
     async read(position, length) {
       const until = Math.min(contentBytes, position + length);
       if (until <= position) return Buffer.alloc(0);
-      const [first, behind] = [Math.floor(position / chunkBytes), Math.ceil(until / chunkBytes)];
+      const first = Math.floor(position / chunkBytes);
+      const behind = Math.ceil(until / chunkBytes);
       const contents = last?.number === first ? [last.content] : [];
       const from = first + contents.length;
       const wantedBytes = Math.min(behind * recordBytes, storedBytesOf(contentBytes)) - from * recordBytes;

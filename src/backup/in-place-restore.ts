@@ -52,7 +52,8 @@ export async function restoreInPlace(
     async (send) => {
       for (const [done, place] of places.entries()) {
         progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
-        const [data, to] = [await archive.read("disk", place), placeOf(place)];
+        const data = await archive.read("disk", place);
+        const to = placeOf(place);
         if (data === null || to === null) continue;
         const piece = data.length === pieceBytes ? data : Buffer.concat([data], pieceBytes);
         await send(to, sha256Of(piece), piece);

@@ -25,10 +25,13 @@ const mib = 2 ** 20;
 /** Size of the smallest parts of an upload, and of a read that follows another one. */
 const blockBytes = 8 * mib;
 /** These limits make room for 4.8 TiB. */
-const [mostParts, largestPartBytes] = [10_000, 512 * mib];
-const [firstPauseMs, longestPauseMs] = [200, 30_000];
+const mostParts = 10_000;
+const largestPartBytes = 512 * mib;
+const firstPauseMs = 200;
+const longestPauseMs = 30_000;
 /** How long a request is repeated. A wrong endpoint must be noticed at once, so the first contact gets less time. */
-const [patienceMs, firstPatienceMs] = [600_000, 3_000];
+const patienceMs = 600_000;
+const firstPatienceMs = 3_000;
 const requestMs = 600_000;
 
 /** Some servers demand one size for all parts but the last, so it must suffice for the largest possible file. */
@@ -51,14 +54,20 @@ export class S3Store implements FileStore {
     this.#root = `s3://${bucket}/`;
     this.#options = { beforeChange: async () => {}, isUnattended: false, clock: realClock, onWait: notify, ...options };
     this.#client = new S3mini({
-      ...{ accessKeyId, secretAccessKey, region, endpoint: `${endpoint}/${bucket}`, requestAbortTimeout: requestMs },
+      accessKeyId,
+      secretAccessKey,
+      region,
+      endpoint: `${endpoint}/${bucket}`,
+      requestAbortTimeout: requestMs,
       fetch: fetchFor(endpoint),
     });
   }
 
   async open(path: string): Promise<StoredFile> {
     const bytes = await this.#ask("read", path, (key) => this.#client.getContentLength(key));
-    let [block, blockStart, readEnd] = [Buffer.alloc(0), 0, -1];
+    let block = Buffer.alloc(0);
+    let blockStart = 0;
+    let readEnd = -1;
     const read = async (position: number, length: number): Promise<Buffer> => {
       const end = Math.min(bytes, position + length);
       if (end <= position) return Buffer.alloc(0);
@@ -85,14 +94,17 @@ export class S3Store implements FileStore {
     const parts: UploadPart[] = [];
     // Only the pages that are written take memory.
     const pending = Buffer.allocUnsafe(partBytes);
-    let [pendingBytes, bytes, isComplete] = [0, 0, false];
+    let pendingBytes = 0;
+    let bytes = 0;
+    let isComplete = false;
     const sendPart = async (): Promise<void> => {
       const data = pending.subarray(0, pendingBytes);
       // Buckets with Object Lock refuse parts without a checksum.
       const headers = { "content-md5": createHash("md5").update(data).digest("base64") } as Record<string, string>;
       const send = (key: string) => client.uploadPart(key, id, data, parts.length + 1, {}, undefined, headers);
       parts.push(await this.#ask("write", path, send));
-      [bytes, pendingBytes] = [bytes + pendingBytes, 0];
+      bytes = bytes + pendingBytes;
+      pendingBytes = 0;
     };
     return {
       get bytes() {
@@ -101,7 +113,8 @@ export class S3Store implements FileStore {
       async append(data) {
         for (let done = 0; done < data.length;) {
           const copied = data.copy(pending, pendingBytes, done);
-          [done, pendingBytes] = [done + copied, pendingBytes + copied];
+          done = done + copied;
+          pendingBytes = pendingBytes + copied;
           if (pendingBytes === partBytes) await sendPart();
         }
       },

@@ -32,21 +32,39 @@ function timeIn(zone: string, timeMs: number): string {
 
 function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
   return {
-    ...{ name, vms: all ? "all" : vms, cluster, at: formatDayTimes(minutes), zone, to, local },
-    ...{ endpoint: rest.endpoint || null, region: rest.region || null },
-    ...{ keep: formatKeep(keep ?? {}), nextRunMs: rest.nextRunMs },
-    ...{ encrypt: rest.encrypt, keyId: rest.keyId || null, test: rest.test || "never" },
-    ...{ parallel: rest.parallel || null, bandwidthMib: rest.bandwidthMib || null },
+    name,
+    vms: all ? "all" : vms,
+    cluster,
+    at: formatDayTimes(minutes),
+    zone,
+    to,
+    local,
+    endpoint: rest.endpoint || null,
+    region: rest.region || null,
+    keep: formatKeep(keep ?? {}),
+    nextRunMs: rest.nextRunMs,
+    encrypt: rest.encrypt,
+    keyId: rest.keyId || null,
+    test: rest.test || "never",
+    parallel: rest.parallel || null,
+    bandwidthMib: rest.bandwidthMib || null,
   };
 }
 
 function backupJson({ schedule, vm, state, runMs, worker, problem, why, file, takenMs, bytes, ...rest }: BackupView) {
   const { durationMs, diskReadBytes, targetReadBytes, endedMs } = rest;
   return {
-    ...{ schedule, vm: vm || null, state, runMs, worker: worker || null, problem: problem || null, why: why || null },
+    schedule,
+    vm: vm || null,
+    state,
+    runMs,
+    worker: worker || null,
+    problem: problem || null,
+    why: why || null,
     lastGood: file === "" ? null : { file, takenMs, bytes },
     lastAttempt: endedMs === 0 ? null : { durationMs, diskReadBytes, targetReadBytes, endedMs },
-    ...{ verifiedMs: rest.verifiedMs || null, testedMs: rest.testedMs || null },
+    verifiedMs: rest.verifiedMs || null,
+    testedMs: rest.testedMs || null,
   };
 }
 

@@ -38,7 +38,8 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
   const input = createInterface(process.stdin).once("close", exit);
   const [line] = (await once(input, "line")) as [string];
   const job = JSON.parse(line) as BackupJob;
-  const [startMs, meter] = [performance.now(), { diskReadBytes: 0, targetReadBytes: 0 }];
+  const startMs = performance.now();
+  const meter = { diskReadBytes: 0, targetReadBytes: 0 };
   try {
     const outcome = await runJob(daemon, job, new Progress(), meter).catch((error: unknown) => ({
       failure: withAdvice(systemErrorOf(error) ?? error),
@@ -203,7 +204,9 @@ class Turn {
     const backup = await writeArchive(daemon, source, progress, (held, takenMs) => {
       if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
       return {
-        ...{ store, withImage: true, schedule: { id: job.scheduleId, runMs: job.runMs, clusterId } },
+        store,
+        withImage: true,
+        schedule: { id: job.scheduleId, runMs: job.runMs, clusterId },
         path: this.#files.pathOf(newFileName({ vm, takenMs, tag: this.#tag })),
         readsBases,
       };

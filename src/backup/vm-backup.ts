@@ -162,7 +162,13 @@ class VmReader {
     const image = withImage === true ? await this.#imageOf(spec).catch(withoutImage) : null;
     const base = this.#base;
     const head: ArchiveHead = {
-      ...{ blixard: "vm", format: 1, id: this.#held.id, takenMs, uuid, spec, frozen },
+      blixard: "vm",
+      format: 1,
+      id: this.#held.id,
+      takenMs,
+      uuid,
+      spec,
+      frozen,
       files: [...imageFiles(image), ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),

@@ -44,7 +44,10 @@ export async function cloneVm(daemon: DaemonSession, options: CloneOptions, prog
     const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
     const original = { ...others, ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }), name } as VmSpec;
     const { spec, leftOut } = await copyOf(original, {
-      ...{ publish, address: false, isClone: true, skipsUserData: held.bytes > 0 && !runsUserData },
+      publish,
+      address: false,
+      isClone: true,
+      skipsUserData: held.bytes > 0 && !runsUserData,
       isBeside: () => Promise.resolve(true),
       refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
     });

@@ -67,7 +67,9 @@ export async function restoreVm(
     name: name as VmSpec["name"],
   };
   const { spec, leftOut } = await copyOf(adapt(original), {
-    ...{ publish, address, isClone: false },
+    publish,
+    address,
+    isClone: false,
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });

@@ -23,7 +23,8 @@ export class IntervalMap<T> {
   /** Returns the value at `index`. The index must have been added, and neither cut off nor forgotten. */
   at(index: number): T {
     const list = this.#intervals;
-    let [low, high] = [0, list.length - 1];
+    let low = 0;
+    let high = list.length - 1;
     // Most lookups are for the last interval.
     if ((list[high]?.from ?? 0) <= index) low = high;
     while (low < high) {

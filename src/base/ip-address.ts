@@ -72,7 +72,8 @@ export function ipv4Text(number: number): string {
 
 /** Returns an IPv4 address with its prefix length, such as `10.0.0.5/24`, and the range in which it lies. */
 export function rangeOf(text: string): Readonly<Record<"address" | "bits" | "size" | "first" | "last", number>> {
-  const [address, bits] = [ipv4Number(hostOf(text)), Number(text.split("/")[1])];
+  const address = ipv4Number(hostOf(text));
+  const bits = Number(text.split("/")[1]);
   const size = 2 ** (32 - bits);
   const first = address - (address % size);
   return { address, bits, size, first, last: first + size - 1 };

@@ -37,7 +37,8 @@ export default class Apply extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Apply);
     const items = await readItems(args.file);
-    const [daemon, notify] = [this.daemon(flags), (line: string) => this.notify(line)];
+    const daemon = this.daemon(flags);
+    const notify = (line: string) => this.notify(line);
     const plan = await planCluster(daemon, items, requestOf, notify);
     const changes = changesIn(plan);
     const isOpen = changes.some(({ action }) => action !== "none");

@@ -24,7 +24,9 @@ export default class Web extends DaemonCommand {
     const context = this.contextName;
     const { startWeb } = await import("../web/server/web.ts");
     const web = await startWeb({
-      ...{ port, isReadOnly, context },
+      port,
+      isReadOnly,
+      context,
       connect: (member) => (member === null ? this.connect(addr) : this.connectMember(member)),
       commandFlags: context === null ? (addr === defaultAddress ? [] : ["--addr", addr]) : ["--context", context],
     });

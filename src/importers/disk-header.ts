@@ -26,7 +26,9 @@ export function unsafeReason(head: Buffer, fileBytes: number): string | null {
  * Incompatible features of qcow2, by their bits: dirty, corrupt, external data file, compression type, extended L2
  * entries.
  */
-const [corrupt, external, known] = [0b10n, 0b100n, 0b11111n];
+const corrupt = 0b10n;
+const external = 0b100n;
+const known = 0b11111n;
 
 function qcowReason(head: Buffer, fileBytes: number): string | null {
   const version = head.readUInt32BE(4);
@@ -53,7 +55,8 @@ function vmdkReason(head: Buffer): string | null {
 
 /** The type of an EFI system partition, as it is stored in a partition table. */
 const efiPartition = Buffer.from("28732ac11ff8d211ba4b00a0c93ec93b", "hex");
-const [bootCodeBytes, efiType] = [440, 0xef];
+const bootCodeBytes = 440;
+const efiType = 0xef;
 const mbrTypes = [450, 466, 482, 498] as const;
 
 /** Returns the firmware that can start this raw disk; null if it has no boot loader. */
@@ -67,7 +70,8 @@ export function firmwareOf(head: Buffer): "bios" | "uefi" | null {
 }
 
 /** The volume descriptors of ISO 9660 begin in sector 16; the second one may be that of "El Torito". */
-const [descriptors, bootRecord] = [16 * 2_048, 17 * 2_048];
+const descriptors = 16 * 2_048;
+const bootRecord = 17 * 2_048;
 
 /** Returns whether this is a CD or DVD. Those of installers have a boot loader for disks, too. */
 export function isIsoImage(head: Buffer): boolean {
@@ -85,7 +89,9 @@ export function bootCatalogOf(head: Buffer): number | null {
   return mark === "\x00CD001\x01EL TORITO SPECIFICATION" ? head.readUInt32LE(bootRecord + 0x47) : null;
 }
 
-const [entryBytes, bootable, efi] = [32, 0x88, 0xef];
+const entryBytes = 32;
+const bootable = 0x88;
+const efi = 0xef;
 
 /**
  * Returns the firmware that can start an ISO image with this boot catalogue. Its first two entries are for one

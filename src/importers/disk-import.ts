@@ -86,7 +86,8 @@ async function downloadAndImport(
   const url = parseUrl(source.url);
   const checksum = await publishedChecksum(url, source, (list) => downloadText(list, signal, guard));
   const directory = work.directory ?? claimDownloadDirectory(url);
-  const [path, original] = [join(directory, "image"), fileNameIn(url)];
+  const path = join(directory, "image");
+  const original = fileNameIn(url);
   const discard = (): Promise<void> => rm(directory, { recursive: true, force: true });
   try {
     await downloadFile({ url, path, digest: checksum?.digest, progress, signal, guard });

@@ -104,7 +104,8 @@ async function receiveRest(download: Download): Promise<void> {
 
 async function receiveWhole(download: Download, response: Response): Promise<void> {
   const { path, digest } = download;
-  const [tag, length] = [response.header("etag"), response.header("content-length")];
+  const tag = response.header("etag");
+  const length = response.header("content-length");
   const validator = tag === undefined || tag.startsWith("W/") ? response.header("last-modified") : tag;
   const bytes = length === undefined ? undefined : Number(length);
   rmSync(path, { force: true });
@@ -146,7 +147,10 @@ async function withRetries<T>(
       signal.throwIfAborted();
       const error = userErrorOf(thrown) ?? systemErrorOf(thrown) ?? networkError(url, thrown);
       const bytes = await received();
-      if (bytes > most) [most, failures] = [bytes, 0];
+      if (bytes > most) {
+        most = bytes;
+        failures = 0;
+      }
       const pauseMs = pausesMs[failures];
       if (error.code !== "UNREACHABLE" || pauseMs === undefined) throw error;
       await delay(pauseMs);

@@ -206,7 +206,8 @@ class Domain {
     });
     const hasVirtioScsi = devices?.all("controller").some((one) => one.attribute("model").startsWith("virtio-scsi"));
     const buses = disks.map((disk) => {
-      const [target, bus] = [disk.child("target"), disk.child("target")?.attribute("bus") ?? ""];
+      const target = disk.child("target");
+      const bus = disk.child("target")?.attribute("bus") ?? "";
       return attached(target, bus === "scsi" && hasVirtioScsi !== true ? "other" : bus);
     });
     const models = (devices?.all("interface") ?? []).map((nic) => nic.child("model"));
@@ -268,7 +269,8 @@ class Domain {
   }
 
   #nic(nic: XmlElement): ForeignNic | null {
-    const [type, source] = [nic.attribute("type"), nic.child("source")];
+    const type = nic.attribute("type");
+    const source = nic.child("source");
     if (type === "hostdev" || type === "vdpa") {
       this.#omit(nic, reasons.passthrough);
       return null;

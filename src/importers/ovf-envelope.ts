@@ -91,7 +91,8 @@ class Envelope {
       cpus: Math.max(1, Number((cpus && textOf(cpus, "VirtualQuantity")) || 1)),
       memoryMib,
       firmware: this.#firmware(),
-      ...{ pc: this.#machine(items), nvram: {} },
+      pc: this.#machine(items),
+      nvram: {},
       disks: bootFirst(
         of(kinds.disk).map((item) => this.#disk(item)),
         ({ isEmpty }) => isEmpty !== true,
@@ -177,7 +178,9 @@ class Envelope {
     const fileBytes = Number(file?.attribute("size"));
     const [format] = /vmdk|qcow/.exec(disk?.attribute("format") ?? "") ?? [];
     return {
-      ...{ device, source: file?.attribute("href") ?? "", isRaw: false },
+      device,
+      source: file?.attribute("href") ?? "",
+      isRaw: false,
       ...(format !== undefined && { format }),
       ...(bytes > 0 && { bytes }),
       ...(fileBytes > 0 && { fileBytes }),

@@ -32,9 +32,39 @@ interface Section {
 
 /** What a VM has here in another form, or does not need. The numbers at the end of keys are left out. */
 const replaced = new Set([
-  ...["name", "description", "cores", "sockets", "vcpus", "memory", "bios", "boot", "bootdisk", "tags", "onboot"],
-  ...["net", "virtio", "scsi", "sata", "ide", "scsihw", "agent", "ostype", "meta", "vga", "serial", "tablet", "rng"],
-  ...["acpi", "hotplug", "keyboard", "machine", "parent", "digest", "efidisk", "tpmstate", "localtime"],
+  "name",
+  "description",
+  "cores",
+  "sockets",
+  "vcpus",
+  "memory",
+  "bios",
+  "boot",
+  "bootdisk",
+  "tags",
+  "onboot",
+  "net",
+  "virtio",
+  "scsi",
+  "sata",
+  "ide",
+  "scsihw",
+  "agent",
+  "ostype",
+  "meta",
+  "vga",
+  "serial",
+  "tablet",
+  "rng",
+  "acpi",
+  "hotplug",
+  "keyboard",
+  "machine",
+  "parent",
+  "digest",
+  "efidisk",
+  "tpmstate",
+  "localtime",
 ]);
 
 const cloudInit = "the guest keeps what cloud-init has set up";
@@ -57,8 +87,29 @@ const why: Readonly<Record<string, string>> = {
 
 /** Options of a disk that change nothing for the guest. */
 const plainDiskOptions = new Set([
-  ...["file", "size", "format", "media", "serial", "cache", "aio", "discard", "detect_zeroes", "iothread", "queues"],
-  ...["ssd", "backup", "replicate", "werror", "rerror", "cyls", "heads", "secs", "trans", "product", "vendor", "wwn"],
+  "file",
+  "size",
+  "format",
+  "media",
+  "serial",
+  "cache",
+  "aio",
+  "discard",
+  "detect_zeroes",
+  "iothread",
+  "queues",
+  "ssd",
+  "backup",
+  "replicate",
+  "werror",
+  "rerror",
+  "cyls",
+  "heads",
+  "secs",
+  "trans",
+  "product",
+  "vendor",
+  "wwn",
 ]);
 
 /** Returns the VM. `path` names the file in errors. */
@@ -80,7 +131,9 @@ export function sectionsIn(text: string, path: string): readonly Section[] {
     { name: "", line: 1, settings: [], comments: [] },
   ];
   for (const [at, whole] of text.split("\n").entries()) {
-    const [line, content, section] = [at + 1, whole.trimEnd(), sections.at(-1)];
+    const line = at + 1;
+    const content = whole.trimEnd();
+    const section = sections.at(-1);
     const [, name] = /^\[\s*([^\]]*?)\s*\]$/.exec(content) ?? [];
     const [, key, value = ""] = settingPattern.exec(content) ?? [];
     if (content === "") continue;
@@ -134,7 +187,9 @@ class Configuration {
       cpus: this.#number("vcpus") || (this.#number("cores") || 1) * (this.#number("sockets") || 1),
       memoryMib: Number(optionsIn(this.#value("memory"), "current").get("current") ?? 512),
       firmware: this.#value("bios") === "ovmf" ? "uefi" : "bios",
-      ...{ pc, nvram, disks: ordered },
+      pc,
+      nvram,
+      disks: ordered,
       nics: nics.map((setting) => this.#nic(setting)),
       labels: this.#labels(),
       restartsOnFailure: false,
@@ -151,7 +206,8 @@ class Configuration {
     const busOf = ({ key }: Setting): string =>
       key.startsWith("scsi") && !hasVirtioScsi ? "" : key.replace(/\d+$/, "");
     const [efi, tpm] = ["efidisk0", "tpmstate0"].map((key) => optionsIn(this.#value(key), "file"));
-    const [isUefi, hasTpm] = [this.#value("bios") === "ovmf", this.#value("tpmstate0") !== ""];
+    const isUefi = this.#value("bios") === "ovmf";
+    const hasTpm = this.#value("tpmstate0") !== "";
     const isWindows = this.#value("ostype").startsWith("w");
     const tpmSetting = this.#present.settings.find(({ key }) => key === "tpmstate0");
     const isTpm2 = tpm?.get("version") === "v2.0";
@@ -219,7 +275,9 @@ class Configuration {
     const format = options.get("format") ?? /\.(qcow2|vmdk)$/.exec(source)?.[1] ?? "raw";
     const bytes = bytesOf(options.get("size") ?? "");
     return {
-      ...{ device: key, source, isRaw: format === "raw" },
+      device: key,
+      source,
+      isRaw: format === "raw",
       ...(format !== "raw" && { format }),
       ...(bytes > 0 && { bytes }),
       ...(serial !== undefined && { serial: decoded(serial) }),
@@ -236,7 +294,8 @@ class Configuration {
     if (options.has("rate")) omit("rate", reasons.limit);
     if (options.has("trunks")) omit("trunks", "a network interface has one VLAN");
     const mac = (model?.[1] ?? options.get("macaddr"))?.toLowerCase();
-    const [bridge, vlan] = [options.get("bridge"), options.get("tag")];
+    const bridge = options.get("bridge");
+    const vlan = options.get("tag");
     return {
       network: bridge ?? "user",
       isBridge: bridge !== undefined,

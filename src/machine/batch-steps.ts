@@ -29,7 +29,8 @@ export function batchesBefore(meta: MachineState, { id, operations }: BatchRecor
 /** Returns the keys that a committed batch changes: all but those that are absent both before and after it. */
 export function changedKeysOf({ operations, outcome }: BatchRecord): readonly string[] {
   if (outcome?.is !== "committed") return [];
-  const [existed, exists] = [new Map<string, boolean>(), new Map<string, boolean>()];
+  const existed = new Map<string, boolean>();
+  const exists = new Map<string, boolean>();
   for (const [at, { key, kind }] of operations.entries()) {
     const item = outcome.items[at];
     const version = item !== undefined && "version" in item ? item.version : 0;

@@ -138,9 +138,15 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     shape(
       { kind: isKind, name: isWorkloadName },
       {
-        ...{ cpus: isCount(1, cpuLimit), memoryMib: isCount(1, mibLimit), diskMib: isCount(1, mibLimit) },
-        ...{ labels: isLabels("key"), restart: isShape(restartShape), eject: isTrue, disk: isDiskName },
-        ...{ settings: isShape(patchShape), volumes: isNewDisks },
+        cpus: isCount(1, cpuLimit),
+        memoryMib: isCount(1, mibLimit),
+        diskMib: isCount(1, mibLimit),
+        labels: isLabels("key"),
+        restart: isShape(restartShape),
+        eject: isTrue,
+        disk: isDiskName,
+        settings: isShape(patchShape),
+        volumes: isNewDisks,
         revived: isRevivedDisks,
       },
     ),
@@ -316,12 +322,13 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   [
     "terms-set",
     shape({
-      ...{ kind: isKind, node: isIdentifier, version: isCount(1), by: isMessage },
-      ...{
-        leaseMs: isCount(1, leaseLimitMs),
-        usualMs: isCount(1, leaseLimitMs),
-        killBudgetMs: isCount(0, leaseLimitMs),
-      },
+      kind: isKind,
+      node: isIdentifier,
+      version: isCount(1),
+      by: isMessage,
+      leaseMs: isCount(1, leaseLimitMs),
+      usualMs: isCount(1, leaseLimitMs),
+      killBudgetMs: isCount(0, leaseLimitMs),
     }),
   ],
   ["tree-limit", shape({ kind: isKind, limitMib: isCount(0, 2 ** 20) })],

@@ -48,7 +48,8 @@ function writePut(
   at = putNumber(run, at, Math.max(1, acknowledged));
   at = putNumber(run, at, writer.length);
   for (const byte of writer) run[at++] = byte;
-  const [from, to] = [frames.of(bytes), runs.of(run)];
+  const from = frames.of(bytes);
+  const to = runs.of(run);
   at = putNumber(run, at, keyEnd - keyAt);
   const isAscii = copyAscii(from, keyAt, keyEnd, to, at);
   at += keyEnd - keyAt;

@@ -5,7 +5,9 @@ import { type MetricRow, sections } from "./table.ts";
 const cluster = 'job="$job"';
 const interval = "$__rate_interval";
 const source = { type: "prometheus", uid: "${datasource}" };
-const [panelWidth, panelHeight, panelsInRow] = [8, 7, 3];
+const panelWidth = 8;
+const panelHeight = 7;
+const panelsInRow = 3;
 
 interface Target {
   readonly expr: string;
@@ -69,7 +71,8 @@ export function dashboard(): string {
     y += 1;
     const entries = Object.entries(rows as Readonly<Record<string, MetricRow>>);
     for (const [at, [name, row]] of entries.entries()) {
-      const [x, line] = [(at % panelsInRow) * panelWidth, Math.floor(at / panelsInRow)];
+      const x = (at % panelsInRow) * panelWidth;
+      const line = Math.floor(at / panelsInRow);
       panels.push({
         id: panels.length + 1,
         type: "timeseries",
@@ -86,14 +89,25 @@ export function dashboard(): string {
   const variables = [
     { name: "datasource", type: "datasource", query: "prometheus", label: "source" },
     {
-      ...{ name: "job", type: "query", label: "cluster", datasource: source, refresh: 1 },
+      name: "job",
+      type: "query",
+      label: "cluster",
+      datasource: source,
+      refresh: 1,
       query: "label_values(blixard_build_info, job)",
     },
   ];
   return `${JSON.stringify(
     {
-      ...{ uid: "blixard", title: "blixard", tags: ["blixard"], schemaVersion: 37, editable: true },
-      ...{ refresh: "30s", time: { from: "now-6h", to: "now" }, templating: { list: variables }, panels },
+      uid: "blixard",
+      title: "blixard",
+      tags: ["blixard"],
+      schemaVersion: 37,
+      editable: true,
+      refresh: "30s",
+      time: { from: "now-6h", to: "now" },
+      templating: { list: variables },
+      panels,
     },
     null,
     2,

@@ -43,8 +43,10 @@ function alertsTable(): string {
 
 /** Replaces the part between the marks for `what`. */
 function replacePart(text: string, what: string, part: string): string {
-  const [begin, end] = [`<!-- ${what}: ${notice} -->\n`, `<!-- end of ${what} -->`];
-  const [before, after] = [text.indexOf(begin), text.indexOf(end)];
+  const begin = `<!-- ${what}: ${notice} -->\n`;
+  const end = `<!-- end of ${what} -->`;
+  const before = text.indexOf(begin);
+  const after = text.indexOf(end);
   if (before < 0 || after < before) throw new Error(`there are no marks for ${what}`);
   return `${text.slice(0, before + begin.length)}\n${part}\n${text.slice(after)}`;
 }

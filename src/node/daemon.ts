@@ -143,7 +143,11 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     fatal: fail,
   });
   const groups: Groups = new Groups({
-    ...{ ...node, loop, registry, fail, log: log.for("shards") },
+    ...node,
+    loop,
+    registry,
+    fail,
+    log: log.for("shards"),
     ask: (leader, of, question, timeoutMs) => askPeer(network.transport, trace, leader, of, question, timeoutMs),
     renew: (worker, epoch, timeoutMs) => new Promise((done) => leases.duties.renew(worker, epoch, timeoutMs, done)),
     assertOff: (worker, asserted) => new Promise((done) => leases.duties.assertOff(worker, asserted, done)),
@@ -160,7 +164,12 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const runs = openRunDirectories(config);
   const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
-    ...{ ...node, drivers, runs, images, networks: networking.networks, requests },
+    ...node,
+    drivers,
+    runs,
+    images,
+    networks: networking.networks,
+    requests,
     ...executorSettings(config),
     pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun(),
@@ -247,7 +256,10 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     wallClock,
     timers,
     machine: () => replica.machine,
-    ...{ listen, addresses, addressOf, dialNode },
+    listen,
+    addresses,
+    addressOf,
+    dialNode,
   };
 }
 
@@ -270,7 +282,10 @@ function clusterPartsOf(node: LoadedNode, requests: Requests, log: Log, transpor
 
 function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transport: () => PeerTransport): Shards {
   return new Shards({
-    ...{ ...node, groups, loop, log },
+    ...node,
+    groups,
+    loop,
+    log,
     epoch: () => node.identity.epoch,
     isConnected: (member) => transport().connected(member),
     ask: (...asked) => askAboutShard(transport(), node.trace, ...asked),
@@ -302,8 +317,10 @@ function networksOf(node: LoadedNode, requests: Requests, log: Log) {
 
 async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu, log: Log) {
   const drivers = await openDrivers(config, {
-    ...{ images: images.guestImage.bind(images), cds: images.cdPath.bind(images) },
-    ...{ models: qemu.modelFor.bind(qemu), extras: qemu.extrasFor.bind(qemu) },
+    images: images.guestImage.bind(images),
+    cds: images.cdPath.bind(images),
+    models: qemu.modelFor.bind(qemu),
+    extras: qemu.extrasFor.bind(qemu),
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
   });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);

@@ -55,7 +55,9 @@ export class Maintenance {
     const { executor, leases, replica, inForce, identity } = parts;
     const hasLease = (): boolean => leases.worker.mayRun() && executor.leased.known();
     const departures = (this.#departures = new DepartureLoop({
-      ...{ ...parts, sessionId: randomUUID(), mayRun: hasLease },
+      ...parts,
+      sessionId: randomUUID(),
+      mayRun: hasLease,
       guestOf: ({ uuid, generation }) => {
         const guest = executor.handleOf(uuid)?.guest;
         return guest === undefined ? null : { ...guest, generation };
@@ -63,7 +65,11 @@ export class Maintenance {
       isReachable: (node) => parts.transport().connected(node),
     }));
     this.#round = new RoundLoop({
-      ...{ ...parts, sessionId: randomUUID(), boot: presentBoot(), hasLease, departures },
+      ...parts,
+      sessionId: randomUUID(),
+      boot: presentBoot(),
+      hasLease,
+      departures,
       leadingTerm: () => (replica.raft.role === "Leader" ? replica.raft.currentTerm : null),
       settings: () => inForce.config,
       commands: new CommandDirectory(inForce.config.dataDir, inForce.config.name, () => identity.epoch),

@@ -66,7 +66,8 @@ export class Monitoring {
     this.observer = observeCalls(registry);
     this.#delays = registry.histogram("blixard_event_loop_late_seconds", {});
     this.pages = monitoringPages({
-      ...{ registry, clock },
+      registry,
+      clock,
       writingMs: () => loop.writingMs,
       isRunning: () => this.#isEnding?.() === false,
       linearize: (timeoutMs) => requests.linearize(timeoutMs),

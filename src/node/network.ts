@@ -148,7 +148,8 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
   const server = await openServer(config, {
     node: identity.stored.name,
     security,
-    ...{ pages: monitoring.pages, observer: monitoring.observer },
+    pages: monitoring.pages,
+    observer: monitoring.observer,
     handlers: limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
     identifySecret: (secret) => webCallerOf(replica.machine, secret),
     readerPatienceMs: config.readerPatienceMs,

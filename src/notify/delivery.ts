@@ -27,7 +27,8 @@ export async function deliver({ settings: { webhook = "", mail }, message }: Del
 async function post(webhook: string, message: Message): Promise<string | null> {
   const url = new URL(webhook);
   const login = [url.username, url.password].map(decodeURIComponent).join(":");
-  [url.username, url.password] = ["", ""];
+  url.username = "";
+  url.password = "";
   const headers = {
     "content-type": "application/json",
     ...(login === ":" ? {} : { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
@@ -41,14 +42,19 @@ async function post(webhook: string, message: Message): Promise<string | null> {
 async function send({ to, from, server, login }: MailSettings, message: Message): Promise<string | null> {
   const { createTransport } = await import("nodemailer");
   const { protocol, hostname, port } = new URL(server);
-  const [secure, host] = [protocol === "smtps:", hostname.replaceAll(/[[\]]/g, "")];
+  const secure = protocol === "smtps:";
+  const host = hostname.replaceAll(/[[\]]/g, "");
   // The mail server of a machine mostly has a certificate that nobody has signed.
   const isLocal = host === "localhost" || isLoopback(host);
   const transport = createTransport({
-    ...{ host, secure, port: Number(port) || (secure ? 465 : login === undefined ? 25 : 587) },
+    host,
+    secure,
+    port: Number(port) || (secure ? 465 : login === undefined ? 25 : 587),
     ...(isLocal ? { ignoreTLS: true } : { requireTLS: login !== undefined }),
     ...(login !== undefined && { auth: { user: login.user, pass: login.password } }),
-    ...{ connectionTimeout: answerMs, greetingTimeout: answerMs, socketTimeout: answerMs },
+    connectionTimeout: answerMs,
+    greetingTimeout: answerMs,
+    socketTimeout: answerMs,
   });
   const { rejected } = await transport.sendMail({ from, to: [...to], subject: message.text, text: mailText(message) });
   return rejected.length === 0 ? null : `the mail server refuses ${rejected.map(String).join(", ")}`;

@@ -83,7 +83,8 @@ export function messageOf(cluster: string, epoch: number, changes: readonly Inci
 }
 
 export function testMessage(cluster: string, node: string, id: string, dateMs: number): Message {
-  const [text, time] = [`a test from node ${node}`, new Date(dateMs).toISOString()];
+  const text = `a test from node ${node}`;
+  const time = new Date(dateMs).toISOString();
   return {
     cluster,
     text: `blixard: ${text}`,

@@ -10,11 +10,15 @@ import { isKnown, textIn, type Values } from "./values.ts";
 
 export const providerAttributes: readonly Attribute[] = [
   {
-    ...{ name: "context", type: "string", use: "optional" },
+    name: "context",
+    type: "string",
+    use: "optional",
     description: "Context that `blixard login` has created. [default: BLIXARD_CONTEXT]",
   },
   {
-    ...{ name: "addr", type: "string", use: "optional" },
+    name: "addr",
+    type: "string",
+    use: "optional",
     description:
       "HOST:PORT of the only daemon to ask. [default: all nodes of the context, else BLIXARD_ADDR, else the daemon of this machine]",
   },
@@ -34,7 +38,9 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
   const destination = await findDestination({ context, address });
   const link: ClusterLink = (timeoutMs) =>
     new DaemonSession({
-      ...{ address: destination.addresses[0] ?? "", timeoutMs: timeoutMs ?? null, notify: () => {} },
+      address: destination.addresses[0] ?? "",
+      timeoutMs: timeoutMs ?? null,
+      notify: () => {},
       connect: (_, options) => roaming(destination, options.timeoutMs),
     });
   // This renews the certificate of a user who runs no commands.

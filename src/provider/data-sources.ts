@@ -32,7 +32,9 @@ const listOf = (fields: readonly Pick<Attribute, "name" | "type">[]): ValueType 
 ];
 
 const labelFilter = (what: string): Attribute => ({
-  ...{ name: "label", type: textList, use: "optional" },
+  name: "label",
+  type: textList,
+  use: "optional",
   description: `Only ${what} that have all these labels, such as zone=a.`,
 });
 

@@ -16,7 +16,9 @@ const fromFlags = attributesOf(flags);
 
 const files: readonly Attribute[] = [
   {
-    ...{ name: "source", type: "string", use: "required" },
+    name: "source",
+    type: "string",
+    use: "required",
     description:
       "Name in the catalogue, URL or file of a disk image or an ISO image; or, with `initrd`, a kernel file.",
   },
@@ -70,7 +72,8 @@ async function findImage(operation: Operation, name: string): Promise<ImageView 
 }
 
 async function importFrom(operation: Operation, planned: Values, isNewVersion: boolean): Promise<Values> {
-  const [name, source] = [textIn(planned, "name"), await sourceOf(planned, isNewVersion)];
+  const name = textIn(planned, "name");
+  const source = await sourceOf(planned, isNewVersion);
   const added = importSource(operation.daemon, name, source, (line) => operation.warn(line));
   return { digest: (await operation.unlessStopped(added, `the import of image ${name}`)).digest };
 }

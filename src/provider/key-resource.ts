@@ -15,7 +15,8 @@ export const keyResource: Resource = {
     computed("version", "number", "Its version, which grows with each write."),
   ],
   async create(operation, planned) {
-    const [key, value] = [textIn(planned, "key"), textIn(planned, "value")];
+    const key = textIn(planned, "key");
+    const value = textIn(planned, "value");
     const { version } = await operation
       .write((asked, request, options) => asked.kv.putIfAbsent({ request, key, value }, options), { keys: [key] })
       .catch((error: unknown) => {

@@ -40,7 +40,9 @@ export class Provider {
       Object.fromEntries(Object.entries(kinds).map(([type, kind]) => [type, schemaOf(kind, kinds === resources)]));
     return {
       provider: schemaOf({ description: "A blixard cluster.", attributes: providerAttributes }, false),
-      ...{ resources: all(resources), dataSources: all(dataSources), capabilities: { plansDeletions: true } },
+      resources: all(resources),
+      dataSources: all(dataSources),
+      capabilities: { plansDeletions: true },
     };
   }
 
@@ -87,7 +89,8 @@ export class Provider {
     const resource = resourceOf(request.type);
     const { attributes } = resource;
     return this.#answer(attributes, async (operation) => {
-      const [prior, config] = [unpack(request.prior), unpack(request.next) && unpack(request.config)];
+      const prior = unpack(request.prior);
+      const config = unpack(request.next) && unpack(request.config);
       if (config === null) {
         if (prior !== null) resource.reviewRemoval?.(operation, prior);
         return { state: pack(attributes, null) };
@@ -102,7 +105,8 @@ export class Provider {
   applyResourceChange(request: Request): Promise<object> {
     const resource = resourceOf(request.type);
     const { attributes } = resource;
-    const [prior, planned] = [unpack(request.prior), unpack(request.next)];
+    const prior = unpack(request.prior);
+    const planned = unpack(request.next);
     const apply = async (operation: Operation): Promise<Values | null> => {
       if (planned === null) return resource.remove(operation, prior ?? {}).then(() => null);
       if (prior === null) return settled(planned, await resource.create(operation, planned));
@@ -170,9 +174,12 @@ export class Provider {
 /** An optional attribute of a resource counts as computed, too, so that a plan may keep a value that means the same. */
 function schemaOf({ description, attributes }: Described, isResource: boolean): object {
   const described = attributes.map(({ name, type, use, isSecret, ...attribute }) => ({
-    ...{ name, type: Buffer.from(JSON.stringify(type)), sensitive: isSecret },
+    name,
+    type: Buffer.from(JSON.stringify(type)),
+    sensitive: isSecret,
     description: withAttributeNames(attribute.description, attributes),
-    ...{ required: use === "required", optional: use === "optional" },
+    required: use === "required",
+    optional: use === "optional",
     computed: use === "computed" || (isResource && use === "optional"),
   }));
   return { block: { description, attributes: described } };

@@ -50,7 +50,8 @@ export async function planOf(attributes: readonly Attribute[], prior: Values | n
   const planned: Record<string, Value> = {};
   for (const attribute of attributes.filter(({ use }) => use !== "computed")) {
     const { name, isKept = false } = attribute;
-    const [was = null, wanted = null] = [prior?.[name], config[name]];
+    const was = prior?.[name] ?? null;
+    const wanted = config[name] ?? null;
     // Clients accept the prior value in place of the configured one, unless it is null.
     const stays = was !== null && ((isKept && wanted === null) || (await meansSame(attribute, was, wanted)));
     planned[name] = stays ? was : wanted;

@@ -19,7 +19,8 @@ const sorted = <T>(items: readonly T[]): readonly T[] => [...new Set(items)].sor
 
 const fromFlags = attributesOf(flags, {
   vms: {
-    ...{ type: textList, description: 'Names of VMs, or `["all"]`.' },
+    type: textList,
+    description: 'Names of VMs, or `["all"]`.',
     normalized: (names: string) => sorted(names.split(",").map((name) => name.trim())),
   },
   at: { type: textList, description: "Times of the day.", normalized: sorted },
@@ -27,7 +28,8 @@ const fromFlags = attributesOf(flags, {
   zone: { fallback: "UTC", description: "Time zone, such as Europe/Berlin. [default: UTC]" },
   endpoint: { description: "Server of a target in S3." },
   region: { fallback: "us-east-1" },
-  ...{ keep: { fallback: "all" }, test: { fallback: "never" } },
+  keep: { fallback: "all" },
+  test: { fallback: "never" },
   encrypt: { isKept: true, description: "Encrypt the backups. This cannot be switched off." },
 });
 

@@ -27,11 +27,15 @@ const ofTable = settingNames.flatMap((setting) => {
 const changes: Readonly<Record<string, Partial<Attribute>>> = {
   image: { fallback: "default" },
   network: { fallback: ["user"] },
-  ...{ "restart-backoff": { fallback: "1s" }, "health-threshold": { fallback: 3 } },
-  ...{ "health-interval": { fallback: "10s" }, "health-timeout": { fallback: "2s" } },
+  "restart-backoff": { fallback: "1s" },
+  "health-threshold": { fallback: 3 },
+  "health-interval": { fallback: "10s" },
+  "health-timeout": { fallback: "2s" },
   label: { normalized: (labels: readonly string[]) => labels.toSorted() },
   // Their defaults depend on how the VM was created.
-  ...{ disk: { isKept: true }, failover: { isKept: true }, firmware: { isKept: true } },
+  disk: { isKept: true },
+  failover: { isKept: true },
+  firmware: { isKept: true },
   "stop-timeout": { isKept: true },
   "ssh-key": { description: "Public SSH keys that may log in as the default user of the image." },
   "password-file": {
@@ -132,7 +136,10 @@ export function statusOf(view: VmView): Values {
   const { present, wanted } = settingsIn(view);
   const { addresses = [] } = JSON.parse(view.details || "{}") as { readonly addresses?: readonly string[] };
   return {
-    ...{ id: view.uuid, worker: view.ownerName, state: view.observed, addresses },
+    id: view.uuid,
+    worker: view.ownerName,
+    state: view.observed,
+    addresses,
     pending: differingSettings(present, wanted),
   };
 }

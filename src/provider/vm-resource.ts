@@ -35,7 +35,11 @@ export const vmResource: Resource = {
   attributes: vmAttributes,
   validate: wantedIn,
   review: reviewVm,
-  ...{ reviewRemoval, create, read, update, remove },
+  reviewRemoval,
+  create,
+  read,
+  update,
+  remove,
 };
 
 const computedOf = (view: VmView): Values => ({ ...statusOf(view), if_destroyed: lossOf(view) });
@@ -102,7 +106,8 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
   const view = await requireVm(operation, prior);
   const { flags, request } = await wantedIn(planned);
   const { changed } = await planOf(vmAttributes, prior, planned);
-  const [name, newName] = [view.name, textIn(planned, "name")];
+  const name = view.name;
+  const newName = textIn(planned, "name");
   if (name !== newName && (await vmNamed(operation, newName)) !== null)
     throw new UserError("ALREADY_EXISTS", `VM ${name} cannot be renamed, because there is a VM ${newName}`, {
       next: "Choose another name.",

@@ -84,7 +84,8 @@ export class RaftLog {
   /** Returns the lowest index after which the log contains at most `maxBytes`. */
   indexBefore(maxBytes: number): number {
     const enough = this.#endOf(this.lastIndex) - maxBytes;
-    let [low, high] = [this.#startIndex, this.lastIndex];
+    let low = this.#startIndex;
+    let high = this.lastIndex;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#endOf(middle) >= enough) high = middle;

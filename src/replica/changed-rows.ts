@@ -92,9 +92,11 @@ function compare(one: RowChange, other: RowChange): number {
 /** Merges two sorted lists. For equal keys, the row of `one` comes first. */
 function merge(one: readonly RowChange[], other: readonly RowChange[]): RowChange[] {
   const merged: RowChange[] = [];
-  let [left, right] = [0, 0];
+  let left = 0;
+  let right = 0;
   while (left < one.length && right < other.length) {
-    const [first, second] = [one[left] as RowChange, other[right] as RowChange];
+    const first = one[left] as RowChange;
+    const second = other[right] as RowChange;
     if (compare(first, second) <= 0) {
       merged.push(first);
       left += 1;

@@ -48,7 +48,8 @@ export class QuotaLines {
   }
 
   #vmChange({ key: vm, formerKey = vm, record }: Extract<Write, { table: "vm" }>): readonly Change[] {
-    const [before, after] = [this.#members.get(formerKey), record === null ? undefined : memberOf(record)];
+    const before = this.#members.get(formerKey);
+    const after = record === null ? undefined : memberOf(record);
     this.#members.delete(formerKey);
     if (after === undefined)
       return before === undefined ? none : [{ project: "", vm, uuid: before.uuid, share: noUsage }];

@@ -39,13 +39,18 @@ export interface RecoveryState {
 export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(stored.rows)): RecoveryState {
   const { group, hardState, applied, entries } = stored;
   let { configuration, configurationIndex } = applied;
-  let [lastIndex, lastTerm] = [applied.index, applied.term];
+  let lastIndex = applied.index;
+  let lastTerm = applied.term;
   for (const entry of entries) {
     if (entry.index <= applied.index) continue;
     assert(entry.index === lastIndex + 1, "the log goes on where the rows end");
     applyEntry(machine, entry, configuration);
-    if (entry.kind === "configuration") [configuration, configurationIndex] = [configurationOf(entry), entry.index];
-    [lastIndex, lastTerm] = [entry.index, entry.term];
+    if (entry.kind === "configuration") {
+      configuration = configurationOf(entry);
+      configurationIndex = entry.index;
+    }
+    lastIndex = entry.index;
+    lastTerm = entry.term;
   }
   return {
     group,

@@ -50,10 +50,8 @@ export class Waiters {
     const kept: AcceptedBatch[] = [];
     for (const batch of this.#batches) {
       const { index, proposals } = batch;
-      const [start, end] = [
-        Math.max(from - index, this.#applied + 1 - index, 0),
-        Math.min(to - index + 1, proposals.length),
-      ];
+      const start = Math.max(from - index, this.#applied + 1 - index, 0);
+      const end = Math.min(to - index + 1, proposals.length);
       if (start >= end) {
         kept.push(batch);
         continue;

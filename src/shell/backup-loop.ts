@@ -139,7 +139,14 @@ export class BackupLoop {
     const name = getVmByUuid(replica.machine, uuid)?.spec.name ?? vm;
     log.info("a backup begins", { schedule, vm: name, turn });
     return begin({
-      ...{ schedule, scheduleId, settings, isUsed, key, runMs, turn, vm: uuid === "" ? null : { name, uuid } },
+      schedule,
+      scheduleId,
+      settings,
+      isUsed,
+      key,
+      runMs,
+      turn,
+      vm: uuid === "" ? null : { name, uuid },
       level: levelOf(replica.machine),
       ...(encryption !== undefined && { encryption }),
       ...(good !== undefined && { lastGood: good }),

@@ -33,7 +33,9 @@ export function nextKeepingStep(
     return { kind: "open" };
   const all = members(committedConfiguration(meta.raft).configuration);
   const step = nextMemberStep({
-    ...{ configuration, wanted: record, self: raft.self },
+    configuration,
+    wanted: record,
+    self: raft.self,
     memberOf: (id) => all.find((member) => member.id === id),
     isHeard: (id) => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs) < heardWithinMs,
     hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,

@@ -74,7 +74,8 @@ export class RoundLoop {
     if (round.turn?.node === self) yield* this.#takeTurn(round, round.turn);
     const isSurveyed = leadingTerm() !== null && needsSurvey(round);
     const survey = isSurveyed ? yield* wait(ask()) : [];
-    const [state, term] = [machine(), leadingTerm()];
+    const state = machine();
+    const term = leadingTerm();
     if (term !== null && runningRound(state) === round && isSurveyed === needsSurvey(round)) {
       const command = this.#duty.step({ state, round, leader: self, survey }, term, clock());
       if (command !== null) yield* this.#submit(command);
@@ -87,7 +88,11 @@ export class RoundLoop {
     const isWorker = machine().workers.has(self);
     const { maintenanceRun: mayRun, rebootCommand } = settings();
     const effect = turnEffect({
-      ...{ round, turn, mayRun, rebootCommand, own: { process: sessionId, boot } },
+      round,
+      turn,
+      mayRun,
+      rebootCommand,
+      own: { process: sessionId, boot },
       hasStarted: this.#started === turn.sinceIndex,
       drain: isWorker ? departures.progressSince(turn.sinceIndex) : { kind: "over" },
       isReady: !isWorker || hasLease(),

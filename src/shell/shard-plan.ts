@@ -136,7 +136,8 @@ function balanced(view: ClusterView, { shard, voters, isPinned, preferred }: Sha
   const spare = heard(view).filter((id) => !voters.includes(id));
   for (const voter of voters.filter((id) => !isPinned || id !== preferred)) {
     const rest = voters.filter((id) => id !== voter);
-    const [best, cost] = [bestOf(view, shard, rest, spare), costOf(view, shard, rest, voter)];
+    const best = bestOf(view, shard, rest, spare);
+    const cost = costOf(view, shard, rest, voter);
     if (best === undefined || compare(best.cost.slice(0, 3), cost) > 0) continue;
     if ((best.cost[3] ?? 0) < (cost[3] ?? 0)) return [...rest, best.id];
   }

@@ -70,7 +70,8 @@ export class ShutdownDrain {
     if (!machine().workers.has(self)) return "this node is no worker";
     if (levelOf(machine()) < maintenanceLevel) return `VMs move away only from level ${maintenanceLevel} on`;
     const endMs = clock() + withinMs;
-    let [servedMs, drainedIndex] = [clock(), Infinity];
+    let servedMs = clock();
+    let drainedIndex = Infinity;
     for (; clock() < endMs; yield* wait(sleep(pollMs))) {
       if (isServing()) servedMs = clock();
       if (clock() - servedMs >= withoutQuorumMs) return "the cluster has no quorum, or this worker no lease";

@@ -60,8 +60,11 @@ function resultOf({ world, nodes }: ShardCluster, clients: readonly KeyClient[])
   return {
     lines: nodes.map(({ id, member, lines }) => ({ node: id, name: member.name, lines: lines.lines })),
     stats: {
-      ...{ ...world.stats, ...world.network.stats, reads: shardStats.reads },
-      ...{ virtualSeconds: world.scheduler.nowMs / 1_000, events: world.scheduler.events },
+      ...world.stats,
+      ...world.network.stats,
+      reads: shardStats.reads,
+      virtualSeconds: world.scheduler.nowMs / 1_000,
+      events: world.scheduler.events,
       lines: sum(nodes, ({ lines }) => lines.written),
       diskWrites: sum(nodes, ({ disks }) => disks.writes),
       acknowledged: sum(clients, ({ acknowledged }) => acknowledged),

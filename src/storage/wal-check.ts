@@ -98,7 +98,10 @@ async function inspect(size: number, read: ReadAt): Promise<Inspected> {
         sums = checksum(frame.subarray(frameHeaderBytes), littleEndian, sums);
         if (ofThisLog && holds(sums, frame, 16)) {
           const to = headerBytes + first * frameBytes + at + frameBytes;
-          if (isCommit) [last, begins] = [{ from: begins, to }, to];
+          if (isCommit) {
+            last = { from: begins, to };
+            begins = to;
+          }
           continue;
         }
         broken = first + at / frameBytes;

@@ -78,7 +78,8 @@ function* portionsOf(rows: Iterable<RowWrite>): Generator<readonly RowWrite[]> {
   for (const row of rows) {
     if (portion.length === atOnce.rows || letters >= atOnce.letters) {
       yield portion;
-      [portion, letters] = [[], 0];
+      portion = [];
+      letters = 0;
     }
     portion.push(row);
     letters += row.value?.length ?? 0;

@@ -6,7 +6,8 @@ import { pathToFileURL } from "node:url";
 import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
 
 /** The places of two flags that a thread shares with its parent. */
-const [isBusy, isEnding] = [0, 1];
+const isBusy = 0;
+const isEnding = 1;
 /** A thread that has run out of memory stays busy. */
 const longestWaitMs = 10_000;
 /** Undefined in the main thread. */

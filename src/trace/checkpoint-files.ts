@@ -96,7 +96,8 @@ async function writeAll(
 }
 
 async function hasHash(path: string, bytes: number, hash: string): Promise<boolean> {
-  const [start, end] = [checkpointBeginning(hash).length, bytes - checkpointEnd.length - 1];
+  const start = checkpointBeginning(hash).length;
+  const end = bytes - checkpointEnd.length - 1;
   if (end < start) return false;
   const found = createHash("sha256");
   for await (const data of createReadStream(path, { start, end })) found.update(data as Buffer);

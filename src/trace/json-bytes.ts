@@ -3,8 +3,17 @@
  * few at a time. Creating, joining and encoding strings for them would take twice as long.
  */
 
-const [quote, colon, comma, backslash, firstPlain, lastPlain, zero] = [0x22, 0x3a, 0x2c, 0x5c, 0x20, 0x7e, 0x30];
-const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
+const quote = 0x22;
+const colon = 0x3a;
+const comma = 0x2c;
+const backslash = 0x5c;
+const firstPlain = 0x20;
+const lastPlain = 0x7e;
+const zero = 0x30;
+const openBrace = 0x7b;
+const closeBrace = 0x7d;
+const openBracket = 0x5b;
+const closeBracket = 0x5d;
 /** Larger numbers are rare and are left to `JSON.stringify`. */
 const mostByHand = 1e9;
 const startBytes = 16 * 1024;

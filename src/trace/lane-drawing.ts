@@ -84,7 +84,9 @@ export class LaneDrawing {
   }
 
   #stretch({ lane, from, to, kind }: Stretch): Shape {
-    const [x, y1, y2] = [this.#x(lane), this.#y(from), this.#y(to)];
+    const x = this.#x(lane);
+    const y1 = this.#y(from);
+    const y2 = this.#y(to);
     if (kind === "leads" || kind === "silent") return ["line", { class: `life ${kind}`, x1: x, x2: x, y1, y2 }];
     const bar = { x: x - 6, y: y1, width: 12, height: y2 - y1, rx: 3 };
     return ["rect", { class: kind === "runs" ? kind : "runs maybe", ...bar }];
@@ -95,12 +97,15 @@ export class LaneDrawing {
     const from = sender ?? row;
     const isInSight = Math.max(from, row) >= sight.first && Math.min(from, row) < sight.last;
     if (lane === undefined || (sender === undefined && !isSentEarlier) || !isInSight) return [];
-    const [x2, y2] = [this.#x(lane), this.#y(row)];
+    const x2 = this.#x(lane);
+    const y2 = this.#y(row);
     const x1 = sender === undefined ? x2 - 24 : this.#x(this.#drawn.rows[sender]?.lane ?? 0);
     const y1 = this.#y(sender ?? row - 0.5);
     const length = Math.hypot(x2 - x1, y2 - y1);
-    const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-    const [tipX, tipY] = [x2 - dx * 8, y2 - dy * 8];
+    const dx = (x2 - x1) / length;
+    const dy = (y2 - y1) / length;
+    const tipX = x2 - dx * 8;
+    const tipY = y2 - dy * 8;
     const wings = [1, -1].map((side) => `M${tipX - dx * 6 - side * dy * 3.5},${tipY - dy * 6 + side * dx * 3.5}`);
     const d = [`M${x1},${y1}`, ...wings].map((start) => `${start}L${tipX},${tipY}`).join("");
     const kinds = ["sent", sender === undefined && "earlier", (row === selected || from === selected) && "selected"];
@@ -109,7 +114,8 @@ export class LaneDrawing {
 
   #step({ lane, stored = [], isBad }: Mark, row: number): readonly Shape[] {
     if (lane === undefined) return [];
-    const [cy, ends] = [this.#y(row), [lane, ...stored].map((one) => this.#x(one))];
+    const cy = this.#y(row);
+    const ends = [lane, ...stored].map((one) => this.#x(one));
     const agreed: Shape = ["line", { class: "agreed", x1: Math.min(...ends), x2: Math.max(...ends), y1: cy, y2: cy }];
     const r = isBad ? 5.5 : Math.min(5.5, 1 + this.#sight.row / 3);
     return [

@@ -34,7 +34,8 @@ export class TraceCopy {
     this.#place = { file: "", offset: 0, afterSeq };
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     const files = traceFilesIn(directory);
-    const [first, file] = [files[0], files.at(-1)];
+    const first = files[0];
+    const file = files.at(-1);
     if (first === undefined || file === undefined) return;
     const offset = repairedLength(this.#pathOf(file));
     this.#bytes = statSync(this.#pathOf(file)).size;

@@ -31,7 +31,8 @@ export function fullerForm(first: string, second: string): string {
   const [one, other] = forms;
   try {
     for (;;) {
-      const [here, there] = [one.next(), other.next()];
+      const here = one.next();
+      const there = other.next();
       const common = Math.min(here.length, there.length);
       if (here.compare(there, 0, common, 0, common) !== 0) return undamaged(one, other);
       if (here.length !== there.length) return here.length > there.length ? first : second;

@@ -90,7 +90,9 @@ export class TraceUpkeep {
 
   #start(): void {
     this.#timer = undefined;
-    const [directory, rules, open] = [this.#directory, this.#rules(), this.#open];
+    const directory = this.#directory;
+    const rules = this.#rules();
+    const open = this.#open;
     if (open === undefined) return;
     const fail = (error: unknown): void =>
       this.#report({ kind: "failure", task: "compressed", path: directory, reason: (error as Error).message });

@@ -57,7 +57,8 @@ export function startPeerTransport(options: PeerTransportOptions): RunningPeerTr
 const firstEpoch = 1;
 
 function epochRefusal(mine: number, theirs: number): string {
-  const [older, newer] = [Math.min(mine, theirs), Math.max(mine, theirs)];
+  const older = Math.min(mine, theirs);
+  const newer = Math.max(mine, theirs);
   return `the cluster was recovered and is in epoch ${newer}; a member of epoch ${older} was given up, and must join anew with \`blixard join TOKEN --keep-disks\``;
 }
 

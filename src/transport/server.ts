@@ -373,7 +373,8 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
     duplex: new Map(),
     relayed: new Set(),
   };
-  const [health, reflection] = [new Health(services.map(serviceNameOf)), new Reflection()];
+  const health = new Health(services.map(serviceNameOf));
+  const reflection = new Reflection();
   addServices(server, options, context);
   addService(server, healthMethods, health, context);
   addReflection(reflection, context);

@@ -54,7 +54,8 @@ export class SocketOwners {
 
   /** Returns the owner of the other end, which may be that of the client or of the server. */
   find({ remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 }: Ends): Promise<Owner> {
-    const [other, own] = [addressOf(remoteAddress), addressOf(localAddress)];
+    const other = addressOf(remoteAddress);
+    const own = addressOf(localAddress);
     if (other === null || own === null) return Promise.resolve(null);
     return new Promise((answer) => {
       const ends = `${other}:${hex(remotePort)} ${own}:${hex(localPort)}`;
@@ -110,7 +111,8 @@ function acceptOwner(question: Question, uid: number): boolean {
   return isCertain;
 }
 
-const [openFile, readFile] = [promisify(open), promisify(read)];
+const openFile = promisify(open);
+const readFile = promisify(read);
 
 /** Descriptors of the lists. They stay open, because opening a list takes as long as reading a short one. */
 const descriptors = new Map<string, Promise<number | null>>();

@@ -58,7 +58,7 @@ export class HistoryFiles {
    */
   async save(): Promise<Error | null> {
     let failure: Error | null = null;
-    for (const [id, entry] of [...this.#loaded]) {
+    for (const [id, entry] of Array.from(this.#loaded)) {
       const saveOne = async (): Promise<void> => {
         if (this.#loaded.get(id) !== entry) return;
         if (entry.history.hasChanges) await this.#write(id, entry.history, false);

@@ -102,7 +102,8 @@ export class History {
       const { stepMs, points } = ranges[range];
       const lastStep = Math.ceil(untilMs / stepMs) - 1;
       for (let step = Math.max(1, Math.floor(fromMs / stepMs), lastStep - points + 1); step <= lastStep; step++) {
-        const [first, last] = [Math.max(0, fromMs - step * stepMs), Math.min(stepMs, untilMs - step * stepMs)];
+        const first = Math.max(0, fromMs - step * stepMs);
+        const last = Math.min(stepMs, untilMs - step * stepMs);
         const at = offsetOf(range, step);
         this.#extend(at, step, Math.round(first), Math.round(last));
         for (const [place, name] of seriesNames.entries()) this.#weigh(at, place, values[name], (last - first) / 1000);
@@ -143,7 +144,8 @@ export class History {
   }
 
   #mergeSlot(other: Buffer, at: number): void {
-    const [ours, theirs] = [spanIn(this.#bytes, at), spanIn(other, at)];
+    const ours = spanIn(this.#bytes, at);
+    const theirs = spanIn(other, at);
     if (theirs.step === 0 || theirs.step < ours.step) return;
     const overlap = theirs.step === ours.step && theirs.first < ours.last && ours.first < theirs.last;
     // Periods overlap if samples come a second time, or if clocks differ. The longer period then counts alone.

@@ -46,7 +46,8 @@ export function parseInterfaces(text: string, timeMs: number): readonly DeviceCo
 export function parseDisks(text: string, timeMs: number): readonly DeviceCount[] {
   const lines = text.matchAll(/^ *\d+ +\d+ (\S+) \d+ \d+ (\d+) \d+ \d+ \d+ (\d+) /gm);
   return [...lines].map(([, device = "", read, written]) => ({
-    ...{ device, timeMs },
+    device,
+    timeMs,
     input: Number(read) * sectorBytes,
     output: Number(written) * sectorBytes,
   }));

@@ -68,7 +68,8 @@ export class Meter {
     for (const [name, { count: before }] of known) {
       if (notAsked.includes(name)) continue;
       const count = answers.get(name) ?? before;
-      const [input, output] = [count.input - before.input, count.output - before.output];
+      const input = count.input - before.input;
+      const output = count.output - before.output;
       const seconds = (count.timeMs - before.timeMs) / 1000;
       const isValid = input >= 0 && output >= 0 && seconds > 0;
       known.set(name, isValid ? { count, rates: [input / seconds, output / seconds] } : { count });

@@ -36,7 +36,8 @@ export class MoveFinder {
       }
       const from = what === "moved" ? /([^\s()]+)\)?$/.exec(text)?.[1] : undefined;
       if (from === undefined || node === null) continue;
-      const [failed, granted] = [this.#failed.get(from), leaseOf(from)?.epoch ?? 0];
+      const failed = this.#failed.get(from);
+      const granted = leaseOf(from)?.epoch ?? 0;
       const isFailover = failed !== undefined && !(failed < granted && granted < index);
       places.set(subject, [...(places.get(subject) ?? []), moves.length]);
       moves.push({ index, timeMs, kind: isFailover ? "failover" : "move", vm: subject, nameNow: null, from, to: node });

@@ -47,7 +47,8 @@ function members(
   const entry = facts.entry(node, told.index);
   if (!isConfiguration(entry)) return undefined;
   for (const part of parts) {
-    const [said, committed] = [told[part] ?? [], nodesIn(entry, part)];
+    const said = told[part] ?? [];
+    const committed = nodesIn(entry, part);
     const role = part === "outgoing" ? "former voters" : part;
     const extra = said.find((member) => !committed.includes(member));
     if (extra !== undefined)

@@ -70,7 +70,8 @@ function ofDiskChanges({ index, diskChanges = [] }: Step<"Apply">, conjunct: str
 }
 
 function ofFiles(line: TraceLine & { readonly vm: string }, conjunct: string): BrokenLaw | undefined {
-  const [node, disk] = [line.node, `the disk of \`${line.vm}\``];
+  const node = line.node;
+  const disk = `the disk of \`${line.vm}\``;
   if (/HasSeenEnd|SourceIsStill/.test(conjunct))
     return law("InSyncMeansAll", `${node} has copied ${disk} for no move, or while its guest could still write`);
   if (conjunct.includes("IsTarget"))

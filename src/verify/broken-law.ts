@@ -124,7 +124,9 @@ function commits(line: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boo
 function forgotten(line: Step<"Restart">, facts: Facts): BrokenLaw | undefined {
   const { node, term, votedFor, lastLogIndex } = line;
   const disk = facts.at("durable", node);
-  const [oldTerm, vote, log] = [field(disk, "term"), field(disk, "votedFor"), field(disk, "log")];
+  const oldTerm = field(disk, "term");
+  const vote = field(disk, "votedFor");
+  const log = field(disk, "log");
   if (Number(oldTerm) > term)
     return law("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term}`);
   if (oldTerm === term && typeof vote === "string" && vote !== "" && vote !== votedFor) {

@@ -45,7 +45,8 @@ export class ElementwiseCheck {
    */
   stillHolds(before: State, after: State): boolean {
     if (!this.#isWholeUnchanged(before, after)) return false;
-    const [old, now] = [this.#images(before), this.#images(after)];
+    const old = this.#images(before);
+    const now = this.#images(after);
     if (old === undefined || now === undefined) return false;
     const { elements } = this.#law;
     for (let index = 0; index < elements.length; index += 1) {
@@ -68,7 +69,8 @@ export class ElementwiseCheck {
    */
   holdsOfStep(before: State, after: State): boolean {
     if (this.#law.names !== 1 || !this.#isWholeUnchanged(before, after)) return false;
-    const [old, now] = [this.#images(before), this.#images(after)];
+    const old = this.#images(before);
+    const now = this.#images(after);
     if (old === undefined || now === undefined) return false;
     this.#clearIfChanged(after);
     const { elements } = this.#law;

@@ -49,7 +49,8 @@ export class Overview {
     if (group === undefined) this.#groups.set(line.group, (group = { bootstraps: [], clusters: new Map() }));
     if (line.event === "Bootstrap") group.bootstraps.push(placed);
     for (const node of namedIn(line)) {
-      const [one, other] = [clusterOf(group, node), clusterOf(group, line.node)];
+      const one = clusterOf(group, node);
+      const other = clusterOf(group, line.node);
       if (one !== other) group.clusters.set(one, other);
     }
   }

@@ -86,6 +86,7 @@ export function isAhead(line: Extract<TraceLine, { readonly event: "Restart" }>,
   const known = (variable: string): Value => ofNode(state, variable, line.node);
   if (line.term !== known("currentTerm")) return line.term > Number(known("currentTerm"));
   const skipped = Number((state.get("origin") as FunctionValue).get("skipped"));
-  const [last, commit] = [line.lastLogIndex - skipped, line.commitIndex - skipped];
+  const last = line.lastLogIndex - skipped;
+  const commit = line.commitIndex - skipped;
   return last > (known("log") as FunctionValue).size || commit > Number(known("commitIndex"));
 }

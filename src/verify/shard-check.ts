@@ -167,7 +167,9 @@ export class ShardCheck {
     const [state] = this.#checker?.frontier ?? [];
     const values = state?.variables.map((name) => [name, writer.add(state.get(name))] as const);
     return {
-      ...{ epoch: this.#epoch, progress: this.#first.state(), waiting: [...this.#waiting] },
+      epoch: this.#epoch,
+      progress: this.#first.state(),
+      waiting: [...this.#waiting],
       ...(values && { values: Object.fromEntries(values) }),
       ...(this.#ended !== undefined && { ended: this.#ended }),
       ...(this.#members && { members: this.#members }),
@@ -186,7 +188,10 @@ export class ShardCheck {
     const { cut } = this.#first.state();
     this.#first = new FirstLines({ groups: {}, cut });
     this.#first.beginAt(line, index);
-    [this.#epoch, this.#ended, this.#waiting, this.#recent] = [epochOf(line.group), undefined, [], []];
+    this.#epoch = epochOf(line.group);
+    this.#ended = undefined;
+    this.#waiting = [];
+    this.#recent = [];
     this.#heads.clear();
     this.#members = undefined;
     this.#checker = this.#checkerFrom();
@@ -203,7 +208,9 @@ export class ShardCheck {
 
   #end(why: string): void {
     this.#examination.warnings.push(why);
-    [this.#ended, this.#checker, this.#waiting] = [why, undefined, []];
+    this.#ended = why;
+    this.#checker = undefined;
+    this.#waiting = [];
     this.#heads.clear();
   }
 

@@ -39,7 +39,8 @@ export async function copyRange(
   const holes = holesOfFile(() => file);
   let unsyncedBytes = 0;
   for (let mib = 0; mib < diskMib; mib += 1) {
-    const [from, at] = [(fromMib + mib) * mebibyte, (toMib + mib) * mebibyte];
+    const from = (fromMib + mib) * mebibyte;
+    const at = (toMib + mib) * mebibyte;
     // Leave holes, unless an attempt that was interrupted has written something there.
     if (at >= size && (await holes.cover(from, mebibyte))) continue;
     const { bytesRead } = await file.read(buffer, 0, mebibyte, from);

@@ -30,7 +30,8 @@ export function pathFindings(workers: readonly ProbedWorker[], tunnel: Tunnel): 
   const probes = new Map(workers.map((one) => [one, new Map(one.probes.map((probe) => [probe.node, probe]))]));
   return workers.flatMap((one, place) =>
     workers.slice(place + 1).flatMap((other) => {
-      const [there, back] = [probes.get(one)?.get(other.node), probes.get(other)?.get(one.node)];
+      const there = probes.get(one)?.get(other.node);
+      const back = probes.get(other)?.get(one.node);
       const ways = [
         ...(there === undefined ? [] : [{ from: one, to: other, probe: there }]),
         ...(back === undefined ? [] : [{ from: other, to: one, probe: back }]),
@@ -59,7 +60,10 @@ function pairFindings(ways: readonly [Way, Way], tunnel: Tunnel): readonly Netwo
   const deaf = ways.filter(({ probe }) => !probe.hasArp && probe.largestBytes === 0 && !probe.hasTcp);
   if (deaf.length > 0)
     return deaf.map(({ from: receiver, to: sender }) => ({
-      ...{ kind: "blocked", node: sender.name, peer: receiver.name, port },
+      kind: "blocked",
+      node: sender.name,
+      peer: receiver.name,
+      port,
       text: `${sender.name} → ${receiver.name}: nothing arrives`,
       next: `Open UDP port ${port}${isEncrypted ? " and the protocol ESP" : ""} between the nodes.`,
     }));
@@ -74,7 +78,8 @@ function pairFindings(ways: readonly [Way, Way], tunnel: Tunnel): readonly Netwo
 
 function mtuFindings(ways: readonly Way[], { isEncrypted }: Tunnel): readonly NetworkFinding[] {
   return ways.flatMap(({ from, to, probe: { largestBytes, pathMtu } }): NetworkFinding[] => {
-    const [way, pair] = [`${from.name} → ${to.name}`, { node: from.name, peer: to.name, port: 0 }];
+    const way = `${from.name} → ${to.name}`;
+    const pair = { node: from.name, peer: to.name, port: 0 };
     const needed = overlayMtu + (from.host.includes(":") ? 70 : 50) + (isEncrypted ? 40 : 0);
     const raise = `Raise the MTU between the nodes to ${needed}`;
     if (largestBytes > 0 && largestBytes < overlayMtu) {

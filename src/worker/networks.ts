@@ -73,7 +73,8 @@ export function membersOf(
   return [...nodes].sort().flatMap((node) => {
     const worker = state.workers.get(node);
     if (worker === undefined || overlayProblem(worker, network) !== null) return [];
-    const [host, address] = [worker.overlay?.address, workerAddress(network, worker)];
+    const host = worker.overlay?.address;
+    const address = workerAddress(network, worker);
     return host === undefined || address === null ? [] : [{ node, host, address, mac: workerMac(address) }];
   });
 }
@@ -93,9 +94,16 @@ function planFor(state: MachineState, network: NetworkRecord, node: NodeId): Net
   const places = vms.flatMap((vm) => interfacesIn(vm.spec, vm.uuid, name).map(({ mac }) => [mac, hosts.get(vm.owner)]));
   const zones = new Set([name, ...guests.flatMap(({ networks }) => networks)]);
   return {
-    ...{ name, number, range, isEncrypted: network.encrypted === true, port: tunnelPort(network) },
-    ...{ workerRange: upperHalf(range), serviceAddress: serviceAddress(network) },
-    ...{ self, peers: members.filter((member) => member !== self), guests },
+    name,
+    number,
+    range,
+    isEncrypted: network.encrypted === true,
+    port: tunnelPort(network),
+    workerRange: upperHalf(range),
+    serviceAddress: serviceAddress(network),
+    self,
+    peers: members.filter((member) => member !== self),
+    guests,
     places: Object.fromEntries(places.filter(([, host]) => host !== undefined)),
     names: Object.fromEntries(
       [...zones].map((zone) => [zone, namesIn(zone, zone === name ? vms : vmsIn(state, zone))]),
@@ -118,7 +126,9 @@ function guestsOf(vm: VmRecord, network: string): readonly LocalGuest[] {
     const common = { name: spec.name, uuid, networks, hasWayOut: nicsOf(spec).some(isOnUserNetwork) };
     return interfacesIn(spec, uuid, network).map(({ nic, mac }) => ({
       ...common,
-      ...{ tap: tapOf(nic, uuid), mac, address: overlayAddress(nic) },
+      tap: tapOf(nic, uuid),
+      mac,
+      address: overlayAddress(nic),
     }));
   });
   return [...new Map(guests.map((guest) => [`${guest.tap} ${guest.mac}`, guest])).values()];

@@ -70,7 +70,8 @@ export class BadDayRound {
     await this.#prepare();
     const victim = this.#node(this.#role.victim);
     await this.#strike(victim);
-    const [newest, couldFailOver] = [await this.#newestJournal(), await this.#hasCopyInSync()];
+    const newest = await this.#newestJournal();
+    const couldFailOver = await this.#hasCopyInSync();
     this.#options.log(`the newest journal that can be reached: ${JSON.stringify(newest)}`);
     const line = command.replace("NODE", this.#node(aim).name);
     const asked = rows[command]!.isAskedAtAim ? this.#node(aim) : undefined;
@@ -166,7 +167,8 @@ export class BadDayRound {
   /** Lets the resync begin, and holds it by stopping the holder again. */
   async #beginResync(holder: TestNode): Promise<void> {
     const fills = (): number => holder.log.split("a second copy is being filled").length;
-    const [before, endMs] = [fills(), performance.now() + settleWithinMs];
+    const before = fills();
+    const endMs = performance.now() + settleWithinMs;
     this.#signal(holder, "SIGCONT");
     for (; fills() === before; await pass(5)) if (performance.now() > endMs) throw new Error("no resync begins");
     this.#signal(holder, "SIGSTOP");
@@ -220,7 +222,8 @@ export class BadDayRound {
     const name = /\bn\d\b/.exec(line)?.[0] ?? this.#node(this.#cell.aim).name;
     const { members } = await this.#living[0]!.groupStatus();
     const { workers } = await this.#living[0]!.json(["worker", "list", "--consistent"]);
-    const [member, worker] = [members.find((one) => one.name === name), workers.find((one: Json) => one.name === name)];
+    const member = members.find((one) => one.name === name);
+    const worker = workers.find((one: Json) => one.name === name);
     const vm = await this.#vm();
     if (/^cluster (remove|leave|replace)/.test(line)) return member === undefined;
     if (line === "cluster join") return members.some((one) => one.name === "n5");

@@ -216,7 +216,9 @@ function volumes(): Promise<number> {
 }
 
 function operator(): Promise<number> {
-  const [seed, minutes, commands] = [Number(values.seed), Number(values.minutes), Number(values.commands)];
+  const seed = Number(values.seed);
+  const minutes = Number(values.minutes);
+  const commands = Number(values.commands);
   const onlyProcesses = values.driver === "process";
   return runOperator({
     seed,

@@ -65,8 +65,10 @@ async function cutPower({ cluster, owner, keeper, chance, writer, recovers }: Sc
     cluster.any.cli(["vm", "exec", name, "--timeout", "60s", "--", "sh", "-c", script]);
   await writer.stop();
   await inGuest("echo none >writer; sleep 0.5; dd if=/dev/null of=/dev/vda conv=notrunc,fsync");
-  const [path, place] = [fileOn(keeper, writer), chance.between(areasMib, diskMib - 1)];
-  const [durable, servers] = [readFileSync(path), serversOf(keeper)];
+  const path = fileOn(keeper, writer);
+  const place = chance.between(areasMib, diskMib - 1);
+  const durable = readFileSync(path);
+  const servers = serversOf(keeper);
   await inGuest(`dd if=/dev/urandom of=/dev/vda bs=64k seek=${place * 16} count=4 conv=notrunc`);
   const isSameLink = servers.length > 0 && servers.every(({ pid }) => isAlive(pid));
   await keeper.kill9();
@@ -134,12 +136,14 @@ async function runMoves(
       await recovers();
       await cluster.workersAreHealthy();
       const { ownerName, secondCopy } = await cluster.vm(name);
-      const [source, keeper] = [cluster.node(ownerName), cluster.node(secondCopy.worker)];
+      const source = cluster.node(ownerName);
+      const keeper = cluster.node(secondCopy.worker);
       const third = cluster.nodes.find((node) => node !== source && node !== keeper)!;
       const [target, other] = chance.happens(0.25) ? [third, keeper] : [keeper, third];
       log(`move ${at + 1} from ${source.name} to ${target.name}, copy on ${keeper.name}: ${death.join(" when ")}`);
       if (!(await dieInMove({ cluster, chance, writer, source, target, other }, death))) continue;
-      [at, bag] = [at + 1, bag.slice(0, -1)];
+      at = at + 1;
+      bag = bag.slice(0, -1);
       died[`${death[0]} in a move`] = (died[`${death[0]} in a move`] ?? 0) + 1;
     }
   } finally {

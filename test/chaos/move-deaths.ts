@@ -96,7 +96,8 @@ export const moveDeaths: readonly (readonly [party: string, step: string])[] = O
 export async function dieInMove(scene: MoveScene, [party, step]: (typeof moveDeaths)[number]): Promise<boolean> {
   const { cluster, writer, source, target } = scene;
   const { name } = writer;
-  const [isReached, die] = [steps[step]!(scene), parties[party]!(scene)];
+  const isReached = steps[step]!(scene);
+  const die = parties[party]!(scene);
   const request = { client: crypto.randomUUID(), sequence: 1, acknowledged: 1 };
   const begun = source.ask((client) => client.vm.migrate({ request, name, to: target.name, live: true }));
   let endMs = performance.now() + stepWithinMs;

@@ -68,7 +68,9 @@ export class OperatorFleet {
 
   /** Returns a function that tells whether `node` was reachable, and the cluster had a quorum, from now until then. */
   observe(node: TestNode): () => boolean {
-    const [hadQuorum, outages, ends] = [this.#hasQuorum, this.#outages, this.#ends.get(node)];
+    const hadQuorum = this.#hasQuorum;
+    const outages = this.#outages;
+    const ends = this.#ends.get(node);
     return () =>
       hadQuorum && outages === this.#outages && ends === this.#ends.get(node) && this.reachable.includes(node);
   }

@@ -42,8 +42,16 @@ const commandsAtOnce = 4;
 export const failoverMs = 14_000;
 /** Slow heartbeats save processor time. The leases are short enough for failovers, and hold on a busy machine. */
 export const daemonFlags = [
-  ...["--heartbeat", "400ms", "--election-timeout", "2s"],
-  ...["--worker-lease", "10s", "--kill-budget", "3s", "--failover-after", `${failoverMs}ms`],
+  "--heartbeat",
+  "400ms",
+  "--election-timeout",
+  "2s",
+  "--worker-lease",
+  "10s",
+  "--kill-budget",
+  "3s",
+  "--failover-after",
+  `${failoverMs}ms`,
 ];
 const settleWithinMs = 150_000;
 /** A duty with growing pauses is soon silent for this long. */
@@ -168,7 +176,8 @@ export class OperatorRound {
   }
 
   async #giveRandom(fleet: OperatorFleet, chance: Chance): Promise<void> {
-    const [through, format] = [chance.pick(fleet.reachable), chance.happens(0.5) ? ["--json"] : []];
+    const through = chance.pick(fleet.reachable);
+    const format = chance.happens(0.5) ? ["--json"] : [];
     const wasAvailable = fleet.observe(through);
     await fleet.refresh();
     const listed = await through.ask((client) => client.vm.list({})).catch(() => null);

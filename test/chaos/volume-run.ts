@@ -96,11 +96,17 @@ export class VolumeRun {
     await Promise.all(this.#vms.map((vm, at) => this.#compare(vm, contents[at])));
     const { stdout } = await this.#options.cluster.verifyTraces();
     return {
-      ...{ seed, driver, seconds: Math.round((performance.now() - start) / 1_000) },
-      ...{ deaths: this.#deaths, moves: this.#moves, liveMigrations: this.#liveMigrations, forgotten: this.#forgotten },
+      seed,
+      driver,
+      seconds: Math.round((performance.now() - start) / 1_000),
+      deaths: this.#deaths,
+      moves: this.#moves,
+      liveMigrations: this.#liveMigrations,
+      forgotten: this.#forgotten,
       flushed: this.#flushed,
       checks: this.#vms.reduce((sum, { checks }) => sum + checks, 0),
-      ...{ traces: stdout.split("\n")[0] ?? "", problems: this.#problems },
+      traces: stdout.split("\n")[0] ?? "",
+      problems: this.#problems,
     };
   }
 
@@ -147,7 +153,9 @@ export class VolumeRun {
   async #moveRepeatedly(vm: WritingVm, chance: Chance): Promise<void> {
     const { cluster } = this.#options;
     while (!this.#isOver) {
-      const [place, pauseMs, forgets] = [chance.next(), chance.between(0, 2_000), chance.next()];
+      const place = chance.next();
+      const pauseMs = chance.between(0, 2_000);
+      const forgets = chance.next();
       const isLive = this.#options.driver === "qemu" && chance.happens(liveShare);
       try {
         const from = await this.#owner(vm);

@@ -45,7 +45,11 @@ export async function runVolumes({ seed, deaths, moves, vms, driver, replicas, j
     const report = replicas
       ? await runWithCopy(cluster, seed, { deaths, moves }, log)
       : await new VolumeRun({
-          ...{ cluster, directory, seed, vms, log },
+          cluster,
+          directory,
+          seed,
+          vms,
+          log,
           driver: driver ?? (missingForQemu() === null ? "qemu" : "process"),
           deaths: drawDeaths(seed, deaths, leaseMs),
         }).run();

@@ -158,9 +158,12 @@ const damages: readonly Damage[] = [
     change: (files) => {
       const apply = find(files, isEvent("Apply", "n2"));
       const before = apply.lines[apply.at - 1]!;
-      const [seq, clock] = [before.seq, before.clock];
-      [before.seq, before.clock] = [apply.line.seq, apply.line.clock];
-      [apply.line.seq, apply.line.clock] = [seq, clock];
+      const seq = before.seq;
+      const clock = before.clock;
+      before.seq = apply.line.seq;
+      before.clock = apply.line.clock;
+      apply.line.seq = seq;
+      apply.line.clock = clock;
       apply.lines.splice(apply.at - 1, 2, apply.line, before);
     },
   },

@@ -55,7 +55,8 @@ await damage(keep("second-copy", result, "the copy of a disk is excluded, comes 
       const lines = [...files.values()].find((all) => all.some(({ event }) => event === "UnlinkCopy"))!;
       const unlink = lines.findIndex(({ event }) => event === "UnlinkCopy");
       const exclusion = lines.findLastIndex((line, at) => at < unlink && line["diskChanges"] !== undefined);
-      const [early, late] = [lines[exclusion]!, lines[unlink]!];
+      const early = lines[exclusion]!;
+      const late = lines[unlink]!;
       lines[exclusion] = { ...late, seq: early["seq"], clock: early["clock"] };
       lines[unlink] = { ...early, seq: late["seq"], clock: late["clock"] };
     },

@@ -36,8 +36,14 @@ const claiming = (generation: number, wrong: Partial<Claims>) => (files: Files) 
 };
 
 const result = simulate({
-  ...{ seed: 1, nodes: 2, seconds: 3, faults: [], clients: 0 },
-  ...{ leases: true, networkShare: 1, script: play },
+  seed: 1,
+  nodes: 2,
+  seconds: 3,
+  faults: [],
+  clients: 0,
+  leases: true,
+  networkShare: 1,
+  script: play,
 });
 await damage(keep("networks", result, "VMs get addresses and ports, and one gets another address"), [
   {

@@ -81,7 +81,14 @@ const damages: readonly Damage[] = [
 ];
 
 const result = await simulate({
-  ...{ seed: 1, nodes: 3, seconds: 9, faults: [], clients: 0, leases: true, level: volumeLevel, upgrade: false },
+  seed: 1,
+  nodes: 3,
+  seconds: 9,
+  faults: [],
+  clients: 0,
+  leases: true,
+  level: volumeLevel,
+  upgrade: false,
   script: (parts) => play(parts, resizing),
 });
 await damage(
@@ -90,7 +97,14 @@ await damage(
 );
 
 const prioritized = await simulate({
-  ...{ seed: 1, nodes: 3, seconds: 5, faults: [], clients: 0, leases: true, level: patchLevel, upgrade: false },
+  seed: 1,
+  nodes: 3,
+  seconds: 5,
+  faults: [],
+  clients: 0,
+  leases: true,
+  level: patchLevel,
+  upgrade: false,
   script: (parts) => play(parts, prioritizing),
 });
 await damage(keep("vm-priority", prioritized, "a running VM gets a priority and a time for its starts, and restarts"), [

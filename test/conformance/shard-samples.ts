@@ -23,7 +23,8 @@ const keyIn = (slot: number): string =>
   Array.from({ length: 200 }, (_, at) => `/d${at}/k`).find((key) => shardOf(key, { count: 16, depth: 1 }) === slot)!;
 
 async function play(cluster: Cluster): Promise<void> {
-  const [a, b] = [keyIn(1), keyIn(2)];
+  const a = keyIn(1);
+  const b = keyIn(2);
   const put = (key: string) => cluster.any.ask(({ kv }) => kv.put({ ...newId(), key, value: "1" }));
   const batch = (kind: "put" | "putIfAbsent") => {
     const operations = [

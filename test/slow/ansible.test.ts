@@ -25,7 +25,9 @@ test(
     const cluster = await run.cluster(1, steadyVms);
     await cluster.work();
     const shell = new Shell(run.directory, {
-      ...{ ...server.environment, BLIXARD_ADDR: cluster.any.address, HOME: run.directory },
+      ...server.environment,
+      BLIXARD_ADDR: cluster.any.address,
+      HOME: run.directory,
       // `vm create` makes a key below HOME, but `ssh` looks in the home directory of the account.
       ANSIBLE_PRIVATE_KEY_FILE: join(run.directory, ".ssh/id_ed25519"),
     });

@@ -39,7 +39,8 @@ async function create(name: string, ...flags: readonly string[]): Promise<number
   const settings = [...memory, ...publish, "--ssh-key", `${key}.pub`, ...flags];
   const options = { environment: { BLIXARD_ADDR: node.address }, deadlineMs: 16 * 60_000 };
   succeeded(await run.cli(["vm", "create", name, ...settings, "--wait", ...limits], options));
-  const [returned, greeted] = [Date.now(), await greeting];
+  const returned = Date.now();
+  const greeted = await greeting;
   const { pid } = await cluster.vmWithPid(name);
   const { startTime } = processState(pid)!;
   const bootedAt = Date.now() - Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]) * 1_000;
@@ -119,8 +120,12 @@ test("a restored system keeps its identity and renews its network, and a clone i
   const port = await create("db", "--image", "cloud", ...settings, "--network", "user,mac=52:54:00:aa:bb:cc");
   const facts = async () => {
     const commands = [
-      ...["cloud-init status --wait | tail -1", "hostname", "cat /var/lib/cloud/data/instance-id"],
-      ...["cat /etc/ssh/ssh_host_ed25519_key.pub", "wc -l < /etc/first-boots", "cat /sys/class/net/[ei]*/address"],
+      "cloud-init status --wait | tail -1",
+      "hostname",
+      "cat /var/lib/cloud/data/instance-id",
+      "cat /etc/ssh/ssh_host_ed25519_key.pub",
+      "wc -l < /etc/first-boots",
+      "cat /sys/class/net/[ei]*/address",
       "ls /etc/cloud/cloud.cfg.d | grep -c blixard; sync",
     ];
     const output = await eventually(() => ssh(key, port, commands.join("; ")), bootMs, "cloud-init has ended");

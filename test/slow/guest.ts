@@ -40,7 +40,8 @@ const savingSocket = "saving.sock";
  * the daemon: so the program under test needs no option for tests.
  */
 export function underSavedMemory(directory: string): readonly string[] {
-  const [qemu, real] = ["/usr/bin/qemu-system-x86_64", join(directory, "qemu/bin/qemu-system-x86_64")];
+  const qemu = "/usr/bin/qemu-system-x86_64";
+  const real = join(directory, "qemu/bin/qemu-system-x86_64");
   mkdirSync(join(directory, "qemu/bin"), { recursive: true });
   // QEMU searches its firmware and its modules beside itself.
   for (const name of ["share", "lib"]) execFileSync("ln", ["-sfn", `/usr/${name}`, join(directory, "qemu", name)]);

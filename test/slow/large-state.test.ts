@@ -18,7 +18,11 @@ import { succeeded } from "../system/program.ts";
 import { useRun } from "../system/run.ts";
 import type { TestNode } from "../system/test-node.ts";
 
-const [vms, keys, images, rounds, mostMs] = [5_000, 200_000, 20, 5, 50];
+const vms = 5_000;
+const keys = 200_000;
+const images = 20;
+const rounds = 5;
+const mostMs = 50;
 /** More entries than the log keeps, so that a new member needs a snapshot. */
 const singleKeys = 75_000;
 

@@ -52,8 +52,11 @@ describe.skipIf(reason !== null)("addresses", () => {
     expectRefusal(await cli("network delete lan"), 6, "WRONG_STATE", /in use by 1 VM \(db\)/);
     const pool = "--bridge absent0 --range 10.0.0.0/24 --pool 10.0.0.100-10.0.0.199 --gateway 10.0.0.1 --dns 10.0.0.2";
     expect(await json(`network create office ${pool}`)).toMatchObject({
-      ...{ bridge: "absent0", pool: { first: "10.0.0.100", last: "10.0.0.199" }, addresses: 100 },
-      ...{ gateway: "10.0.0.1", dns: ["10.0.0.2"] },
+      bridge: "absent0",
+      pool: { first: "10.0.0.100", last: "10.0.0.199" },
+      addresses: 100,
+      gateway: "10.0.0.1",
+      dns: ["10.0.0.2"],
       absentWorkers: expect.arrayContaining([{ name: "n1", reason: "has no bridge absent0" }]),
     });
   });

@@ -246,7 +246,8 @@ step.skipIf(missingProgram("ansible-inventory") !== null)("Ansible reads the inv
 step("`export --all`, then `apply` on an empty cluster, gives the same export", async () => {
   succeeded(await cli("volume create db late --size 1"));
   expect(succeeded(await apply(await exported())).stdout).toBe(asFileSays);
-  const [whole, keys] = [await exported(), [await keysOf("nightly"), await keysOf("state")]];
+  const whole = await exported();
+  const keys = [await keysOf("nightly"), await keysOf("state")];
   expect(parse(whole).vms.db).toMatchObject({ "authorized-keys": [keyLine], failover: "lease" });
   await node.json(["service", "stop", "report", "--wait"]);
   await run.stopClusters();

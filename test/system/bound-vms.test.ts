@@ -94,6 +94,10 @@ test("programs that do not know the setting, and VMs without a disk, keep their 
   await node.json(["vm", "clone", "db", "copy"]);
   const failoverOf = async (name: string) => (await cluster.vm(name)).failover;
   expect(await Promise.all(["old", "plain", "leased", "db", "copy"].map(failoverOf))).toEqual([
-    ...[undefined, undefined, "lease", "never", "never"],
+    undefined,
+    undefined,
+    "lease",
+    "never",
+    "never",
   ]);
 });

@@ -13,8 +13,13 @@ import { programFile } from "./program.ts";
 
 /** Without them, Chromium connects to its maker. */
 const offline = [
-  ...["--disable-gpu", "--disable-lcd-text", "--disable-quic", "--no-first-run", "--disable-sync"],
-  ...["--disable-background-networking", "--disable-component-update"],
+  "--disable-gpu",
+  "--disable-lcd-text",
+  "--disable-quic",
+  "--no-first-run",
+  "--disable-sync",
+  "--disable-background-networking",
+  "--disable-component-update",
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 ];
 export const patienceMs = Number(process.env["BLIXARD_PATIENCE_MS"] ?? 180_000);
@@ -69,7 +74,8 @@ export async function pageWith(url: string, page: string, isWanted: (update: Upd
     headers,
     signal: AbortSignal.timeout(patienceMs),
   });
-  let [rest, last] = ["", ""];
+  let rest = "";
+  let last = "";
   try {
     for await (const text of body!.pipeThrough(new TextDecoderStream())) {
       const lines = (rest + text).split("\n");

@@ -71,7 +71,8 @@ beforeAll(async () => {
 afterAll(() => void vi.unstubAllEnvs());
 
 test("the programs of the manual print what the page shows", async () => {
-  const [programs, outputs] = [blocksIn(page, "ts"), blocksIn(page, "text")];
+  const programs = blocksIn(page, "ts");
+  const outputs = blocksIn(page, "text");
   expect(programs).toHaveLength(3);
   for (const [at, program] of programs.entries()) {
     // A busy machine may need longer than the default time of a call.
@@ -133,7 +134,8 @@ async function lossyProxy(target: string) {
 
 test("a change whose answer is lost is applied once", async () => {
   const proxy = await lossyProxy(cluster.any.address);
-  const [client, direct] = [await connected({ address: proxy.address }), await connected({ context: "prod" })];
+  const client = await connected({ address: proxy.address });
+  const direct = await connected({ context: "prod" });
   proxy.loseAnswers("the value");
   const written = client.kv.put({ key: "/lost", value: "the value" });
   const read = () => direct.kv.get({ key: "/lost", read: { consistent: true } });
@@ -178,7 +180,8 @@ test("a refusal has its code", async () => {
       () => "accepted",
       (error: unknown) => (error instanceof blixard.BlixardError ? error.code : error),
     );
-  const [viewer, admin] = [await connected({ context: "watch" }), await connected({ context: "prod" })];
+  const viewer = await connected({ context: "watch" });
+  const admin = await connected({ context: "prod" });
   expect(await code(viewer.vm.list())).toBe("accepted");
   expect(await code(viewer.vm.delete({ name: "web" }))).toBe("FORBIDDEN");
   expect(await code(viewer.session().put("/a", ""))).toBe("FORBIDDEN");

@@ -106,6 +106,7 @@ async function outcomeOf(args: readonly string[], given: readonly string[]): Pro
     command,
   );
   const tookMs = performance.now() - start;
-  const [stdout, stderr] = [Buffer.concat(written.stdout).toString(), Buffer.concat(written.stderr).toString()];
+  const stdout = Buffer.concat(written.stdout).toString();
+  const stderr = Buffer.concat(written.stderr).toString();
   return { command, status, stdout, stderr, json: parseJson(stdout), tookMs };
 }

@@ -80,7 +80,8 @@ export class ConsoleSite {
   /** Adds a user, and sets a password by the link. */
   async addUser(name: string, role: string): Promise<Login> {
     const { link } = await this.cluster.any.json(["user", "add", name, "--role", role]);
-    const [password, secret] = [`password of ${name}`, link.split(".").at(-1)];
+    const password = `password of ${name}`;
+    const secret = link.split(".").at(-1);
     const answer = await this.ask("/session/link", { as: null, body: { name, secret, password } });
     expect(answer.status, answer.text).toBe(200);
     return { name, password, cookie: cookieIn(answer) };

@@ -84,7 +84,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
   });
 
   test("a login goes on at another node after its node was killed", async () => {
-    const [n1, n3] = [site.cluster.node("n1"), site.cluster.node("n3")];
+    const n1 = site.cluster.node("n1");
+    const n3 = site.cluster.node("n3");
     const { name, password } = await site.addUser("ben", "operator");
     // Under another host name, so that the browser does not send the cookie to the other nodes.
     const tab = await open(wide, `${site.urlOf(n3).replace("127.0.0.1", "localhost")}/vms/mail`, { as: null });

@@ -119,7 +119,8 @@ test("a user without a mapped group gets nothing, and loses what a former group 
 
 test("only the browser that has begun a login can finish it, and only once", async () => {
   const claims = { preferred_username: "paul", groups: ["staff"] };
-  const [own, other] = [await visitProvider("s-4", claims), await visitProvider("s-4", claims)];
+  const own = await visitProvider("s-4", claims);
+  const other = await visitProvider("s-4", claims);
   for (const cookie of ["", other.cookie]) expect((await finish({ ...own, cookie })).status).toBe(401);
   expect((await finish({ ...own, query: own.query.replace(/code=[^&]+/, "code=made-up") })).status).toBe(401);
   expect((await finish(own)).status).toBe(200);

@@ -268,7 +268,10 @@ test("slow requests are ended", async () => {
   };
   const head = "POST /session/password HTTP/1.1\r\nHost: 127.0.0.1\r\n";
   const answers = await Promise.all([
-    ...[answerTo(null), answerTo(""), answerTo(head, "A: b\r\n"), answerTo(`${head}Content-Length: 8000\r\n\r\n`, " ")],
+    answerTo(null),
+    answerTo(""),
+    answerTo(head, "A: b\r\n"),
+    answerTo(`${head}Content-Length: 8000\r\n\r\n`, " "),
     answerTo("POST /call/Vm.Stop HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 200000\r\n\r\n", " "),
   ]);
   expect(answers.map((status) => status || "408")).toEqual(["408", "408", "408", "408", "401"]);
@@ -331,7 +334,8 @@ test("the certificate is from an authority of its own, or from files that are re
   expect((await site.web()).authorityNames).toEqual(["127.0.0.1", "localhost", "n1"]);
   expect((await shownCertificate()).verify(own.publicKey)).toBe(true);
 
-  const [certFile, keyFile] = [join(run.directory, "web.pem"), join(run.directory, "web.key")];
+  const certFile = join(run.directory, "web.pem");
+  const keyFile = join(run.directory, "web.key");
   const issuerKeys = createKeyPair();
   const certificate = certifyWebAuthority("other", issuerKeys, ["localhost", "127.0.0.1"], Date.now());
   const renew = (): string => {
@@ -343,7 +347,8 @@ test("the certificate is from an authority of its own, or from files that are re
   };
   const shows = (serial: string) =>
     eventually(async () => (await shownCertificate()).serialNumber === serial, patienceMs, "the new certificate");
-  const [first, pid] = [renew(), webPid()];
+  const first = renew();
+  const pid = webPid();
   await site.web("--cert-file", certFile, "--key-file", keyFile);
   await shows(first);
   const second = renew();

@@ -34,8 +34,10 @@ const reason = missingProgram("qemu-system-x86_64", "qemu-nbd");
 /** Starts QEMU on a volume whose first 16 MiB have data. `other`: the side that has the other release. */
 async function pair(other?: "owner" | "copy") {
   const directory = mkdtempSync(join(tmpdir(), "blixard-repair-"));
-  const [home, keeper] = [join(directory, "home"), join(directory, "keeper")];
-  const [volume, copy] = [join(home, "disk.raw"), join(keeper, "disk.raw")];
+  const home = join(directory, "home");
+  const keeper = join(directory, "keeper");
+  const volume = join(home, "disk.raw");
+  const copy = join(keeper, "disk.raw");
   mkdirSync(home);
   writeFileSync(volume, Buffer.alloc(16 * mib, 1));
   truncateSync(volume, bytes);
@@ -66,7 +68,8 @@ async function pair(other?: "owner" | "copy") {
   const qmp = await eventually(() => QmpClient.connect({ path: home }, "qmp.sock", waitMs, () => {}), waitMs, "QEMU");
   const run = vi.fn<AskQemu>((...call) => qmp.ask(...call));
   const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, qmp: new Qmp(run), isHeld: () => false });
-  let [link, name] = [newLink(), ""];
+  let link = newLink();
+  let name = "";
   /** The places of the chunks that comparisons have fetched. */
   const fetched: number[] = [];
   const afterSection = vi.fn<() => unknown>();
@@ -95,7 +98,8 @@ async function pair(other?: "owner" | "copy") {
     async end(change: { readonly boot?: string; readonly since?: number; readonly after?: () => void } = {}) {
       void run("quit", {}, waitMs).catch(() => undefined);
       const [code] = await once(qemu, "exit");
-      const [dir, events] = [{ path: home }, join(home, "events.out")];
+      const dir = { path: home };
+      const events = join(home, "events.out");
       writeFileSync(events, readFileSync(events, "utf8").replace("host-qmp-quit", "guest-shutdown"));
       await writeJson(dir, "exit.json", { how: "guest-shutdown", code, signal: null });
       const identity = { driver: "qemu", name: "db", uuid: randomUUID(), generation: 1, pid: null, startTime: null };

@@ -42,7 +42,8 @@ function chosenCells(): readonly Cell[] {
   const wanted = process.env["BLIXARD_DAMAGE"];
   if (wanted !== undefined) return table.filter((cell) => wanted === "all" || new RegExp(wanted).test(titleOf(cell)));
   const chance = new Chance(seed);
-  const [kinds, first] = [Object.keys(damages), chance.below(4)];
+  const kinds = Object.keys(damages);
+  const first = chance.below(4);
   return actions.map((action, place) =>
     chance.pick(table.filter((cell) => cell.action === action && cell.damage === kinds[(first + place) % 4])),
   );

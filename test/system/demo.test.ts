@@ -22,7 +22,8 @@ function newDirectory(name: string): string {
 
 // `test/installations.sh` runs several of them at the same time.
 test("a demo succeeds, and leaves only the requested traces", async () => {
-  const [temporary, traces] = [newDirectory("temporary"), newDirectory("traces")];
+  const temporary = newDirectory("temporary");
+  const traces = newDirectory("traces");
   const outcome = await run.cli(["demo", "--json", "--traces", join(traces, "one")], {
     environment: { TMPDIR: temporary },
   });

@@ -125,7 +125,8 @@ test(
 test("a missing disk is never replaced by an empty one, also not by a move", async () => {
   const { owner, uuid } = await withData("lost", "process");
   const other = cluster.live.find((node) => node !== owner)!;
-  const [directory, aside] = [join(owner.dataDir, "vms", uuid), join(run.directory, "set-aside")];
+  const directory = join(owner.dataDir, "vms", uuid);
+  const aside = join(run.directory, "set-aside");
   await owner.json(["vm", "stop", "lost", "--wait"]);
   // The whole directory, so that only the cluster knows that the VM has run.
   renameSync(directory, aside);

@@ -17,9 +17,13 @@ import type { TestNode } from "./test-node.ts";
 const run = useRun();
 const waitMs = 240_000;
 const farOff = ["--at", new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16), "--zone", "UTC"];
-const [onDisk, inSettings, inStore] = [randomBytes(2 ** 20), "s3cr3t-of-the-vm", "s3cr3t-of-the-cluster"];
+const onDisk = randomBytes(2 ** 20);
+const inSettings = "s3cr3t-of-the-vm";
+const inStore = "s3cr3t-of-the-cluster";
 const secrets = {
-  ...{ disk: onDisk.subarray(0, 32), settings: Buffer.from(inSettings), store: Buffer.from(inStore) },
+  disk: onDisk.subarray(0, 32),
+  settings: Buffer.from(inSettings),
+  store: Buffer.from(inStore),
   s3: Buffer.from(s3Key.secretKey),
 };
 let node: TestNode;
@@ -115,7 +119,8 @@ test("S3 has no secret of an encrypted schedule, whose recovery key restores eve
 
   vi.stubEnv("BLIXARD_S3_ACCESS_KEY", s3Key.accessKey);
   vi.stubEnv("BLIXARD_S3_SECRET_KEY", s3Key.secretKey);
-  const [from, recovery] = [["--from", "s3://backups/away", ...endpoint], keyFile("recovery", `${key}\n`)];
+  const from = ["--from", "s3://backups/away", ...endpoint];
+  const recovery = keyFile("recovery", `${key}\n`);
   expect((await fresh.json(["backup", "list", ...from])).files).toHaveLength(4);
   expectRefusal(await fresh.cli(["vm", "restore", "db", ...from]), 1, "BACKUP_KEY_WRONG", /is encrypted with the key/);
   const wrong = await fresh.cli(["vm", "restore", "db", ...from, "--key-file", pathOf("other")]);
@@ -157,7 +162,8 @@ test("a schedule that gets a key keeps its files, and a backup in clear restores
 });
 
 test("`vm backup` and `cluster backup` encrypt with any key file, and damage is refused by name", async () => {
-  const [target, key] = [folder("by-hand"), keyFile("random", randomBytes(32))];
+  const target = folder("by-hand");
+  const key = keyFile("random", randomBytes(32));
   const backUp = (name: string, ...more: readonly string[]) => ["vm", "backup", "db", join(target, name), ...more];
   expectRefusal(await node.cli(backUp("0", ...keyFile("short", randomBytes(31)))), 2, "INVALID_ARGUMENT", /32 bytes/);
   expect(succeeded(await node.cli(backUp("1.vmbackup", ...key))).stderr).toContain("nothing can be restored without");
@@ -194,7 +200,8 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
 }) => {
   skip(missingForQemu() !== null, missingForQemu() ?? "");
   const limits = ["--test", "weekly", "--parallel", "1", "--bandwidth", "50MiB/s", "--encrypt", "--keep", "1"];
-  const [kernel, initrd] = [pathOf("kernel"), pathOf("initrd")];
+  const kernel = pathOf("kernel");
+  const initrd = pathOf("initrd");
   fs.writeFileSync(initrd, "an initrd");
   fs.writeFileSync(kernel, kernelOf(randomBytes(100_000)));
   await node.json(["image", "import", kernel, initrd, "--name", "noise"]);

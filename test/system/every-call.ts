@@ -131,7 +131,8 @@ function fromOldest(open: (since: number) => AsyncIterable<unknown>, since = 0):
 }
 
 async function webCalls({ row, name: round, node, client: { cluster } }: Round): Promise<void> {
-  const [name, password] = [`web-${round}`, "a long password"];
+  const name = `web-${round}`;
+  const password = "a long password";
   await row("Cluster.SetWeb", () => cluster.setWeb({ ...newId(), isOn: true, port: 0 }));
   const serves = async () => (await cluster.getWeb({})).servers[0]?.state === "serving";
   await row("Cluster.GetWeb", () => eventually(serves, patienceMs, "the console"));

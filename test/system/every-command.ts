@@ -23,7 +23,8 @@ async function successes(
   const [n1, n2] = cluster.nodes;
   const { token } = await n1!.json(["cluster", "token", "n3"]);
   const { token: another } = await n1!.json(["cluster", "token", "n4"]);
-  const [n3, n4] = [await cluster.make("n3"), await cluster.make("n4")];
+  const n3 = await cluster.make("n3");
+  const n4 = await cluster.make("n4");
   for (const node of [n3, n4]) node.launchOptions = n1!.launchOptions;
   await Promise.all([n3.start(), n4.start()]);
   const isNew = !isOfFirstRelease(cluster);

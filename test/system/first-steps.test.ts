@@ -64,7 +64,8 @@ step("init founds a cluster with a worker, and a second run changes nothing", as
   expect(stdout).toMatch(/founded[^]*127\.0\.0\.1:7100[^]*worker with[^]*Next steps[^]*vm create box/);
   expect(stdout).toMatch(/console +https:\/\/127\.0\.0\.1:8443\n[^]*user add anna/);
   await json("n1", "worker register --cpus 3");
-  const [before, settings] = [await json("n1", "node status"), readFileSync(join(dataOf("n1"), "node.yaml"), "utf8")];
+  const before = await json("n1", "node status");
+  const settings = readFileSync(join(dataOf("n1"), "node.yaml"), "utf8");
   expect(await json("n1", "init")).toMatchObject({ changed: false, clusterId: before.clusterId, worker: { cpus: 3 } });
   expect((await json("n1", "node status")).pid).toBe(before.pid);
   expect(readFileSync(join(dataOf("n1"), "node.yaml"), "utf8")).toBe(settings);

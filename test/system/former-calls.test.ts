@@ -164,7 +164,8 @@ async function callPrograms(caller: Caller): Promise<void> {
 /** Makes every call to two daemons of the program in the directory `program`, by default of the current one. */
 async function callAll(program?: string): Promise<FormerClient> {
   const cluster = await run.cluster(0);
-  const [n1, n2] = [await cluster.make("n1"), await cluster.make("n2")];
+  const n1 = await cluster.make("n1");
+  const n2 = await cluster.make("n2");
   for (const node of [n1, n2]) node.launchOptions = program === undefined ? steadyLeader : { ...steadyLeader, program };
   await Promise.all([n1.start(), n2.start()]);
   const caller = new Caller(n1);

@@ -26,14 +26,29 @@ const formerCommands =
 const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
 /** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */
 const withoutDaemon = [
-  ...["completion", "demo", "model", "provider:install", "simulate"],
-  ...["trace:check-export", "trace:export", "verify", "web"],
+  "completion",
+  "demo",
+  "model",
+  "provider:install",
+  "simulate",
+  "trace:check-export",
+  "trace:export",
+  "verify",
+  "web",
 ];
 
 /** Commands for clusters with keys, which the first release does not have. */
 const withKeys = [
-  ...["cluster:rotate-ca", "cluster:secure", "context:list", "context:remove", "login"],
-  ...["user:add", "user:remove", "user:revoke", "user:set", "user:token"],
+  "cluster:rotate-ca",
+  "cluster:secure",
+  "context:list",
+  "context:remove",
+  "login",
+  "user:add",
+  "user:remove",
+  "user:revoke",
+  "user:set",
+  "user:token",
 ];
 
 interface Programs {

@@ -15,7 +15,8 @@ test.skipIf(missing !== undefined)(
   `samples wait for the upgrade of a worker${missing === undefined ? "" : `: skipped, ${missing}`}`,
   async () => {
     const cluster = await run.cluster(2, { ...steadyVms, program: former });
-    const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+    const n1 = cluster.node("n1");
+    const n2 = cluster.node("n2");
     const topWith = (what: string, is: (usage: Json) => boolean): Promise<Json> =>
       eventually(() => n1.json(["vm", "top", "web"]).then((usage) => is(usage) && usage), waitMs, what);
     const wait = ["--wait", "--timeout", `${waitMs}ms`];

@@ -20,7 +20,8 @@ import type { TestNode } from "./test-node.ts";
 import { createVm, hasBrowser, hasQemu, narrow, wide } from "./web-cluster.ts";
 
 const run = useRun();
-const [mib, hourMs] = [2 ** 20, 3_600_000];
+const mib = 2 ** 20;
+const hourMs = 3_600_000;
 const patience = ["--wait", "--timeout", `${patienceMs}ms`];
 let cluster: Cluster;
 let [n1, n2, n3] = [] as unknown as [TestNode, TestNode, TestNode];
@@ -32,7 +33,9 @@ beforeAll(async () => {
   // A worker can be declared dead after a quarter of its lease.
   const leases = ["--worker-lease", "60s", "--failover-after", "10m"];
   cluster = await run.cluster(3, { flags: [...(steadyLeader.flags ?? []), ...leases, "--isolate-guests"] });
-  [n1, n2, n3] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
+  n1 = cluster.node("n1");
+  n2 = cluster.node("n2");
+  n3 = cluster.node("n3");
   n1.launchOptions = { flags: [...(n1.launchOptions.flags ?? []), "--usage-metrics"] };
   await n1.restart();
   await cluster.work("--cpus", "8", "--memory", "16GiB");

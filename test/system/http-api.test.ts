@@ -32,7 +32,8 @@ async function tokenOf(user: string, role: string, ...flags: readonly string[]):
 }
 
 const withToken = (token: string, asked: Asked): Asked => ({
-  ...{ ...asked, as: null },
+  ...asked,
+  as: null,
   headers: { authorization: `Bearer ${token}`, ...asked.headers },
 });
 
@@ -66,7 +67,8 @@ beforeAll(async () => {
 test("the commands of the manual print what the page shows, and a generated client creates and deletes a VM", async (context) => {
   skipWithout(context, "curl");
   context.skip(missingForQemu() !== null, missingForQemu() ?? "");
-  const [page, directory] = ["docs/how-to/http.md", join(run.directory, "manual")];
+  const page = "docs/how-to/http.md";
+  const directory = join(run.directory, "manual");
   const here = (text: string): string => text.replaceAll("https://192.0.2.1:8443", site.urlOf());
   mkdirSync(join(directory, "bin"), { recursive: true });
   symlinkSync(programFile, join(directory, "bin/blixard"));
@@ -78,7 +80,10 @@ test("the commands of the manual print what the page shows, and a generated clie
   const ownId = `$(blixard user tokens | awk '$1 == "ci" { print $2 }')`;
   const script = commands.map(({ line }) => `${here(line).replace(exampleId, () => ownId)}\nprintf '\\0'`).join("\n");
   const env = {
-    ...{ PATH: `${directory}/bin:${process.env["PATH"]}`, HOME: directory, NO_COLOR: "1", npm_config_offline: "true" },
+    PATH: `${directory}/bin:${process.env["PATH"]}`,
+    HOME: directory,
+    NO_COLOR: "1",
+    npm_config_offline: "true",
     BLIXARD_ADDR: site.cluster.any.address,
   };
   const { stdout } = await promisify(execFile)("bash", ["-ec", script], { cwd: directory, env });
@@ -154,7 +159,8 @@ test("a wrong token, or a cookie alone, gets nothing", async () => {
 });
 
 test("a token that is revoked, expires or loses its user is refused at every node, and its streams end", async () => {
-  const [revoked, removed] = [await tokenOf("revoked", "viewer"), await tokenOf("removed", "viewer")];
+  const revoked = await tokenOf("revoked", "viewer");
+  const removed = await tokenOf("removed", "viewer");
   const node = site.nodes[2]!;
   const streams = [];
   for (const { token } of [revoked, removed]) streams.push(await follow(token, "cluster/events?follow=true", { node }));
@@ -186,7 +192,8 @@ test("a request for a token whose answer was lost leaves one token, which works"
   await command("user add lost --role viewer");
   const request = { client: "lost-token", sequence: 1, acknowledged: 1 };
   const create = () => site.cluster.any.ask(({ cluster }) => cluster.createApiToken({ request, name: "lost" }));
-  const [first, second] = [await create(), await create()];
+  const first = await create();
+  const second = await create();
   expect(await outcomeOf(second.token, "vm/list")).toBe("200 OK");
   expect(await outcomeOf(first.token, "vm/list")).toBe("401 UNAUTHENTICATED");
 });

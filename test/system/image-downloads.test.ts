@@ -105,7 +105,8 @@ test("the next command resumes the download of one that was killed", async () =>
 });
 
 test("a download with a wrong checksum or without one is not imported", async () => {
-  const [disk, other] = [newDisk(), newDisk()];
+  const disk = newDisk();
+  const other = newDisk();
   const url = await server.publish("/c/wrong.img", disk);
   server.serve("/c/wrong.img", other);
   expectRefusal(await cli(`image import ${url}`), 1, "IMAGE_DAMAGED", /wrong.img is not the published file/);

@@ -133,7 +133,8 @@ function streamOf(content: Content, start: number, end: number): Readable {
 }
 
 function selfSigned(directory: string): { readonly key: Buffer; readonly cert: Buffer } {
-  const [key, cert] = [join(directory, "key.pem"), join(directory, "cert.pem")];
+  const key = join(directory, "key.pem");
+  const cert = join(directory, "cert.pem");
   const words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=images".split(" ");
   const names = ["-addext", "subjectAltName=IP:127.0.0.1"];
   execFileSync("openssl", [...words, ...names, "-keyout", key, "-out", cert], { stdio: "ignore" });

@@ -47,7 +47,9 @@ beforeAll(async () => {
 
 test("an imported image is fetched, verified and repaired by other nodes, and removed from all", async () => {
   const [n1, n2] = cluster.nodes as [TestNode, TestNode];
-  const [kernel, initrd, disk] = [kernelOf(randomBytes(3_000_000)), randomBytes(10), randomBytes(700_000)];
+  const kernel = kernelOf(randomBytes(3_000_000));
+  const initrd = randomBytes(10);
+  const disk = randomBytes(700_000);
   const files = [write("kernel", kernel), write("initrd", initrd), write("disk", disk)];
   const all = [kernel, initrd, disk].map(hashOf).sort();
 

@@ -21,9 +21,13 @@ const recover = (dataDir: string, ...more: string[]) =>
   run.cli(["cluster", "recover", "--data-dir", dataDir, "--yes", "--json", ...more]);
 
 test("a daemon joins after it has followed the advice about its seed, its token and its address", async () => {
-  const [cluster, other] = [await run.cluster(1, steadyLeader), await run.cluster(0)];
-  const [n1, n2, n9] = [cluster.any, await cluster.make("n2"), await other.make("n9")];
-  const [token, nobody] = [await tokenOf(n1, "n2"), await freeAddress()];
+  const cluster = await run.cluster(1, steadyLeader);
+  const other = await run.cluster(0);
+  const n1 = cluster.any;
+  const n2 = await cluster.make("n2");
+  const n9 = await other.make("n9");
+  const token = await tokenOf(n1, "n2");
+  const nobody = await freeAddress();
   await Promise.all([n2.start(), n9.start()]);
   const refuses = async (args: string[], status: number, code: string, text: RegExp) =>
     expectRefusal(await n2.cli(args), status, code, text);
@@ -72,7 +76,8 @@ test("a daemon joins after it has followed the advice about its seed, its token 
 
 test("a machine joins after it has followed the advice about its token and its seed", async () => {
   const cluster = await run.cluster(1, steadyLeader);
-  const [n1, n2] = [cluster.any, await cluster.make("n2")];
+  const n1 = cluster.any;
+  const n2 = await cluster.make("n2");
   const token = await tokenOf(n1, "n2");
   const joinWith = (...args: string[]) =>
     run.cli(["join", ...args, "--no-qemu", "--data-dir", n2.dataDir, "--listen", n2.address]);
@@ -135,8 +140,10 @@ test("a cluster is recovered and joined after the advice about directories, memb
 
 test("a backup is restored after the advice about its source and its directory", async () => {
   const cluster = await run.cluster(1, steadyLeader);
-  const [n1, r1] = [cluster.any, await cluster.make("r1")];
-  const [file, cut] = [join(run.directory, "advice.backup"), join(run.directory, "cut.backup")];
+  const n1 = cluster.any;
+  const r1 = await cluster.make("r1");
+  const file = join(run.directory, "advice.backup");
+  const cut = join(run.directory, "cut.backup");
   await n1.json(["cluster", "backup", file]);
   await n1.stop();
   cpSync(file, cut);

@@ -48,7 +48,8 @@ step("a VM fails over after such a change", async () => {
 });
 
 step("a restart that takes longer than the failover time ends no VM", async () => {
-  const [{ pid }, owner] = [await create("db", "n3"), cluster.node("n3")];
+  const { pid } = await create("db", "n3");
+  const owner = cluster.node("n3");
   const { leaseLeftMs } = await owner.json(["node", "stop", "--for-restart"]);
   expect(leaseLeftMs).toBeGreaterThan(200_000);
   await eventually(() => !owner.isUp, 90_000, "the daemon has ended");

@@ -39,7 +39,8 @@ async function places(): Promise<{ owner: TestNode; keeper: TestNode; third: Tes
   const { ownerName, secondCopy } = await cluster.vm("db");
   // On a busy machine, a link may be cut at any time.
   if (secondCopy.state !== "in-sync") return places();
-  const [owner, keeper] = [cluster.node(ownerName), cluster.node(secondCopy.worker)];
+  const owner = cluster.node(ownerName);
+  const keeper = cluster.node(secondCopy.worker);
   for (const node of [owner, keeper])
     expect(flushed.missingIn(readFileSync(pathOn(node)).toString("latin1", 0, areasMib * 2 ** 20))).toBeNull();
   return { owner, keeper, third: cluster.nodes.find((node) => node !== owner && node !== keeper)! };
@@ -47,7 +48,8 @@ async function places(): Promise<{ owner: TestNode; keeper: TestNode; third: Tes
 
 /** Runs `work`, during which the guest must not boot, and the copy must not fall behind. */
 async function undisturbed(work: () => Promise<unknown>): Promise<void> {
-  const [id, seen] = [await bootId(), (await events()).split("falls behind").length];
+  const id = await bootId();
+  const seen = (await events()).split("falls behind").length;
   await work();
   await places();
   expect([await bootId(), (await events()).split("falls behind").length]).toEqual([id, seen]);
@@ -105,7 +107,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a running VM with two copi
   });
 
   step("stays, and continues, if the server of its copy dies during a move", async () => {
-    const [{ owner, keeper }, id] = [await places(), await bootId()];
+    const { owner, keeper } = await places();
+    const id = await bootId();
     await cluster.any.json(["vm", "migrate", "db", "--live"]);
     await eventually(() => guestsIn(keeper.dataDir).length > 0, waitMs, "the target waits for the memory");
     for (const { pid } of guestsIn(keeper.dataDir)) killIfThere(pid, "SIGSTOP");

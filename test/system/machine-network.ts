@@ -12,7 +12,8 @@ export function makeNetwork(addresses: Readonly<Record<string, string>>): () => 
   const names = Object.keys(addresses);
   const bridge = `${names[0]}-bridge`;
   const remover = spawn("sh", ["-c", 'cat; for name; do ip netns del "$name"; done', "sh", bridge, ...names], {
-    ...{ detached: true, cwd: "/" },
+    detached: true,
+    cwd: "/",
     stdio: ["pipe", "ignore", "ignore"],
   });
   remover.unref();

@@ -25,7 +25,8 @@ export const waits = ["--wait", "--timeout", "180s"];
 
 /** Imports the image `marked`, of 8 MiB. */
 export async function importMarkedImage(cluster: Cluster, directory: string): Promise<void> {
-  const [path, disk] = [join(directory, "marked.raw"), bootDisk("!\r\n", 8 * mib)];
+  const path = join(directory, "marked.raw");
+  const disk = bootDisk("!\r\n", 8 * mib);
   mark.copy(disk, markAt);
   writeFileSync(path, disk);
   await cluster.any.json(["image", "import", path, "--name", "marked", "--memory", "16", "--ready", "!"]);

@@ -18,7 +18,8 @@ export function memoryDirectory(prefix: string): string {
   // Processes that end at the same time may still write files.
   const remove = 'cat; for try in 1 2 3 4 5; do rm -rf "$0" && exit; sleep 1; done';
   spawn("sh", ["-c", remove, directory], {
-    ...{ detached: true, cwd: "/" },
+    detached: true,
+    cwd: "/",
     stdio: ["pipe", "ignore", "ignore"],
   }).unref();
   return directory;

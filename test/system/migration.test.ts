@@ -38,7 +38,8 @@ async function runsAt(owner: TestNode, name: string, uuid: string): Promise<void
 
 test("a VM reaches its target and runs once, also if the leader, the source or the target is killed during the move", async () => {
   const [one, other] = await cluster.followers();
-  const [source, target] = [one!, other!];
+  const source = one!;
+  const target = other!;
   const { uuid } = (await source.json(["vm", "create", "cold", "--driver", "process", "--node", source.name, "--wait"]))
     .vm;
   for (const [from, to, victims] of [

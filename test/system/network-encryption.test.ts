@@ -30,8 +30,14 @@ const reason =
 if (reason !== null) process.stdout.write(`encrypted networks are not tested: ${reason}\n`);
 
 const modules = [
-  ...["drivers/net/veth", "net/bridge/bridge", "drivers/net/vxlan/vxlan", "crypto/crc32c_generic"],
-  ...["net/netfilter/nf_tables", "net/xfrm/xfrm_user", "net/ipv4/esp4", "net/ipv6/esp6"],
+  "drivers/net/veth",
+  "net/bridge/bridge",
+  "drivers/net/vxlan/vxlan",
+  "crypto/crc32c_generic",
+  "net/netfilter/nf_tables",
+  "net/xfrm/xfrm_user",
+  "net/ipv4/esp4",
+  "net/ipv6/esp6",
   ...["sha512_generic", "jitterentropy_rng", "ctr", "drbg", "ghash-generic", "gcm", "seqiv"].map(
     (it) => `crypto/${it}`,
   ),
@@ -66,7 +72,9 @@ class Machine {
   losesAnswers = false;
 
   constructor(name: string, number: number, host: string) {
-    [this.name, this.number, this.host] = [name, number, host];
+    this.name = name;
+    this.number = number;
+    this.host = host;
     this.run = runIn(name);
     this.esp = new Esp((words, input = "") => {
       if (input.includes(`state add src ${host} `)) sendingKeys.push(/0x\w{72}/.exec(input)![0]);
@@ -77,7 +85,10 @@ class Machine {
 
   newDaemon(): TunnelKeys {
     return (this.keys = new TunnelKeys({
-      ...{ esp: this.esp, newKey, clock: () => nowMs, log: { warn: () => undefined } },
+      esp: this.esp,
+      newKey,
+      clock: () => nowMs,
+      log: { warn: () => undefined },
       ask: async (_node, request) => {
         const answer = await this.other.keys.answer(this.name, request);
         if (this.losesAnswers) throw new Error("the answer is lost");
@@ -88,11 +99,25 @@ class Machine {
 
   get plan(): NetworkPlan {
     const [self, peer] = [this, this.other].map(({ name: node, host, number }) => ({
-      ...{ node, host, address: `10.100.255.${number}`, mac: `02:b1:0a:64:ff:0${number}` },
+      node,
+      host,
+      address: `10.100.255.${number}`,
+      mac: `02:b1:0a:64:ff:0${number}`,
     }));
     return {
-      ...{ name: "safe", number: 1, isEncrypted: true, port, range: "10.100.0.0/16", workerRange: "10.100.128.0/17" },
-      ...{ serviceAddress: "10.100.0.1", self: self!, peers: [peer!], guests: [], places: {}, names: {}, ports: [] },
+      name: "safe",
+      number: 1,
+      isEncrypted: true,
+      port,
+      range: "10.100.0.0/16",
+      workerRange: "10.100.128.0/17",
+      serviceAddress: "10.100.0.1",
+      self: self!,
+      peers: [peer!],
+      guests: [],
+      places: {},
+      names: {},
+      ports: [],
     };
   }
 
@@ -131,7 +156,8 @@ describe.skipIf(reason !== null).each([
   ["IPv6", "2001:db8:0::", "64 nodad"],
 ])("between machines with %s", (family, prefix, bits) => {
   const [one, two] = [1, 2].map((at) => new Machine(`${family}-${at}`, at, `${prefix}${at}`)) as [Machine, Machine];
-  [one.other, two.other] = [two, one];
+  one.other = two;
+  two.other = one;
   const both = [one, two];
 
   /** Returns how many packets have come to the second machine, before it decrypts or filters anything. */
@@ -146,7 +172,8 @@ describe.skipIf(reason !== null).each([
     const agreed = async (): Promise<readonly number[] | null> => {
       nowMs += askEveryMs;
       await Promise.all(both.map(({ keys }) => keys.maintain()));
-      const [here, there] = [await one.spis(), await two.spis()];
+      const here = await one.spis();
+      const there = await two.spis();
       return here.length === 2 && here.join() === there.join() ? here : null;
     };
     return eventually(agreed, 120_000, "both machines have the same keys");

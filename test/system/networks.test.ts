@@ -30,14 +30,17 @@ const prefix = `blixard-lan-${process.pid}`;
 const worldHost = "192.0.2.9";
 const machine = (name: string, host: string): SmallMachine =>
   new SmallMachine(name, host, `${prefix}-${name}`, run.directory, worldHost);
-const [n1, n2, n3] = [machine("n1", "192.0.2.1"), machine("n2", "192.0.2.2"), machine("n3", "192.0.2.3")];
+const n1 = machine("n1", "192.0.2.1");
+const n2 = machine("n2", "192.0.2.2");
+const n3 = machine("n3", "192.0.2.3");
 const world = machine("world", worldHost);
 const nodes = [n1, n2, n3];
 /** The guests must outlive the restart of all daemons on a slow machine. */
 const flags = [...(steadyLeader.flags ?? []), "--worker-lease", "100s", "--failover-after", "2m"];
 const waitMs = 180_000;
 const patience = ["--wait", "--timeout", `${waitMs}ms`];
-const [dbAddress, webAddress] = ["10.100.0.2", "10.100.0.3"];
+const dbAddress = "10.100.0.2";
+const webAddress = "10.100.0.3";
 let removeNetwork: (() => void) | undefined;
 let settingsBefore: readonly string[] = [];
 
@@ -73,7 +76,8 @@ async function inGuest(vm: string, script: string, through = n1): Promise<string
 const services = `mkdir -p /tmp/www; echo $(hostname) $(ip -o -4 address show eth0 | busybox awk '{print $4}') >/tmp/www/index.html
   httpd -p 80 -h /tmp/www; setsid nc -ll -p 7 -e cat </dev/null >/dev/null 2>&1 &`;
 const page = (host: string, port = 80): string => `busybox timeout 60 busybox wget -q -O - http://${host}:${port}/`;
-const [dbPage, webPage] = [`db ${dbAddress}/16`, `web ${webAddress}/16`];
+const dbPage = `db ${dbAddress}/16`;
+const webPage = `web ${webAddress}/16`;
 const onSwitch = (script: string): string =>
   execFileSync("ip", ["netns", "exec", `${prefix}-n1-bridge`, "sh", "-ec", script], { encoding: "utf8" });
 
@@ -113,7 +117,8 @@ async function expectFindings(findings: readonly object[], through = n1): Promis
 
 async function expectWebAt(node: SmallMachine, through = n1): Promise<void> {
   expect(await through.json("vm", "status", "web", "--consistent")).toMatchObject({
-    ...{ ownerName: node.name, observed: "running" },
+    ownerName: node.name,
+    observed: "running",
     addresses: expect.arrayContaining([webAddress]),
   });
 }
@@ -254,7 +259,8 @@ describe.skipIf(reason !== null)("a private network", () => {
 
     // db claims the address of web: with its own MAC address, and then with that of web.
     const claim = `busybox arping -U -c 2 -I eth0 ${webAddress}; ping -c 1 -W 1 -I ${webAddress} 10.100.255.253 && echo answered`;
-    const [ownMac, webMac] = ["52:56:0a:64:00:02", "52:56:0a:64:00:03"];
+    const ownMac = "52:56:0a:64:00:02";
+    const webMac = "52:56:0a:64:00:03";
     const { pid } = (await expectFindings([])).workers[1];
     const view = (): string =>
       n2.do(`nsenter -n -t ${pid} sh -c 'ip neighbour show ${webAddress}; bridge fdb | grep "${webMac}.*dst"'`);
@@ -294,7 +300,8 @@ describe.skipIf(reason !== null)("a private network", () => {
     // The connection leads from the client through n3 and db to web.
     await inGuest("db", "setsid nc -ll -p 8 -e nc web 7 </dev/null >/dev/null 2>&1 &");
     const client = start(world, "busybox", "nc", n3.host, "7008");
-    let [sent, echoed] = ["", ""];
+    let sent = "";
+    let echoed = "";
     client.stdout!.on("data", (piece: Buffer) => (echoed += piece.toString()));
     const sending = setInterval(() => {
       const line = `${sent.length}\n`;

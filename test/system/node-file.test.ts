@@ -36,7 +36,8 @@ test("a daemon has the settings of its file, and a bad file ends it with status 
 
 test("a running daemon takes over a changed file, and a bad file changes nothing", async () => {
   const address = await freeAddress();
-  const [path, dataDir] = [join(run.directory, "n2.yaml"), join(run.directory, "n2")];
+  const path = join(run.directory, "n2.yaml");
+  const dataDir = join(run.directory, "n2");
   const write = (more: string): void => writeFileSync(path, `id: n2\ndata-dir: n2\nlisten: ${address}\n${more}`);
   const node = (...words: readonly string[]) => run.cli(["node", ...words, "--addr", address, "--json"]);
   const settings = async (): Promise<Json> => {
@@ -47,8 +48,12 @@ test("a running daemon takes over a changed file, and a bad file changes nothing
   write("heartbeat: 40ms\n");
   succeeded(await run.cli(["node", "start", "--config", path, "--worker-lease", "15s", "--daemon"]));
   expect(await settings()).toMatchObject({
-    ...{ id: "n2 (file)", heartbeat: "40ms (file)", "worker-lease": "15s (flag)", "log-level": "info (default)" },
-    ...{ "data-dir": `${dataDir} (file)`, metrics: "null (default)" },
+    id: "n2 (file)",
+    heartbeat: "40ms (file)",
+    "worker-lease": "15s (flag)",
+    "log-level": "info (default)",
+    "data-dir": `${dataDir} (file)`,
+    metrics: "null (default)",
   });
 
   write("heartbeat: 45ms\nlog-level: debug\nworker-lease: 10s\n");
@@ -98,7 +103,8 @@ test("lines for the journal of systemd have priorities, and no time", async () =
   const refused = await run.cli(["node", "start", "--config", path], { under });
   expect(refused.status).toBe(2);
   expect(refused.stderr.trimEnd().split("\n")).toEqual([
-    ...[expect.stringMatching(/^<3>error: .*n4\.yaml, line 1: /), expect.stringMatching(/^<3> {2}next/)],
+    expect.stringMatching(/^<3>error: .*n4\.yaml, line 1: /),
+    expect.stringMatching(/^<3> {2}next/),
     "<3>  code   INVALID_CONFIG",
   ]);
 });

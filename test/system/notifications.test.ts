@@ -16,7 +16,8 @@ import { story } from "./story.ts";
 
 const run = useRun();
 const waitMs = 120_000;
-const [hookSecret, password] = ["hook-7f3a91", "pass word ä"];
+const hookSecret = "hook-7f3a91";
+const password = "pass word ä";
 const posted: Json[] = [];
 const mails: string[] = [];
 /** What the webhook answers; with null it takes the message, and never answers. */
@@ -30,7 +31,10 @@ const receiver = createServer(async (request, response) => {
   if (status !== null) response.writeHead(status).end();
 });
 const mailServer = new SMTPServer({
-  ...{ allowInsecureAuth: true, disabledCommands: ["STARTTLS"], disableReverseLookup: true, closeTimeout: 1 },
+  allowInsecureAuth: true,
+  disabledCommands: ["STARTTLS"],
+  disableReverseLookup: true,
+  closeTimeout: 1,
   onAuth: (login: Json, _: Json, done: Json) =>
     login.password === password ? done(null, { user: login.username }) : done(new Error("wrong password")),
   onData: (stream: Json, _: Json, done: Json) => text(stream).then((mail) => (mails.push(mail), done())),

@@ -129,7 +129,8 @@ test("verify rejects former members that went on while the recovered node was of
 });
 
 test("a join is refused in another cluster, before its token is used", async () => {
-  const [one, other] = [await run.cluster(1, steadyLeader), await run.cluster(0)];
+  const one = await run.cluster(1, steadyLeader);
+  const other = await run.cluster(0);
   const stranger = await (await other.make("n9")).start();
   await stranger.json(["cluster", "init"]);
   const { token } = await one.any.json(["cluster", "token", "n9"]);

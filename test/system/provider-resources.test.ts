@@ -109,7 +109,8 @@ step("drift of every resource is undone", async () => {
 
 step("changes keep the encryption, its key and the S3 access key, and a VM keeps its version of an image", async () => {
   const { uuid } = await node.json(["vm", "status", "web"]);
-  const [endpoint, chosen] = [`http://${await freeAddress()}`, BackupKey.random().recoveryKey];
+  const endpoint = `http://${await freeAddress()}`;
+  const chosen = BackupKey.random().recoveryKey;
   const limits = 'at = ["3pm", "04:30"]\n parallel = 3\n bandwidth = "50MiB"\n test = "weekly"';
   main += `
     resource "blixard_backup_schedule" "away" {

@@ -24,8 +24,15 @@ const exported = async (): Promise<Json> => (await node.json(["export"])).vms;
 const settings: Record<"db" | "web", Record<string, unknown>> = {
   db: { name: "db", driver: "process", memory: 64, disk: "16MiB", description: "--the\ndata" },
   web: {
-    ...{ name: "web", driver: "process", label: ["tier=front", "app=web"], apart: [], restart: "always" },
-    ...{ health: "process", health_interval: "10000ms", priority: 0, preempt: false },
+    name: "web",
+    driver: "process",
+    label: ["tier=front", "app=web"],
+    apart: [],
+    restart: "always",
+    health: "process",
+    health_interval: "10000ms",
+    priority: 0,
+    preempt: false,
   },
 };
 

@@ -16,7 +16,8 @@ beforeAll(async () => {
 });
 
 test("a first VM is refused with the command that helps, and nodes have names in all that follows", async () => {
-  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const n1 = cluster.node("n1");
+  const n2 = cluster.node("n2");
   const advice = /no worker is registered[^]*where {2}node n\d,[^]*next {3}Run `blixard worker register`/;
   expectRefusal(await cli("vm create web --driver process"), 6, "NO_CAPACITY", advice);
   expect((await cli("vm plan web --driver process")).stderr).toContain("`blixard worker register`");
@@ -33,11 +34,28 @@ test("a first VM is refused with the command that helps, and nodes have names in
   succeeded(await cli("service start api --wait -- sleep 600"));
   succeeded(await cli("task submit --name job --wait -- true"));
   const lines = [
-    ...["vm list", "vm status web", "vm inspect web", "vm plan other --driver process", "service status api"],
-    ...["task status job", "worker list", "node list", "cluster status", "cluster members", "cluster health"],
-    ...["reservation list", "volume list", "image list", "events", "cluster prefer n1", "cluster transfer n1"],
-    ...["vm status none", "kv get /none"],
-    ...["vm create big --driver process --cpus 255", "vm migrate web --to n1", "worker remove n2"],
+    "vm list",
+    "vm status web",
+    "vm inspect web",
+    "vm plan other --driver process",
+    "service status api",
+    "task status job",
+    "worker list",
+    "node list",
+    "cluster status",
+    "cluster members",
+    "cluster health",
+    "reservation list",
+    "volume list",
+    "image list",
+    "events",
+    "cluster prefer n1",
+    "cluster transfer n1",
+    "vm status none",
+    "kv get /none",
+    "vm create big --driver process --cpus 255",
+    "vm migrate web --to n1",
+    "worker remove n2",
   ];
   for (const line of lines) {
     const { stdout, stderr, status } = await cli(line);

@@ -43,7 +43,9 @@ export class BackupRuns {
   #taken: { readonly file: string; readonly hash: string }[] = [];
 
   private constructor(cluster: Cluster, vm: WrittenVm, folder: string) {
-    [this.#cluster, this.#vm, this.#folder] = [cluster, vm, folder];
+    this.#cluster = cluster;
+    this.#vm = vm;
+    this.#folder = folder;
   }
 
   static async create(cluster: Cluster, directory: string, name: string, ...flags: string[]): Promise<BackupRuns> {

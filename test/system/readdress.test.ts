@@ -53,7 +53,8 @@ beforeAll(async () => {
 const step = story("members change their addresses");
 
 step("a start at another address is refused, and names the command", async () => {
-  const [n3, other] = [cluster.node("n3"), await freeAddress()];
+  const n3 = cluster.node("n3");
+  const other = await freeAddress();
   await n3.stop();
   const advice = new RegExp(`at ${n3.address}, not at ${other}[^]*cluster readdress n3=${other}\` on another member`);
   expectRefusal(await start(n3, other), 2, "INVALID_CONFIG", advice);
@@ -86,7 +87,8 @@ step("a copy of a data directory gets no address while the original answers", as
 });
 
 step("an admin records a new address, and the directory at the former one is turned away", async () => {
-  const [n1, n3] = [cluster.node("n1"), cluster.node("n3")];
+  const n1 = cluster.node("n1");
+  const n3 = cluster.node("n3");
   const { pid } = await cluster.vmWithPid("web");
   await n3.stop();
   const left = cloneOf(n3, n3.address);
@@ -127,7 +129,8 @@ step("all nodes get the whole list while they are stopped, and two exchange thei
 });
 
 step("a stored list does not undo a later change", async () => {
-  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const n1 = cluster.node("n1");
+  const n2 = cluster.node("n2");
   await n2.stop();
   const address = await freeAddress();
   await eventually(() => n1.json(["cluster", "readdress", `n2=${address}`]), waitMs, "the address is recorded");

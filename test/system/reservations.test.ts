@@ -30,7 +30,12 @@ beforeAll(async () => {
   cluster = await run.cluster(3, {
     flags: [
       ...(steadyLeader.flags ?? []),
-      ...["--worker-lease", "20s", "--failover-after", "10m", "--degraded-after", "2s"],
+      "--worker-lease",
+      "20s",
+      "--failover-after",
+      "10m",
+      "--degraded-after",
+      "2s",
     ],
   });
   addRunner(cluster.node("n2"), "hangs");

@@ -13,7 +13,8 @@ import { useRun } from "./run.ts";
 
 const run = useRun();
 const lacksQemu = missingForQemu() !== null;
-const [waitMs, mib] = [180_000, 2 ** 20];
+const waitMs = 180_000;
+const mib = 2 ** 20;
 let cluster: Cluster;
 
 const cli = (line: string) => cluster.node("n1").cli(line.split(" "));
@@ -133,7 +134,8 @@ test.skipIf(lacksQemu)(
     await json("vm set shop --replicas 2");
     const isInSync = async (): Promise<boolean> => (await cluster.vm("shop")).secondCopy.state === "in-sync";
     await eventually(isInSync, waitMs, "the second copy is filled");
-    const [before, content] = [await cluster.vm("shop"), readFileSync(volume)];
+    const before = await cluster.vm("shop");
+    const content = readFileSync(volume);
 
     // This restore ends when it has sent a part of the disks.
     const lastPiece = readFileSync(backup).indexOf(10) + 2_500;

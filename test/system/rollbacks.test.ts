@@ -103,7 +103,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a stopped VM", () => {
 
   test("has the restored content if the command has succeeded, whenever a move to its copy begins", async () => {
     const uuid = await createMarkedVm(cluster, "db", "--replicas", "2");
-    const [backup, read] = [join(run.directory, "db.vmbackup"), (path: string) => readFileSync(path)[2 * mib]];
+    const backup = join(run.directory, "db.vmbackup");
+    const read = (path: string) => readFileSync(path)[2 * mib];
     await must("vm kill db", ...waits);
     await must("snapshot create db safe");
     await must("vm backup db", backup);

@@ -70,7 +70,8 @@ test(
     await other.json(["kv", "put", "/colour", "blue"]);
     vi.stubEnv("BLIXARD_S3_ACCESS_KEY", s3Key.accessKey);
     vi.stubEnv("BLIXARD_S3_SECRET_KEY", s3Key.secretKey);
-    const [target, endpoint] = ["s3://backups/site", ["--endpoint", server.endpoint]];
+    const target = "s3://backups/site";
+    const endpoint = ["--endpoint", server.endpoint];
     await other.json([
       "backup",
       "schedule",
@@ -226,9 +227,14 @@ test(
       'blixard_cluster_backups{state="failed"} 1',
     );
     expect(await eventsAt(node, [node])).toEqual([
-      ...["scheduled nightly", "run-begun nightly", "written db n1"],
-      ...["missing nightly", "run-begun nightly", "written db n1"],
-      ...["run-begun nightly", "failed db n1"],
+      "scheduled nightly",
+      "run-begun nightly",
+      "written db n1",
+      "missing nightly",
+      "run-begun nightly",
+      "written db n1",
+      "run-begun nightly",
+      "failed db n1",
     ]);
   },
   2 * waitMs,
@@ -239,7 +245,9 @@ test(
   async ({ skip }) => {
     skip(missingForQemu() !== null, missingForQemu() ?? "");
     // A script in place of QEMU records its arguments.
-    const [bin, starts, path] = [join(run.directory, "bin"), join(run.directory, "starts"), process.env["PATH"]];
+    const bin = join(run.directory, "bin");
+    const starts = join(run.directory, "starts");
+    const path = process.env["PATH"];
     fs.mkdirSync(bin);
     const script = `#!/bin/sh\necho "$*" >>'${starts}'\nPATH='${path}' exec qemu-system-x86_64 "$@"\n`;
     fs.writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o755 });
@@ -252,7 +260,8 @@ test(
     await node.json(["worker", "register"]);
     const target = join(run.directory, "target");
     fs.mkdirSync(target);
-    const [kernel, initrd] = [join(run.directory, "kernel"), join(run.directory, "initrd")];
+    const kernel = join(run.directory, "kernel");
+    const initrd = join(run.directory, "initrd");
     fs.writeFileSync(initrd, "an initrd");
     fs.writeFileSync(kernel, kernelOf(randomBytes(1_500_000)));
     const { digest } = await node.json(["image", "import", kernel, initrd, "--name", "noise"]);

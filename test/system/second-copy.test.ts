@@ -97,11 +97,13 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     });
 
   step("is compared with its copy while it writes, and a flipped byte is reported and repaired", async () => {
-    const [{ node, server }, home] = [await inSync(), await owner()];
+    const { node, server } = await inSync();
+    const home = await owner();
     const logged = home.log.length;
     await eventually(() => home.log.slice(logged).includes("is equal to its second copy"), waitMs, "a comparison");
     expect(await events()).not.toContain("differs from the disk");
-    const [place, before] = [33 * 2 ** 20 + 5, node.log.length];
+    const place = 33 * 2 ** 20 + 5;
+    const before = node.log.length;
     const file = openSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"), "r+");
     writeSync(file, Buffer.of(1), 0, 1, place);
     closeSync(file);
@@ -114,7 +116,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
   step("keeps its copy in sync through a restart, without a comparison", async () => {
     const restart = async () => {
       const { node, server } = await expectAllInCopy();
-      const [logged, seen] = [node.log.length, (await events()).length];
+      const logged = node.log.length;
+      const seen = (await events()).length;
       await cluster.any.json(["vm", "restart", "db", "--wait"]);
       await expectAllInCopy(server);
       return [(await events()).slice(seen).includes("falls behind"), node.log.slice(logged).includes("being filled")];
@@ -143,7 +146,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
   });
 
   step("goes on if its daemon dies while QEMU waits for a copy that hangs, and accepts no other", async () => {
-    const [{ server }, home] = [await inSync(), await owner()];
+    const { server } = await inSync();
+    const home = await owner();
     await home.kill9();
     killIfThere(server, "SIGSTOP");
     const qmp = await QmpClient.connect({ path: join(home.dataDir, "vms", writer.uuid) }, "qmp.sock", waitMs, () => {});
@@ -155,7 +159,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
   });
 
   step("keeps its owner from stopping safely until the copy has caught up", async () => {
-    const [{ node, server }, home] = [await inSync(), await owner()];
+    const { node, server } = await inSync();
+    const home = await owner();
     // No new file can be made in the place of this directory.
     const obstacle = join(node.dataDir, "vms", writer.uuid, "copy-server", "filling.raw");
     await eventually(() => (mkdirSync(obstacle), true), waitMs, "the copy is complete");
@@ -210,7 +215,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
   });
 
   step("gets another copy before its worker is drained, and moves there without copying", async () => {
-    const [home, drained] = [await owner(), (await cluster.vm("db")).secondCopy.worker];
+    const home = await owner();
+    const drained = (await cluster.vm("db")).secondCopy.worker;
     succeeded(await home.cli(["worker", "drain", drained, "--monitor", "--timeout", "120s"]));
     const { secondCopy } = await cluster.vm("db");
     const node = cluster.node(secondCopy.worker);

@@ -11,7 +11,8 @@ import { setShards } from "./sharded-cluster.ts";
 
 const run = useRun();
 const keys = Array.from({ length: 8 }, (_, at) => `/d${at}/k`);
-const [leastBatches, leastListings] = [100, 50];
+const leastBatches = 100;
+const leastListings = 50;
 
 test("while batches follow each other without a pause, every daemon lists them whole", async () => {
   // Each shard has three of the four nodes, so some listings ask other daemons.
@@ -24,7 +25,8 @@ test("while batches follow each other without a pause, every daemon lists them w
 
   const writer = cluster.any.ask(async ({ kv }) => {
     while (goesOn()) {
-      const [value, invokedAt] = [`${++batches}`, performance.now()];
+      const value = `${++batches}`;
+      const invokedAt = performance.now();
       const operations = keys.map((key) => ({ operation: { kind: "put" as const, value: { key, value } } }));
       expect((await kv.batch({ ...newId(), operations })).refusal).toBeNull();
       history.push(writtenTogether("writer", value, invokedAt, performance.now(), history));

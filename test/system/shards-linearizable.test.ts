@@ -41,7 +41,8 @@ test("clients see one order of writes through three foundings, while founders an
     const session = openSession(addresses, { timeoutMs: waitMs });
     const versions = new Map<string, number>();
     for (let step = 0; !stop.signal.aborted; step++) {
-      const [key, value] = [keys[(step + first) % 3]!, `${client}-${step}`];
+      const key = keys[(step + first) % 3]!;
+      const value = `${client}-${step}`;
       const kind = (["put", "get", "cas", "get"] as const)[step % 4]!;
       const operation = { kind, key, value, ...(kind === "cas" ? { ifVersion: versions.get(key) ?? 0 } : {}) };
       const invokedAt = performance.now();

@@ -15,7 +15,9 @@ export function missingShare(): string | null {
 
 /** `served` is the directory of the server. The processes work in `directory`, so its run ends them. */
 export async function mountShare(directory: string) {
-  const [served, point, address] = [join(directory, "served"), join(directory, "point"), await freeAddress()];
+  const served = join(directory, "served");
+  const point = join(directory, "point");
+  const address = await freeAddress();
   for (const path of [served, point]) mkdirSync(path);
   const options = { cwd: directory, stdio: "ignore", env: { PATH: process.env["PATH"], HOME: directory } } as const;
   const server = spawn("rclone", ["serve", "webdav", "--addr", address, served], options);

@@ -60,7 +60,8 @@ step("are listed and restored after a move and a rename", async () => {
   expect(await restored("one", n2)).toBe("one");
   expectRefusal(await n1.cli(["snapshot", "create", "db", "one"]), 6, "ALREADY_EXISTS", /on worker n3/);
   expect(await n1.json(["worker", "status", "n3", "--consistent"])).toMatchObject({
-    ...{ snapshotCount: 2, snapshotMib: 2 },
+    snapshotCount: 2,
+    snapshotMib: 2,
     freeDiskMib: 1024 - 8 - 2,
   });
 });

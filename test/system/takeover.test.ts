@@ -127,7 +127,8 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
 
   test("a restored guest keeps its identity on the worker of its copy", async () => {
     const [n1, n2] = cluster.nodes as [TestNode, TestNode];
-    const [first, backup] = [await createWriter("saved", "2"), join(run.directory, "saved.vmbackup")];
+    const first = await createWriter("saved", "2");
+    const backup = join(run.directory, "saved.vmbackup");
     await n1.json(["vm", "stop", "saved", "--force", "--wait"]);
     await n1.json(["vm", "backup", "saved", backup]);
     const { uuid } = (await n1.json(["vm", "restore", backup, "--name", "back", "--node", "n1", "--start", ...waits]))

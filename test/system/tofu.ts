@@ -46,14 +46,15 @@ export class TofuUser {
     mkdirSync(mirror, { recursive: true });
     writeFileSync(configuration, `provider_installation {\n  filesystem_mirror {\n    path = "${mirror}"\n  }\n}\n`);
     this.environment = {
-      ...{
-        PATH: process.env["PATH"] ?? "",
-        HOME: this.home,
-        TMPDIR: this.home,
-        BLIXARD_FIND_DAEMON: "no",
-        ...variables,
-      },
-      ...{ CHECKPOINT_DISABLE: "1", TF_CLI_CONFIG_FILE: configuration, TF_INPUT: "0", TF_CLI_ARGS: "-no-color" },
+      PATH: process.env["PATH"] ?? "",
+      HOME: this.home,
+      TMPDIR: this.home,
+      BLIXARD_FIND_DAEMON: "no",
+      ...variables,
+      CHECKPOINT_DISABLE: "1",
+      TF_CLI_CONFIG_FILE: configuration,
+      TF_INPUT: "0",
+      TF_CLI_ARGS: "-no-color",
     };
   }
 

@@ -20,8 +20,12 @@ export class Shell {
     });
     this.#directory = directory;
     this.environment = {
-      ...{ PATH: `${bin}:${process.env["PATH"]}`, HOME: process.env["HOME"] ?? "", NO_COLOR: "1", LC_ALL: "C.UTF-8" },
-      ...{ XDG_CONFIG_HOME: join(directory, "config"), ANSIBLE_HOME: join(directory, "ansible") },
+      PATH: `${bin}:${process.env["PATH"]}`,
+      HOME: process.env["HOME"] ?? "",
+      NO_COLOR: "1",
+      LC_ALL: "C.UTF-8",
+      XDG_CONFIG_HOME: join(directory, "config"),
+      ANSIBLE_HOME: join(directory, "ansible"),
       ...environment,
     };
   }

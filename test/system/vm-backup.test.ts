@@ -112,7 +112,8 @@ const gib = 2 ** 30;
 const bytesRead = (pid: number): number => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
 
 function textAt(path: string, position: number, length: number): string {
-  const [file, buffer] = [openSync(path, "r"), Buffer.alloc(length)];
+  const file = openSync(path, "r");
+  const buffer = Buffer.alloc(length);
   readSync(file, buffer, 0, length, position);
   closeSync(file);
   return buffer.toString();

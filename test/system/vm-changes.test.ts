@@ -35,7 +35,8 @@ const becomes = (name: string, fields: object) =>
   eventually(async () => (expect(await cluster.vm(name)).toMatchObject(fields), true), bootMs, `${name} changes`);
 
 test.skipIf(reason !== null)("a week of a microVM", { timeout: 4 * bootMs }, async () => {
-  const [first, second] = [await freeAddress(), await freeAddress()];
+  const first = await freeAddress();
+  const second = await freeAddress();
   const inGuest = async (name: string, script: string) => (await ok(`vm exec ${name} -- sh -c`, script)).stdout;
   const serve = "mkdir /tmp/w; head -c 6 /dev/vda > /tmp/w/index.html; httpd -p 80 -h /tmp/w; httpd -p 81 -h /tmp/w";
   const waitsOf = ({ stderr }: Outcome) => /^at the next start of VM \w+: ([^;\n]*)/m.exec(stderr)?.[1];

@@ -22,7 +22,8 @@ const hasNamespaces = process.getuid?.() === 0 && spawnSync("unshare", ["--net",
 const reason = hasNamespaces ? missingForQemu("ssh", "nft") : "network namespaces cannot be made";
 if (reason !== null) process.stdout.write(`no tunnel is opened: ${reason}\n`);
 
-const [space, world] = [`blixard-ssh-${process.pid}`, `blixard-ssh-${process.pid}-world`];
+const space = `blixard-ssh-${process.pid}`;
+const world = `blixard-ssh-${process.pid}-world`;
 const under = ["ip", "netns", "exec", space];
 const children: ChildProcess[] = [];
 let removeNetwork: (() => void) | undefined;

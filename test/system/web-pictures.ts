@@ -21,7 +21,9 @@ const directory = realpathSync(mkdtempSync(join(tmpdir(), "blixard-pictures-")))
 const browser = await launchBrowser();
 try {
   const cluster = new Cluster(directory);
-  const [n1, n2, n3] = [await cluster.make("n1"), await cluster.make("n2"), await cluster.make("n3")];
+  const n1 = await cluster.make("n1");
+  const n2 = await cluster.make("n2");
+  const n3 = await cluster.make("n3");
   const flags = ["--heartbeat", "300ms", "--election-timeout", "3s"];
   for (const node of cluster.nodes) node.launchOptions = { flags: node === n3 ? [...flags, "--verify"] : flags };
   await Promise.all(cluster.nodes.map((node) => node.start()));

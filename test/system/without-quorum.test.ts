@@ -10,7 +10,8 @@ const run = useRun();
 
 test("two voters are a warning, and without a quorum no VM is shown as running after its lease", async () => {
   const cluster = await run.cluster(2, shortLeases());
-  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const n1 = cluster.node("n1");
+  const n2 = cluster.node("n2");
   await cluster.work();
   expect(succeeded(await n1.cli(["cluster", "health"])).stderr).toContain("warning: the cluster has two voters");
 

@@ -34,7 +34,9 @@ function startAgent(path: string): void {
 
 /** Options for daemons whose QEMU has the second monitor. */
 export function withTestMonitor(directory: string): LaunchOptions {
-  const [bin, agent, path] = [join(directory, "bin"), join(directory, "agent.sock"), process.env["PATH"]];
+  const bin = join(directory, "bin");
+  const agent = join(directory, "agent.sock");
+  const path = process.env["PATH"];
   mkdirSync(bin, { recursive: true });
   startAgent(agent);
   const script = `#!/bin/bash
@@ -61,7 +63,9 @@ export class WrittenVm {
   readonly #cluster: Cluster;
 
   private constructor(cluster: Cluster, name: string, uuid: string) {
-    [this.#cluster, this.name, this.uuid] = [cluster, name, uuid];
+    this.#cluster = cluster;
+    this.name = name;
+    this.uuid = uuid;
   }
 
   static async create(cluster: Cluster, name: string, diskMib: number, ...flags: string[]): Promise<WrittenVm> {

@@ -97,11 +97,13 @@ export class BlockCoverage {
 
   /** Returns the name of the innermost named function at a position. */
   #functionAt(url: string, at: number): string {
-    let [name, size] = ["", Infinity];
+    let name = "";
+    let size = Infinity;
     for (const { functionName, ranges } of this.#functions.get(url)?.values() ?? []) {
       const { startOffset = 0, endOffset = 0 } = ranges[0] ?? {};
       if (functionName === "" || at < startOffset || at >= endOffset || endOffset - startOffset >= size) continue;
-      [name, size] = [functionName, endOffset - startOffset];
+      name = functionName;
+      size = endOffset - startOffset;
     }
     return name;
   }

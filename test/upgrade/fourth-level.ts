@@ -29,7 +29,12 @@ class DiskLog {
     this.#log = log;
     for (const node of ["n1", "n2", "n3"])
       this.run({
-        ...{ kind: "worker-register", node, name: node, cpus: 4, memoryMib: 1_000, diskMib: 1_000 },
+        kind: "worker-register",
+        node,
+        name: node,
+        cpus: 4,
+        memoryMib: 1_000,
+        diskMib: 1_000,
         drivers: ["qemu"],
       });
     const spec = { name: "db", driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 100, image: "default" };
@@ -193,7 +198,8 @@ const scenarios: Readonly<Record<string, (log: DiskLog) => void>> = {
     log.run({ kind: "image-remove", name: "installer", force: false });
     const own = { ...spec, name: "own", image: "default", boot, description: "from another cluster" };
     const folders = [{ name: "data", path: "/srv/data" }];
-    const [uses, devices] = [{ ...own, name: "uses", folders }, ["0000:01:00.0"]];
+    const uses = { ...own, name: "uses", folders };
+    const devices = ["0000:01:00.0"];
     log.run(
       { ...create, uuid: "u", spec: { ...uses, devices } },
       { ...create, uuid: "v", spec: { ...uses, devices: ["1"] } },
@@ -252,8 +258,14 @@ const scenarios: Readonly<Record<string, (log: DiskLog) => void>> = {
   "VMs on bridges have addresses of their own, which guests report, and move with their memory": (log) => {
     for (const node of ["n1", "n2"])
       log.run({
-        ...{ kind: "worker-register", node, name: node, cpus: 4, memoryMib: 1_000, diskMib: 1_000 },
-        ...{ drivers: ["qemu"], bridges: ["br0"] },
+        kind: "worker-register",
+        node,
+        name: node,
+        cpus: 4,
+        memoryMib: 1_000,
+        diskMib: 1_000,
+        drivers: ["qemu"],
+        bridges: ["br0"],
       });
     const spec = { name: "a", driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 0, image: "default" };
     const create = { kind: "vm-create", start: true };
@@ -330,7 +342,11 @@ const scenarios: Readonly<Record<string, (log: DiskLog) => void>> = {
 };
 
 const restored = {
-  ...{ kind: "vm-create", uuid: "r", start: false, node: "n2", hasDisk: true },
+  kind: "vm-create",
+  uuid: "r",
+  start: false,
+  node: "n2",
+  hasDisk: true,
   spec: { name: "restored", driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 100, image: "default" },
 } as const;
 
@@ -362,13 +378,22 @@ const userCommands = (): readonly object[] => {
   const add = { kind: "user-add", name: "anna", role: "viewer", sha256: first, ttlMs: 5_000 };
   const login = { kind: "user-login", name: "anna", sha256: first, publicKey: second };
   return [
-    ...[login, add, add, { ...add, name: "ben", ttlMs: 1 }, { ...add, name: "eve", role: "root" }],
-    ...[{ ...login, sha256: second }, login, login, { ...login, publicKey: third }, { ...login, name: "ben" }],
+    login,
+    add,
+    add,
+    { ...add, name: "ben", ttlMs: 1 },
+    { ...add, name: "eve", role: "root" },
+    { ...login, sha256: second },
+    login,
+    login,
+    { ...login, publicKey: third },
+    { ...login, name: "ben" },
     ...[second, third].map((sha256) => ({ kind: "user-token", name: "anna", sha256, ttlMs: 5_000 })),
     ...[second, third].map((sha256) => ({ ...login, sha256, publicKey: third })),
     ...["viewer", "admin"].map((role) => ({ kind: "user-role", name: "anna", role })),
     ...["anna", "anna"].map((name) => ({ kind: "user-remove", name })),
-    ...[login, add],
+    login,
+    add,
   ];
 };
 
@@ -427,7 +452,8 @@ function player(level: number): GoldenPlayer {
 
 /** `former` and `log`: a log of `diskLogsAt(level - 1)` and the same one of `diskLogsAt(level)`. */
 export function playRaised(former: readonly Step[], log: readonly Step[], level: number): ThirdLevelLog {
-  const [beginning, raised] = [player(level), player(level)];
+  const beginning = player(level);
+  const raised = player(level);
   let steps = "";
   for (const step of log) {
     beginning.play(step);

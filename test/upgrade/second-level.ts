@@ -113,7 +113,8 @@ export function changedRows(line: GoldenLine, { rows = [] }: Outcome): readonly 
 }
 
 function play(log: readonly GoldenLine[]): SecondLevelLog {
-  const [player, raised] = [secondLevelPlayer(), secondLevelPlayer()];
+  const player = secondLevelPlayer();
+  const raised = secondLevelPlayer();
   const rows = atLevel(log, 2).map((line) => changedRows(line, player.play(line)));
   for (const step of raisedInMiddle(log, 2)) raised.play(step);
   return { rows, digest: digest(player.state), raised: digest(raised.state) };

@@ -41,7 +41,10 @@ function request(client: string, sequence: number, command: Command, more: Parti
 const scenarios: Readonly<Record<string, (log: LogWriter) => void>> = {
   "request ids are used again, for the same request and for others": (log) => {
     const operations: readonly Command[] = [
-      ...[put("one"), put("two"), put("x".repeat(200)), put("é")],
+      put("one"),
+      put("two"),
+      put("x".repeat(200)),
+      put("é"),
       { kind: "kv-put-if-absent", key: "/a", value: "one" },
       { kind: "kv-cas", key: "/a", value: "three", ifVersion: 4 },
       { kind: "kv-delete", key: "/a", ifVersion: 5 },
@@ -94,7 +97,8 @@ export function thirdLevelPlayer(): GoldenPlayer {
 
 /** Applies a log at level 3. `second` is the same log from `logsAt(2)`, `third` the one from `logsAt(3)`. */
 export function play(second: readonly Step[], third: readonly Step[]): ThirdLevelLog {
-  const [player, raised] = [thirdLevelPlayer(), thirdLevelPlayer()];
+  const player = thirdLevelPlayer();
+  const raised = thirdLevelPlayer();
   let steps = "";
   for (const step of third) {
     player.play(step);

@@ -111,10 +111,8 @@ export class DemoCluster {
   /** Waits until two nodes have applied the same entries. Their states must then be equal. */
   equalState(one: DemoNode, other: DemoNode): Promise<string> {
     return eventually(`${one.name} to apply what ${other.name} has applied`, async () => {
-      const [{ group: first }, { group: second }] = [
-        await this.ask<GroupStatus>(one, "cluster", "status"),
-        await this.ask<GroupStatus>(other, "cluster", "status"),
-      ];
+      const { group: first } = await this.ask<GroupStatus>(one, "cluster", "status");
+      const { group: second } = await this.ask<GroupStatus>(other, "cluster", "status");
       if (first === null || second === null || first.appliedIndex === 0 || first.appliedIndex !== second.appliedIndex)
         return null;
       assertResult(

@@ -55,7 +55,10 @@ export const networkFlags = {
   gateway: word({ description: "With --bridge: the router of the guests.", helpValue: "ADDRESS" }),
   dns: word({
     description: "With --bridge: a name server of the guests. Can be repeated.",
-    ...{ helpValue: "ADDRESS", multiple: true, multipleNonGreedy: true, default: [] },
+    helpValue: "ADDRESS",
+    multiple: true,
+    multipleNonGreedy: true,
+    default: [],
   }),
 };
 

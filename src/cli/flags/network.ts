@@ -25,7 +25,8 @@ export function parseNic(text: string): Nic {
   const isNamed = !first.includes("=");
   for (const pair of isNamed ? others : [first, ...others]) {
     const at = pair.indexOf("=");
-    const [word, value] = [pair.slice(0, at), pair.slice(at + 1)];
+    const word = pair.slice(0, at);
+    const value = pair.slice(at + 1);
     const list = Object.hasOwn(lists, word) ? lists[word] : undefined;
     if (at < 1 || value === "") throw notNetwork(text);
     if (list !== undefined) (nic[list] ??= []).push(value);
@@ -53,7 +54,8 @@ function notNetwork(text: string): UserError {
  */
 export function networkFields(nics: readonly Nic[]): { readonly network: VmNetwork | null; readonly nics: Nic[] } {
   const [{ bridge, vlan, mac, addresses = [], gateways = [], dns } = {}, ...others] = nics;
-  const [address, gateway] = [addresses[0], gateways[0]];
+  const address = addresses[0];
+  const gateway = gateways[0];
   const isPlain =
     others.length === 0 &&
     nics[0]?.network === undefined &&

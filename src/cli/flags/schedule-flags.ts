@@ -76,8 +76,20 @@ export function scheduleRequestOf(flags: ScheduleFlags, key = keyInEnvironment()
   const vms = all ? [] : (flags.vms?.split(",").map((vm) => parseName(vm.trim(), "VM")) ?? []);
   const { endpoint = "", region = "", accessKey = "", secretKey = "" } = accessOf(to, flags, key) ?? {};
   const schedule = {
-    ...{ all, vms, cluster, minutes, zone, to, local, endpoint, region, keep, parallel, bandwidthMib },
-    ...{ encrypt: encrypt || chosen !== undefined, test: flags.test === "weekly" ? "weekly" : "" },
+    all,
+    vms,
+    cluster,
+    minutes,
+    zone,
+    to,
+    local,
+    endpoint,
+    region,
+    keep,
+    parallel,
+    bandwidthMib,
+    encrypt: encrypt || chosen !== undefined,
+    test: flags.test === "weekly" ? "weekly" : "",
   };
   return { schedule, key: { accessKey, secretKey }, recoveryKey: chosen?.recoveryKey ?? "" };
 }
@@ -87,9 +99,19 @@ export function scheduleWords(view: ScheduleView): Readonly<Record<string, strin
   const { all, vms, cluster, minutes, zone, to, local, endpoint, region, encrypt, parallel, bandwidthMib, test } = view;
   const keep = formatKeep(view.keep ?? {});
   const words = {
-    ...{ vms: all ? "all" : vms.join(","), cluster, at: formatDayTimes(minutes), zone, to, local, endpoint, region },
-    ...{ keep: keep !== "all" && keep, encrypt, parallel: parallel > 0 && String(parallel) },
-    ...{ bandwidth: bandwidthMib > 0 && `${bandwidthMib}MiB`, test },
+    vms: all ? "all" : vms.join(","),
+    cluster,
+    at: formatDayTimes(minutes),
+    zone,
+    to,
+    local,
+    endpoint,
+    region,
+    keep: keep !== "all" && keep,
+    encrypt,
+    parallel: parallel > 0 && String(parallel),
+    bandwidth: bandwidthMib > 0 && `${bandwidthMib}MiB`,
+    test,
   };
   return Object.fromEntries(Object.entries(words).flatMap(([flag, word]) => (word ? [[flag, word]] : [])));
 }

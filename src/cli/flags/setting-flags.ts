@@ -127,7 +127,15 @@ export function settingsOf(
   const { driver, cpus, memory: memoryMib = 0, disk: diskMib, publish, volume: disks, device: devices } = flags;
   const { image = "default", imageDigest = "" } = flags.image ?? {};
   return {
-    ...{ driver, cpus, memoryMib, diskMib, image, imageDigest, publish, disks, devices },
+    driver,
+    cpus,
+    memoryMib,
+    diskMib,
+    image,
+    imageDigest,
+    publish,
+    disks,
+    devices,
     ...networkFields(flags.network),
     folders: flags.share.map(([name, path]) => ({ name, path })),
     cloudInit: cloudInitOf(flags, texts),

@@ -55,15 +55,18 @@ const forms: Readonly<Record<SettingName, Form>> = {
   restart: {
     flags: ["restart", "restart-limit", "restart-backoff"],
     words: ({ when, limit, backoffMs }: RestartPolicy) => ({
-      ...{ restart: when, "restart-limit": limit || undefined },
+      restart: when,
+      "restart-limit": limit || undefined,
       "restart-backoff": durationText(backoffMs),
     }),
   },
   health: {
     flags: ["health", "health-interval", "health-timeout", "health-threshold"],
     words: ({ probe, intervalMs, timeoutMs, threshold }: HealthCheck) => ({
-      ...{ health: probeText(probe), "health-interval": durationText(intervalMs) },
-      ...{ "health-timeout": durationText(timeoutMs), "health-threshold": threshold },
+      health: probeText(probe),
+      "health-interval": durationText(intervalMs),
+      "health-timeout": durationText(timeoutMs),
+      "health-threshold": threshold,
     }),
   },
   label: { words: (label: readonly string[]) => ({ label }) },
@@ -72,7 +75,11 @@ const forms: Readonly<Record<SettingName, Form>> = {
     words: placementWords,
   },
   hostname: { words: (hostname: string) => ({ hostname }) },
-  ...{ "ssh-key": {}, "password-file": {}, "user-data": {}, "meta-data": {}, "network-config": {} },
+  "ssh-key": {},
+  "password-file": {},
+  "user-data": {},
+  "meta-data": {},
+  "network-config": {},
 };
 
 export function flagsOf(name: SettingName): readonly string[] {

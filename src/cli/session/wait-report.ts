@@ -29,7 +29,8 @@ export class WaitReport {
       this.#isOpen = true;
       return this.#notify(line, true);
     }
-    const [state, atMs] = [line.replaceAll(figures, "#"), this.#clock.now()];
+    const state = line.replaceAll(figures, "#");
+    const atMs = this.#clock.now();
     const last = this.#printed.get(state);
     if (last !== undefined && (last.line === line || atMs - last.atMs < repeatMs)) return;
     this.#printed.set(state, { line, atMs });

@@ -20,7 +20,9 @@ export function connectForLogins({ address, socket }: WebSocketPlace): Connectio
 /** The daemon takes each call for one of the user who has `secret`. */
 export function sessionOfLogin({ address, socket }: WebSocketPlace, secret: string): DaemonSession {
   return new DaemonSession({
-    ...{ address, timeoutMs: null, notify: () => {} },
+    address,
+    timeoutMs: null,
+    notify: () => {},
     connect: (_address, { timeoutMs }) => connectClient(address, { timeoutMs, socket, web: { secret } }),
   });
 }

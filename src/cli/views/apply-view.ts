@@ -36,7 +36,10 @@ export function changesMade(changes: readonly ShownChange[], done: boolean): Ans
     json: {
       applied: done,
       changes: changes.map(({ kind, name, action, differences, nextStart }) => ({
-        ...{ kind, name, action, nextStart },
+        kind,
+        name,
+        action,
+        nextStart,
         differences: differences.map(({ setting, is, wanted }) => ({ setting, is, wanted, changeable: true })),
       })),
     },

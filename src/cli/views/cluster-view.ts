@@ -144,8 +144,14 @@ export function memberListing(leaderId: string, lags?: MemberLags, sharding?: Sh
       id: { cell: ({ id }) => id },
     },
     usual: (members) => [
-      ...["name", "role", "address", ...(members.some(({ region }) => region) ? ["region"] : [])],
-      ...["match", "heard", ...(lags === undefined ? [] : ["lag"]), ...(sharding ? ["groups"] : [])],
+      "name",
+      "role",
+      "address",
+      ...(members.some(({ region }) => region) ? ["region"] : []),
+      "match",
+      "heard",
+      ...(lags === undefined ? [] : ["lag"]),
+      ...(sharding ? ["groups"] : []),
     ],
     filters: ["name", "role", "address", "region", "id"],
   };

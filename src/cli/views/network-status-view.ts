@@ -27,7 +27,8 @@ export function networkStatusAnswer(
   const verdict = workers.length === 0 ? `network ${name} has no running VM` : `network ${name} works`;
   const answer: Answer = {
     json: {
-      ...{ name, isHealthy: problems.length === 0 },
+      name,
+      isHealthy: problems.length === 0,
       workers: workers.map(({ name, host, address, vms, pid }) => ({ name, host, address, vms, pid: pid || null })),
       findings: findings.map((found) => ({ ...found, peer: found.peer || null, port: found.port || null })),
     },

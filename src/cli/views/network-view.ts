@@ -9,8 +9,19 @@ function networkJson({ name, number, settings, vms, addresses, absent }: Network
   const { range = "", internal = false, encrypted = false, poolFirst: first, poolLast: last } = settings ?? {};
   const { project, bridge, vlan, gateway, dns = [] } = settings ?? {};
   return {
-    ...{ name, number, range, internal, encrypted, project: project || null, bridge: bridge || null },
-    ...{ vlan: vlan || null, pool: first ? { first, last } : null, gateway: gateway || null, dns, vms, addresses },
+    name,
+    number,
+    range,
+    internal,
+    encrypted,
+    project: project || null,
+    bridge: bridge || null,
+    vlan: vlan || null,
+    pool: first ? { first, last } : null,
+    gateway: gateway || null,
+    dns,
+    vms,
+    addresses,
     absentWorkers: absent.map(({ name, reason }) => ({ name, reason })),
   };
 }

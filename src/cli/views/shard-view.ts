@@ -44,8 +44,15 @@ function figuresOf(status: GroupStatus | null) {
 function shardRows({ cluster, shards }: ShardSurvey): readonly GroupRow[] {
   return [
     ...shards.map(({ shard: { group, id, state, preferredId, voterIds, learnerIds, leavingIds }, ...known }) => ({
-      ...{ group, id: id || null, state, health: known.health },
-      ...{ leaderId: known.leaderId || null, preferredId: preferredId || null, voterIds, learnerIds, leavingIds },
+      group,
+      id: id || null,
+      state,
+      health: known.health,
+      leaderId: known.leaderId || null,
+      preferredId: preferredId || null,
+      voterIds,
+      learnerIds,
+      leavingIds,
       ...figuresOf(known.status),
     })),
     ...unplannedShards(cluster.sharding).map((group) => ({ group, ...nothing, state: "wanted", ...figuresOf(null) })),
@@ -59,9 +66,15 @@ export function groupRows(survey: ShardSurvey): readonly GroupRow[] {
   const idsOf = (votes: boolean): readonly string[] =>
     meta.members.filter(({ role }) => role.startsWith("voter") === votes).map(({ id }) => id);
   const own = {
-    ...{ group: meta.group, ...nothing, id: meta.group, state: "open", leaderId: meta.leaderId || null },
+    group: meta.group,
+    ...nothing,
+    id: meta.group,
+    state: "open",
+    leaderId: meta.leaderId || null,
     preferredId: meta.members.find(({ preferred }) => preferred)?.id ?? null,
-    ...{ voterIds: idsOf(true), learnerIds: idsOf(false), ...figuresOf(meta) },
+    voterIds: idsOf(true),
+    learnerIds: idsOf(false),
+    ...figuresOf(meta),
   };
   return [own, ...shardRows(survey)];
 }

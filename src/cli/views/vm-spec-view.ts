@@ -29,8 +29,14 @@ export function settingsIn(view: VmView): ViewedSettings {
   const { name, driver, cpus, memoryMib, diskMib } = view;
   const present = {
     ...fields,
-    ...{ name, driver, cpus, memoryMib, diskMib, image: view.image || "default" },
-    ...{ health: healthCheck, cloudInit: { hostname, sshKeys } },
+    name,
+    driver,
+    cpus,
+    memoryMib,
+    diskMib,
+    image: view.image || "default",
+    health: healthCheck,
+    cloudInit: { hostname, sshKeys },
   } as unknown as VmSpec;
   return { present, wanted: patched(present, nextStart), hidden: hiddenSettings, start };
 }

@@ -51,7 +51,10 @@ export function hostVariables(vm: VmView, { userOf, optionsOf }: Access): Readon
     ...(user !== undefined && { ansible_user: user }),
     ansible_ssh_common_args: shellWords(optionsOf(vm).flatMap((option) => ["-o", option.join("=")])),
     ansible_ssh_timeout: connectSeconds,
-    ...{ blixard_uuid: vm.uuid, blixard_worker: vm.ownerName, blixard_state: vm.observed, blixard_project: project },
+    blixard_uuid: vm.uuid,
+    blixard_worker: vm.ownerName,
+    blixard_state: vm.observed,
+    blixard_project: project,
     blixard_labels: Object.fromEntries(labels.map((label) => label.split("="))),
     blixard_addresses: detailsIn<{ addresses?: readonly string[] }>(vm)?.addresses ?? [],
   };

@@ -35,7 +35,8 @@ export async function broughtNotes(daemon: DaemonSession, nodeId: string): Promi
   const own = (await listVolumes(daemon, true)).volumes.filter((volume) => volume.nodeId === nodeId);
   const namesOf = (isUnknown: boolean): string =>
     own.flatMap(({ vm, state }) => ((state === "unknown") === isUnknown ? [vm] : [])).join(", ");
-  const [known, unknown] = [namesOf(false), namesOf(true)];
+  const known = namesOf(false);
+  const unknown = namesOf(true);
   return [
     ...(known === "" ? [] : [`it has disks of ${known}; \`blixard vm status NAME\` says what a VM waits for`]),
     ...(unknown === "" ? [] : [`it has disks without a VM: ${unknown}; see \`blixard volume import --help\``]),

@@ -43,7 +43,10 @@ export async function listKeys(
       const advice = `more keys follow, but the daemon at ${daemon.address} runs an older version, which lists only the first ${items.length}: give a longer prefix, or upgrade the daemon`;
       return { items, freshness, position, truncated: true, advice };
     }
-    if (after === "") [freshness, position] = [page.freshness, page.position || null];
+    if (after === "") {
+      freshness = page.freshness;
+      position = page.position || null;
+    }
     // Another member of a shard may answer each page, and it may be further behind.
     if (position !== null && freshness !== null) {
       position = earlierOf(position, page.position);

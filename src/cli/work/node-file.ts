@@ -84,7 +84,9 @@ export function placeIn(path: string): NodePlace {
   };
   const address = (text: string): string => formatAddress(parseAddress(text));
   return {
-    ...{ id: read("id", String), listen: read("listen", address), advertise: read("advertise", address) },
+    id: read("id", String),
+    listen: read("listen", address),
+    advertise: read("advertise", address),
     dataDir: read("data-dir", (text) => resolve(dirname(path), text)),
   };
 }

@@ -45,7 +45,8 @@ export function shellWords(words: readonly string[]): string {
 export function tunnelOptions(
   connection: readonly string[],
 ): (vm: Pick<VmView, "name" | "uuid">) => readonly SshOption[] {
-  const [program, knownHosts] = [lastingProgram(), knownHostsFile()];
+  const program = lastingProgram();
+  const knownHosts = knownHostsFile();
   return (vm) => [
     ["ProxyCommand", proxyCommand([...program, "vm", "ssh", vm.name, "--stdio", "--uuid", vm.uuid, ...connection])],
     ...identityOptions(vm, knownHosts),

@@ -152,7 +152,8 @@ function isOlder(nodes: readonly ReachedNode[], one: Known, other: Known): boole
       ...(status?.version ?? "").split(".").map((part) => Number.parseInt(part, 10) || 0),
     ];
   };
-  const [mine, theirs] = [rank(one), rank(other)];
+  const mine = rank(one);
+  const theirs = rank(other);
   const at = theirs.findIndex((part, place) => part !== (mine[place] ?? 0));
   return at >= 0 && (theirs[at] ?? 0) > (mine[at] ?? 0);
 }

@@ -52,7 +52,8 @@ export async function setVm(daemon: Requests, name: string, change: VmChange): P
     throw new UserError("INVALID_ARGUMENT", `VM ${name} has no restart policy`, { next: "Add --restart." });
   const values = settingsOf(flags, change.texts);
   const set = await sendSettings(daemon, {
-    ...{ name, ...fields },
+    name,
+    ...fields,
     ...(others.length === 0 ? ownFieldsOf(settings, values) : { settings, values }),
   });
   return vmSet(name, set, others.length === 0 ? [] : textsOf(others, await settingsOfVm(daemon, name)));

@@ -32,15 +32,20 @@ export default class ClusterWeb extends DaemonCommand {
     "login-ttl": durationFlag({ description: "How long a new login lasts, at first 12h." }),
     url: Flags.string({
       description: "A further address of the console, such as that of a reverse proxy. `none` removes all.",
-      ...{ multiple: true, multipleNonGreedy: true, helpValue: "URL" },
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: "URL",
     }),
     proxy: Flags.string({
       description: "Believe the header X-Forwarded-For from this IP address. `none` removes all.",
-      ...{ multiple: true, multipleNonGreedy: true, helpValue: "ADDRESS" },
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: "ADDRESS",
     }),
     "cert-file": Flags.string({
       description: "Absolute path of a certificate chain on each voter. It is read again when it changes.",
-      ...{ dependsOn: ["key-file"], helpValue: "FILE" },
+      dependsOn: ["key-file"],
+      helpValue: "FILE",
     }),
     "key-file": Flags.string({ description: "Absolute path of its key.", dependsOn: ["cert-file"], helpValue: "FILE" }),
     "no-cert-file": Flags.boolean({ description: "Use the console's own authority again.", exclusive: ["cert-file"] }),
@@ -50,7 +55,9 @@ export default class ClusterWeb extends DaemonCommand {
     "oidc-secret-file": Flags.string({ description: "Read the client secret from this file.", helpValue: "FILE" }),
     "oidc-role": Flags.string({
       description: "Give a role to the members of a group. Replaces all former ones.",
-      ...{ multiple: true, multipleNonGreedy: true, helpValue: "GROUP=ROLE" },
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: "GROUP=ROLE",
     }),
     "oidc-groups-claim": Flags.string({
       description: "The claim with the groups, at first groups.",

@@ -26,7 +26,9 @@ export default class UserAdd extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(UserAdd);
-    const [{ name }, { role }, ttlSeconds] = [args, flags, ttlSecondsOf(flags)];
+    const { name } = args;
+    const { role } = flags;
+    const ttlSeconds = ttlSecondsOf(flags);
     const directory = flags.out === undefined ? null : prepareScrapeDirectory(flags.out);
     const session = this.daemon(flags);
     const made = await session.write((daemon, request, options) =>

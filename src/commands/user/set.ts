@@ -11,7 +11,8 @@ export default class UserSet extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(UserSet);
-    const [{ name }, { role }] = [args, flags];
+    const { name } = args;
+    const { role } = flags;
     const { changed } = await this.daemon(flags).write((daemon, request, options) =>
       daemon.cluster.setUserRole({ request, name, role }, options),
     );

@@ -16,7 +16,8 @@ export default class UserToken extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(UserToken);
-    const [{ name }, ttlSeconds] = [args, tokenSecondsOf(flags)];
+    const { name } = args;
+    const ttlSeconds = tokenSecondsOf(flags);
     if (flags.api) {
       const { role, label } = flags;
       const created = await this.daemon(flags).write((daemon, request, options) =>

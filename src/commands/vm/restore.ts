@@ -35,7 +35,11 @@ export default class VmRestore extends DaemonCommand {
       exclusive: ["node", "publish", "address"],
     }),
     yes: yesFlag,
-    ...{ at: atFlag, schedule: scheduleFlag, source: sourceFlag, ...fromFlags, ...decryptFlags },
+    at: atFlag,
+    schedule: scheduleFlag,
+    source: sourceFlag,
+    ...fromFlags,
+    ...decryptFlags,
   };
 
   override async run(): Promise<void> {

@@ -82,7 +82,9 @@ export default class VmSsh extends DaemonCommand {
       ...(login === undefined ? [] : ["-l", login]),
       ...(flags.identity === undefined ? ownKeys() : [flags.identity]).flatMap((file) => ["-i", file]),
       ...(flags.tty ? ["-t"] : []),
-      ...["--", name, ...command],
+      "--",
+      name,
+      ...command,
     ];
     const result = await runSsh({ tunnel: await this.#tunnel(flags, name, vm.uuid), args, captures: flags.json });
     if (flags.json) await this.print(flags, { json: result, text: () => null });

@@ -12,7 +12,8 @@ export default class VmTop extends ListCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmTop);
-    const [daemon, request] = [this.daemon(flags), { name: args.name, range: flags.range }];
+    const daemon = this.daemon(flags);
+    const request = { name: args.name, range: flags.range };
     await this.show({ ...flags, watch: !flags.once && !flags.json && process.stdout.isTTY }, async () =>
       usageView(await daemon.read((asked, options) => asked.vm.usage(request, options)), false),
     );

@@ -12,7 +12,8 @@ export default class WorkerTop extends ListCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(WorkerTop);
-    const [daemon, request] = [this.daemon(flags), { name: args.node, range: flags.range }];
+    const daemon = this.daemon(flags);
+    const request = { name: args.node, range: flags.range };
     await this.show({ ...flags, watch: !flags.once && !flags.json && process.stdout.isTTY }, async () =>
       usageView(await daemon.read((asked, options) => asked.worker.usage(request, options)), true),
     );

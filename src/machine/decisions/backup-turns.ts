@@ -28,7 +28,8 @@ type Row = readonly [key: string, record: BackupRecord];
 export function advanceBackups(state: MachineState, moment: Moment): readonly Write[] {
   const rows = new Map<string, BackupRecord | null>();
   const events: Write[] = [];
-  const [running, ready]: [BackupRecord[], Row[]] = [[], []];
+  const running: BackupRecord[] = [];
+  const ready: Row[] = [];
   for (const key of state.backups.keys()) {
     const stored = state.backups.peek(key) as BackupRecord;
     const vm = getVmByUuid(state, stored.uuid);

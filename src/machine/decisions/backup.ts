@@ -60,7 +60,9 @@ function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { d
   const hasTarget = before?.settings.to === to && before.settings.s3?.endpoint === s3?.endpoint;
   const hasTimes = before?.settings.zone === zone && before.settings.minutes.join() === minutes.join();
   const record: ScheduleRecord = {
-    ...{ id: before?.id ?? command.id, settings, runMs: before?.runMs ?? 0 },
+    id: before?.id ?? command.id,
+    settings,
+    runMs: before?.runMs ?? 0,
     sinceMs: hasTimes ? before.sinceMs : dateMs,
     ...(hasTarget && before.isUsed === true && { isUsed: true }),
     ...(encryption !== undefined && { encryption }),

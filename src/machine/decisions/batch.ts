@@ -178,13 +178,15 @@ function decideEnd(meta: MachineState, { id, groups }: Step<"batch-end">): Decis
     return changed(id);
   const { outcomes } = meta;
   const writes: Write[] = [];
-  let [size, bytes] = [outcomes.size + 1, outcomes.bytes + record.bytes];
+  let size = outcomes.size + 1;
+  let bytes = outcomes.bytes + record.bytes;
   // Nearly always one row makes room, and sorting all keys would cost more than the rest of the batch.
   const first = size > mostBatches ? [present(outcomes.firstKey(), "the table is full")] : [];
   for (const oldest of bytes > mostKeptBytes ? outcomes.keys() : first) {
     if (size <= mostBatches && bytes <= mostKeptBytes) break;
     writes.push({ table: "outcome", key: oldest, record: null });
-    [size, bytes] = [size - 1, bytes - (outcomes.get(oldest)?.bytes ?? 0)];
+    size = size - 1;
+    bytes = bytes - (outcomes.get(oldest)?.bytes ?? 0);
   }
   return accept({}, { table: "batch", key, record: null }, { table: "outcome", key, record }, ...writes);
 }

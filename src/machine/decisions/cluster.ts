@@ -79,8 +79,11 @@ export function decideVoters({ count, isHeld }: VoterCommand): Decision {
     { table: "mark", key: "voters", record: count },
     { table: "mark", key: "votersHeld", record: isHeld ? 1 : 0 },
     recordEvent({
-      ...{ kind: "cluster", what: isHeld ? "held" : "wanted" },
-      ...{ subject: `${count} voters`, node: null, text: "" },
+      kind: "cluster",
+      what: isHeld ? "held" : "wanted",
+      subject: `${count} voters`,
+      node: null,
+      text: "",
     }),
   );
 }

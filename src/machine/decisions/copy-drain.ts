@@ -21,7 +21,8 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node))) return;
   for (const uuid of [...state.secondCopies.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
-    const [vm, copy] = [getVmByUuid(state, uuid), secondCopyOf(state, uuid)];
+    const vm = getVmByUuid(state, uuid);
+    const copy = secondCopyOf(state, uuid);
     if (vm === undefined || copy === undefined || !isCopyKept(state, vm)) continue;
     const isUnderWay =
       copy.node === node

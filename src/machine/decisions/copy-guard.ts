@@ -85,7 +85,8 @@ export function copiesOn(state: MachineState, node: NodeId): readonly HeldCopy[]
 function toForgetting(state: MachineState, uuid: string, node: NodeId, answers: Answers): CopyObjection | null {
   const vm = getVmByUuid(state, uuid);
   if (vm?.disk !== "made" || answers(vm.owner)) return null;
-  const [name, owner] = [vm.spec.name, workerName(state, vm.owner)];
+  const name = vm.spec.name;
+  const owner = workerName(state, vm.owner);
   return {
     problem: phrase("disk-unconfirmed", name, owner, workerName(state, node)),
     advice: phrase("await-owner", name, owner),
@@ -96,7 +97,8 @@ function toLastCopies(state: MachineState, node: NodeId, answers: Answers): Copy
   const last = lastCopiesOn(state, node, answers);
   const [first] = last;
   if (first === undefined) return null;
-  const [name, owner] = [first.vm.spec.name, workerName(state, first.vm.owner)];
+  const name = first.vm.spec.name;
+  const owner = workerName(state, first.vm.owner);
   const silent = [...new Set(last.map(({ vm }) => workerName(state, vm.owner)))].slice(0, namedLimit).join(", ");
   return {
     problem: phrase("last-copy-there", workerName(state, node), namesOf(last), silent),
@@ -106,7 +108,8 @@ function toLastCopies(state: MachineState, node: NodeId, answers: Answers): Copy
 
 /** A drain leaves these copies where they are. A removal gives them up. */
 function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
-  const [worker, held] = [workerName(state, node), copiesOn(state, node)];
+  const worker = workerName(state, node);
+  const held = copiesOn(state, node);
   const only = held.filter(({ copy }) => copy.isOnly === true);
   if (only[0] !== undefined)
     return {
@@ -134,7 +137,8 @@ function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers):
   });
   if (silent.length === 0) return null;
   const traded = [...state.secondCopies.keys()].sort().flatMap((uuid) => {
-    const [vm, copy] = [getVmByUuid(state, uuid), copyInSync(state, { uuid })];
+    const vm = getVmByUuid(state, uuid);
+    const copy = copyInSync(state, { uuid });
     if (vm === undefined || copy === undefined || ![vm.owner, copy.node].includes(node)) return [];
     const successor = silent.find((other) => other !== vm.owner && other !== copy.node);
     return successor === undefined ? [] : [{ vm, successor }];

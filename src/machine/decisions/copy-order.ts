@@ -77,7 +77,8 @@ function hasAllData(volume: Volume, node: NodeId): boolean {
 /** Returns whether the VM gets another volume than this copy, which may be newer. */
 function isPassedOver(before: Volume, { vm }: Volume, copy: CopyRecord): boolean {
   if (before.vm?.disk !== "given-up" || vm === undefined || vm.owner === before.vm.owner) return false;
-  const [former, source] = [copyOn(before, copy.node), copyOn(before, vm.owner)];
+  const former = copyOn(before, copy.node);
+  const source = copyOn(before, vm.owner);
   if (former === undefined || !holdsData(former) || former.isOnly === true) return false;
   return source === undefined || !isAsNew(source, former);
 }

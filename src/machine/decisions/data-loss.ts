@@ -50,7 +50,8 @@ export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
  * copy as a snapshot: after a start with a damaged file, and below level 7 after a start without the volume.
  */
 export function passedOverAt(state: MachineState, uuid: string, node: NodeId): number {
-  const [vm, own] = [getVmByUuid(state, uuid), state.copies.get(copyKey(uuid, node))];
+  const vm = getVmByUuid(state, uuid);
+  const own = state.copies.get(copyKey(uuid, node));
   if (vm === undefined || own === undefined || !holdsData(own)) return 0;
   if (own.state === "in-sync") return 0;
   if (own.keptIndex !== undefined || own.syncedIndex !== undefined) return own.keptIndex ?? 0;

@@ -100,7 +100,11 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
   if (disk !== null && "accepted" in disk) return disk;
   const copy = disk === null ? undefined : copyInSync(state, vm);
   const migration: Migration = {
-    ...{ to: placement.node, restart: true, sinceIndex: index, live: true, placement },
+    to: placement.node,
+    restart: true,
+    sinceIndex: index,
+    live: true,
+    placement,
     ...(disk === null ? {} : { disk }),
     ...(copy === undefined ? {} : { copy: { node: copy.node, since: copy.sinceIndex } }),
     ...(guest == null ? {} : { model: guest.model }),

@@ -47,7 +47,9 @@ export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): 
 }
 
 function refusalsOf(state: MachineState, vm: VmRecord, to: NodeId, guest: Guest): Refusals {
-  const [level, index, { name }] = [levelOf(state), state.lastIndex + 1, vm.spec];
+  const level = levelOf(state);
+  const index = state.lastIndex + 1;
+  const { name } = vm.spec;
   const live = { ...(level >= volumeLevel && { disk: true as const }), ...(guest !== undefined && { guest }) };
   const why = (decision: Decision, isLive: boolean): string => {
     if (decision.accepted) return "";

@@ -48,7 +48,8 @@ function completed(state: MachineState, spec: VmSpec, asked: Nic, vm: VmRecord |
   const { first, last } = vmAddresses(network);
   const address = named ?? keptAddress(vm, name) ?? freeAddress(state, network);
   if (address === null) return refuse("NO_CAPACITY", "network-full", name, last - first + 1);
-  const [host, number] = [hostOf(address), ipv4Number(hostOf(address))];
+  const host = hostOf(address);
+  const number = ipv4Number(hostOf(address));
   const whole = `${host}/${prefixOf(network)}`;
   if (number < first || number > last || (address !== host && address !== whole))
     return refuse("INVALID_ARGUMENT", "address-outside", address, name, network.range, ipv4Text(first), ipv4Text(last));

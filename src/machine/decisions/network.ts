@@ -68,7 +68,8 @@ function copyOfSettings(settings: NetworkSettings): NetworkSettings {
 }
 
 function overlap(one: string, other: string): boolean {
-  const [left, right] = [rangeOf(one), rangeOf(other)];
+  const left = rangeOf(one);
+  const right = rangeOf(other);
   return left.first <= right.last && right.first <= left.last;
 }
 

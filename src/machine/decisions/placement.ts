@@ -157,7 +157,8 @@ export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }
 
 /** Returns why `placeBeside` refuses, or null. The text follows the name of the worker. */
 export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Phrase | null {
-  const [worker, need] = [state.workers.get(node), needOf(vm)];
+  const worker = state.workers.get(node);
+  const need = needOf(vm);
   if (worker === undefined) return phrase("not-registered");
   const spec = { ...need, diskMib: need.diskMib - diskMib };
   return unfitReason(state, worker, spec) ?? new Affinity(state, spec).problem(node);
@@ -227,7 +228,8 @@ export function freeOn(
   name: string,
 ): Pick<Usage, "cpus" | "memoryMib" | "diskMib"> {
   const usage = state.usage.get(worker.node) ?? noUsage;
-  let [cpus, memoryMib] = [worker.cpus - usage.cpus, worker.memoryMib - usage.memoryMib];
+  let cpus = worker.cpus - usage.cpus;
+  let memoryMib = worker.memoryMib - usage.memoryMib;
   for (const waiting of state.queued) {
     const vm = state.vms.get(waiting);
     if (waiting === name || vm?.owner !== worker.node || vm.placement.preempts === undefined) continue;

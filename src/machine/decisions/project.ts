@@ -59,10 +59,13 @@ function excessOf(state: MachineState, vm: VmRecord): Refused | null {
   const limits = state.projects.get(project);
   if (limits === undefined) return refuse("NOT_FOUND", "project-missing", project);
   const before = state.vms.get(name);
-  const [had, wants] = [before?.spec.project === project ? shareOf(before) : noUsage, shareOf(vm)];
+  const had = before?.spec.project === project ? shareOf(before) : noUsage;
+  const wants = shareOf(vm);
   const usage = state.projectUsage.get(project) ?? noUsage;
   for (const resource of resources) {
-    const [more, used, limit = Infinity] = [wants[resource] - had[resource], usage[resource], limits[resource]];
+    const more = wants[resource] - had[resource];
+    const used = usage[resource];
+    const limit = limits[resource] ?? Infinity;
     if (more > 0 && used + more > limit)
       return refuse("NO_CAPACITY", "project-full", project, name, resource, more, used, limit);
   }

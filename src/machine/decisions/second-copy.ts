@@ -112,7 +112,8 @@ export function withCopyRoom(state: MachineState, decision: Decision): Decision 
   const { name } = vm.spec;
   const diskMib = usedMib(vm.spec);
   if (diskMib <= Math.max(copy.diskMib, usedMib((state.vms.get(name) ?? vm).spec))) return decision;
-  const [freeMib, moreMib] = [freeOn(state, worker, name).diskMib, diskMib - copy.diskMib];
+  const freeMib = freeOn(state, worker, name).diskMib;
+  const moreMib = diskMib - copy.diskMib;
   if (freeMib < moreMib) return refuse("NO_CAPACITY", "copy-without-room", name, worker.name, freeMib, moreMib);
   return { ...decision, writes: [...decision.writes, rowOf({ ...copy, diskMib })] };
 }

@@ -76,7 +76,8 @@ function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set"
 
 /** Returns the VM with the NVRAM that its settings need, or why it cannot have them on its worker. */
 function withPcParts(state: MachineState, before: VmRecord, vm: VmRecord): VmRecord | Refused {
-  const [was, wanted] = [withNextSettings(before).spec, withNextSettings(vm).spec];
+  const was = withNextSettings(before).spec;
+  const wanted = withNextSettings(vm).spec;
   const problem = pcProblem(state, wanted, was);
   if (problem !== null) return problem;
   const worker = state.workers.get(vm.owner);
@@ -117,7 +118,8 @@ function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
 function roomProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
   const worker = state.workers.get(before.owner);
   if (worker === undefined) return null;
-  const [was, needed] = [neededSize(before), neededSize(after)];
+  const was = neededSize(before);
+  const needed = neededSize(after);
   const reserved = state.reservations.get(before.spec.name);
   const free = reserved === undefined ? worker : freeOn(state, worker, before.spec.name);
   const lacks = lacking(
@@ -152,7 +154,8 @@ function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, comma
   const events: Write[] = [];
   const add = (text: ReturnType<typeof phrase>): void =>
     void events.push(recordVmEvent(state, before, "changed", text));
-  const [was, size] = [before.next ?? before.spec, after.next ?? after.spec];
+  const was = before.next ?? before.spec;
+  const size = after.next ?? after.spec;
   if (!isSameSize(was, size))
     add(phrase(after.next === undefined ? "vm-resized" : "vm-resized-later", size.cpus, size.memoryMib));
   const labels = (after.spec.labels ?? []).join(", ");

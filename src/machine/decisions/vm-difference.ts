@@ -22,7 +22,8 @@ export interface Difference {
  * `imageDigest` is the content of the image that the user demands, if any.
  */
 export function differencesOf(vm: VmRecord, asked: VmSpec, imageDigest?: string): readonly Difference[] {
-  const [present, wanted] = [withNextSettings(vm).spec, copyOfSpec(asked)];
+  const present = withNextSettings(vm).spec;
+  const wanted = copyOfSpec(asked);
   const valueOf = (name: SettingName, spec: VmSpec): unknown =>
     name === "image" && imageDigest !== undefined
       ? `${spec.image}@sha256:${spec.imageDigest}`

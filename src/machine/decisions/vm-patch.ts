@@ -69,7 +69,8 @@ function concernsImage({ image, imageDigest, bootDeadlineMs, folders, devices }:
 
 /** Returns the specification with what follows from its image. The disk stays as it is. */
 function withImage(state: MachineState, before: VmSpec, asked: VmSpec): VmSpec | Refused {
-  const [was, wanted] = [manifestOf(state, before), manifestOf(state, asked)];
+  const was = manifestOf(state, before);
+  const wanted = manifestOf(state, asked);
   const isSame = before.image === asked.image && before.imageDigest === wanted.digest;
   const isMissing = asked.driver === "qemu" && asked.image !== before.image && wanted.digest === undefined;
   const pinned = pinImage(state, asked);

@@ -76,23 +76,56 @@ function inOrder<Item>(released: readonly string[], items: Readonly<Record<strin
 }
 
 const requiredChecks = {
-  ...{ name: isWorkloadName, driver: isDriver, cpus: isCount(0, cpuLimit) },
-  ...{ memoryMib: isCount(1, mibLimit), diskMib: isCount(0, mibLimit), image: isName },
+  name: isWorkloadName,
+  driver: isDriver,
+  cpus: isCount(0, cpuLimit),
+  memoryMib: isCount(1, mibLimit),
+  diskMib: isCount(0, mibLimit),
+  image: isName,
 };
 
 /** A refusal names the first wrong field, and all versions must name the same one. */
 const checkOrder = [
-  ...["imageDigest", "publish", "restart", "run", "timeoutMs", "bootDeadlineMs", "health", "labels", "place"],
-  ...["network", "nics", "priority", "preempt", "startWithinMs", "cloudInit", "disks", "boot", "description"],
-  ...["folders", "devices"],
+  "imageDigest",
+  "publish",
+  "restart",
+  "run",
+  "timeoutMs",
+  "bootDeadlineMs",
+  "health",
+  "labels",
+  "place",
+  "network",
+  "nics",
+  "priority",
+  "preempt",
+  "startWithinMs",
+  "cloudInit",
+  "disks",
+  "boot",
+  "description",
+  "folders",
+  "devices",
 ];
 
 const optionalChecks = inOrder(checkOrder, {
   ...Object.fromEntries(plainSettings.map(({ field, type }) => [field, checkOf(type)])),
-  ...{ imageDigest: isSha256, publish: isListOf(isShape(portShape), 32), restart: isShape(restartShape) },
-  ...{ run: isProgram, timeoutMs: isCount(1), health: isHealthCheck, labels: isLabels("key") },
-  ...{ place: isPlacementPolicy, network: isNetwork, nics: areNics, cloudInit: isCloudInit },
-  ...{ disks: isVmDisks, nvram: isNvram, boot: isDiskBoot, folders: areFolders, devices: areDevices },
+  imageDigest: isSha256,
+  publish: isListOf(isShape(portShape), 32),
+  restart: isShape(restartShape),
+  run: isProgram,
+  timeoutMs: isCount(1),
+  health: isHealthCheck,
+  labels: isLabels("key"),
+  place: isPlacementPolicy,
+  network: isNetwork,
+  nics: areNics,
+  cloudInit: isCloudInit,
+  disks: isVmDisks,
+  nvram: isNvram,
+  boot: isDiskBoot,
+  folders: areFolders,
+  devices: areDevices,
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
@@ -127,9 +160,32 @@ export function specProblem(spec: VmSpec): string | null {
 }
 
 const rowOrder = [
-  ...["name", "driver", "cpus", "memoryMib", "diskMib", "image", "imageDigest", "run", "timeoutMs", "publish"],
-  ...["restart", "bootDeadlineMs", "health", "labels", "place", "network", "nics", "priority", "preempt"],
-  ...["startWithinMs", "cloudInit", "disks", "boot", "description", "folders", "devices"],
+  "name",
+  "driver",
+  "cpus",
+  "memoryMib",
+  "diskMib",
+  "image",
+  "imageDigest",
+  "run",
+  "timeoutMs",
+  "publish",
+  "restart",
+  "bootDeadlineMs",
+  "health",
+  "labels",
+  "place",
+  "network",
+  "nics",
+  "priority",
+  "preempt",
+  "startWithinMs",
+  "cloudInit",
+  "disks",
+  "boot",
+  "description",
+  "folders",
+  "devices",
 ];
 
 /** How the fields are copied that have parts. */

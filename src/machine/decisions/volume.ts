@@ -124,7 +124,8 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   if (isBrought === true) return decideBrought(state, vm, from, index);
   const chosen = levelOf(state) < copyOrderLevel ? { copy: null } : chooseSource(state, vm, from);
   if ("accepted" in chosen) return chosen;
-  const [worker, source] = [workerName(state, vm.owner), chosen.copy?.node];
+  const worker = workerName(state, vm.owner);
+  const source = chosen.copy?.node;
   const { source: _, ...kept } = vm;
   const decision = write({ ...kept, disk: "given-up", ...(source === undefined ? {} : { source }) }, index);
   const text =

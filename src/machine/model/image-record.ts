@@ -143,14 +143,13 @@ export const isDiskBoot: Check = isShape(shape({ firmware: isOneOf("bios", "uefi
 const manifestShape = shape(
   {},
   {
-    ...{ kernel: isShape(blobShape), initrd: isShape(blobShape) },
-    ...{
-      disk: isShape(blobShape),
-      iso: isShape(blobShape),
-      cmdline: isCmdline,
-      memoryMib: isCount(1, 2 ** 40),
-      ready: isReadyText,
-    },
+    kernel: isShape(blobShape),
+    initrd: isShape(blobShape),
+    disk: isShape(blobShape),
+    iso: isShape(blobShape),
+    cmdline: isCmdline,
+    memoryMib: isCount(1, 2 ** 40),
+    ready: isReadyText,
     boot: isDiskBoot,
   },
 );

@@ -164,7 +164,8 @@ export const levels: Readonly<Record<number, Level>> = {
       ...["firmware", "tpm", "diskBus", "nicModel", "cdrom", "hyperv", "clock", "nvram"].map(
         (it) => `vm-create.spec.${it}`,
       ),
-      ...["worker-register.qemu.lacks", "worker-report.qemu.lacks"],
+      "worker-register.qemu.lacks",
+      "worker-report.qemu.lacks",
     ],
     tables: ["web", "login", "round", "acknowledgement", "target", "incident"],
     entryKinds: [],

@@ -51,9 +51,15 @@ export const networkShapes: ReadonlyMap<string, Shape> = new Map([
     shape(
       { kind: isMessage, name: isName },
       {
-        ...{ range: isCidr, internal: isTrue, encrypted: isTrue, project: isName, bridge: isDeviceName },
-        ...{ vlan: isCount(1, 4094), pool: isShape(shape({ first: isIpv4, last: isIpv4 })) },
-        ...{ gateway: isIpv4, dns: isListOf(isIp, 8) },
+        range: isCidr,
+        internal: isTrue,
+        encrypted: isTrue,
+        project: isName,
+        bridge: isDeviceName,
+        vlan: isCount(1, 4094),
+        pool: isShape(shape({ first: isIpv4, last: isIpv4 })),
+        gateway: isIpv4,
+        dns: isListOf(isIp, 8),
       },
     ),
   ],

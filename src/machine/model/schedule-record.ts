@@ -174,13 +174,17 @@ const isKeyPart = matches(/^[!-~]{1,256}$/, "1 to 256 printable characters witho
 const s3Shape = shape({
   endpoint: matches(/^https?:\/\/[\w.:[\]-]{1,255}$/, "a URL without a path, such as https://s3.example.org"),
   region: matches(/^[\w-]{1,64}$/, "the name of a region"),
-  ...{ accessKey: isKeyPart, secretKey: isKeyPart },
+  accessKey: isKeyPart,
+  secretKey: isKeyPart,
 });
 const isKept = isCount(1, 1_000);
 const isSettings = isShape(
   shape(
     {
-      ...{ all: isBoolean, cluster: isBoolean, local: isBoolean, to: isTarget },
+      all: isBoolean,
+      cluster: isBoolean,
+      local: isBoolean,
+      to: isTarget,
       minutes: isListOf(isCount(0, 1_439), 24),
       zone: matches(/^[\w/+-]{1,64}$/, "the name of a time zone"),
       keep: isShape(shape({}, { latest: isKept, days: isKept, weeks: isKept, months: isKept, years: isKept })),

@@ -38,7 +38,8 @@ export const isVmDisks: Check = isListOf(
     shape(
       { ...newDiskShape, offsetMib: isCount(0, mibLimit) },
       {
-        ...{ port: isCount(0, diskLimit - 1), isDetached: isTrue },
+        port: isCount(0, diskLimit - 1),
+        isDetached: isTrue,
         former: isListOf(isShape(formerShape), 1_000),
       },
     ),
@@ -52,7 +53,10 @@ export const isNvram: Check = isShape(shape({ offsetMib: isCount(0, mibLimit) })
 export function copyOfDisk(disk: VmDisk, place: number): VmDisk {
   const { name, port = place, offsetMib, diskMib, isDetached, former } = disk as Partial<VmDisk> & NewDisk;
   return {
-    ...{ name, port, offsetMib: offsetMib ?? 0, diskMib },
+    name,
+    port,
+    offsetMib: offsetMib ?? 0,
+    diskMib,
     ...(isDetached === undefined ? {} : { isDetached }),
     ...(former === undefined ? {} : { former: former.map(formerCopy) }),
   };

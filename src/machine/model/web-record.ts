@@ -105,7 +105,9 @@ const isCertificate: Check = (value) =>
 const isOidc = isShape(
   shape(
     {
-      ...{ issuer: isMessage, clientId: isMessage, groupsClaim: isMessage },
+      issuer: isMessage,
+      clientId: isMessage,
+      groupsClaim: isMessage,
       roles: isListOf(isShape(shape({ group: isMessage, role: isRole })), 100),
     },
     { clientSecret: isMessage },
@@ -114,7 +116,9 @@ const isOidc = isShape(
 const settingsShape = shape(
   { isOn: isBoolean, port: isCount(0, 65_535), loginMs: isCount(1_000, 30 * 86_400_000) },
   {
-    ...{ urls: isListOf(isMessage, 16), proxies: isListOf(isMessage, 16), oidc: isOidc },
+    urls: isListOf(isMessage, 16),
+    proxies: isListOf(isMessage, 16),
+    oidc: isOidc,
     files: isShape(shape({ certificate: isMessage, key: isMessage })),
   },
 );

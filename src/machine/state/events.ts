@@ -321,7 +321,10 @@ function userEvents(
   const { user } = after ?? before ?? {};
   if (user === undefined) return [];
   const eventOf = (what: string, text: Text = phrase("user-role", user.role)): Happening => ({
-    ...{ kind: "user", what, node: null, text },
+    kind: "user",
+    what,
+    node: null,
+    text,
     subject: subject.slice(userSubject("").length),
   });
   if (before === undefined) return [eventOf("added")];

@@ -15,7 +15,10 @@ import { viewCopy, viewReservation, viewVm } from "./views.ts";
 export function withRows<R>(table: ReadableTable<R>, rows: ReadonlyMap<string, R | undefined>): ReadableTable<R> {
   const get = (key: string): R | undefined => (rows.has(key) ? rows.get(key) : table.get(key));
   return {
-    ...{ size: table.size, bytes: table.bytes, get, peek: get },
+    size: table.size,
+    bytes: table.bytes,
+    get,
+    peek: get,
     has: (key) => get(key) !== undefined,
     keys: () => table.keys(),
     firstKey: () => table.firstKey(),

@@ -205,7 +205,9 @@ export class KeyHistory {
     if (typeof source === "object") return changesIn(source.writes, prefix);
     const key = this.#keys.at(place);
     if (!key.startsWith(prefix)) return [];
-    const [index, version, end] = [this.#indexes.at(place), this.#versions.at(place), this.#ends.at(place)];
+    const index = this.#indexes.at(place);
+    const version = this.#versions.at(place);
+    const end = this.#ends.at(place);
     const record = recordOf(
       key,
       version,

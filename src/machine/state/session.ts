@@ -88,7 +88,8 @@ class Chunk extends StoredRow implements Lanes {
     const first = Number(this.key.slice(this.key.lastIndexOf("/") + 1)) * chunkSpan;
     for (let at = 0; at < this.#puts.length; at += 2) {
       const [index, packed] = this.#puts.slice(at, at + 2) as [number, number];
-      const [sequence, rest] = [first + (packed % chunkSpan), Math.floor(packed / chunkSpan)];
+      const sequence = first + (packed % chunkSpan);
+      const rest = Math.floor(packed / chunkSpan);
       this.#body += this.#hasHashes
         ? `,[${sequence},${index},${rest % requestHashes},${Math.floor(rest / requestHashes)}]`
         : `,[${sequence},${index},{"version":${rest}}]`;
@@ -296,7 +297,8 @@ export function* sessionRows(store: Store): Generator<RowText> {
 
 /** Loads a stored row; throws if it is invalid. Call `settleSessions` after the last one. */
 export function loadChunk(store: Store, key: string, text: string): void {
-  const [client, number] = [key.slice(0, key.lastIndexOf("/")), Number(key.slice(key.lastIndexOf("/") + 1))];
+  const client = key.slice(0, key.lastIndexOf("/"));
+  const number = Number(key.slice(key.lastIndexOf("/") + 1));
   const [lastIndex, floor, ...stored] = JSON.parse(text) as [number, number, ...StoredReply[]];
   const chunk = new Chunk(key);
   const replies = stored.length === 0 ? "" : text.slice(text.indexOf(",", text.indexOf(",") + 1), -1);

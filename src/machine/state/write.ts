@@ -141,8 +141,10 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
 
 function changedSize(before: VmRecord, after: VmRecord): VmChange["size"] {
   if (before.next === undefined && after.next === undefined && before.spec === after.spec) return undefined;
-  const [was, size] = [neededSize(before), neededSize(after)];
-  const [priority, ttlMs] = [after.spec.priority ?? 0, startWithinMs(after.spec)];
+  const was = neededSize(before);
+  const size = neededSize(after);
+  const priority = after.spec.priority ?? 0;
+  const ttlMs = startWithinMs(after.spec);
   const rules = {
     ...(priority === (before.spec.priority ?? 0) ? {} : { priority }),
     ...(ttlMs === startWithinMs(before.spec) ? {} : { ttlMs }),

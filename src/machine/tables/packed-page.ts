@@ -117,7 +117,8 @@ export class PackedPage {
 
 /** Merges `added` with the remaining rows of `pages` into one page. All keys must be in order and distinct. */
 export function mergedPage(pages: readonly PackedPage[], added: readonly PackedLine[]): PackedPage {
-  let [rows, bytes] = [added.length, 0];
+  let rows = added.length;
+  let bytes = 0;
   for (const { line } of added) bytes += line.length;
   for (const page of pages) {
     for (const { keyAt, valueEnd } of page.left()) {

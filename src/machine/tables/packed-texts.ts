@@ -92,12 +92,16 @@ export class PackedTexts {
    * Returns false, and adds nothing, if that would copy too much.
    */
   merge(added: readonly PackedLine[]): boolean {
-    const [first, last] = [added[0]?.key ?? "", added.at(-1)?.key ?? ""];
+    const first = added[0]?.key ?? "";
+    const last = added.at(-1)?.key ?? "";
     const from = Math.max(0, this.#pageOf(first));
-    const [before, between, behind]: [PackedPage[], PackedPage[], PackedPage[]] = [[], [], []];
+    const before: PackedPage[] = [];
+    const between: PackedPage[] = [];
+    const behind: PackedPage[] = [];
     let to = from;
     for (let page = this.#pages[to]; page !== undefined && page.first <= last; page = this.#pages[++to]) {
-      const [begin, end] = [page.rowFrom(first), page.rowFrom(last, 1)];
+      const begin = page.rowFrom(first);
+      const end = page.rowFrom(last, 1);
       if (begin > 0) before.push(page.part(0, begin));
       if (end > begin) between.push(page.part(begin, end));
       if (end < page.length) behind.push(page.part(end, page.length));

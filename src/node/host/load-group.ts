@@ -34,7 +34,12 @@ export function openReplica(
   trace: TraceWriter,
 ): Replica {
   const replica = new Replica({
-    ...{ group, self, raft, history, trace, ...loaded },
+    group,
+    self,
+    raft,
+    history,
+    trace,
+    ...loaded,
     rows: { maxRows: 65_536, maxDelayMs: 500 },
     random: seededRandom(randomInt(2 ** 31)),
     nowMs: monotonicClock(),

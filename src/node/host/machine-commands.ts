@@ -33,8 +33,10 @@ export class CommandDirectory implements MachineCommands {
     const directory = this.#directoryOf(step);
     const failed = (error: unknown): void => void this.#own.set(directory, String(error));
     const env = {
-      ...{ PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", LANG: "C.UTF-8" },
-      ...{ DEBIAN_FRONTEND: "noninteractive", BLIXARD_NODE: this.#node },
+      PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+      LANG: "C.UTF-8",
+      DEBIAN_FRONTEND: "noninteractive",
+      BLIXARD_NODE: this.#node,
     };
     try {
       for (const old of this.#directories().slice(0, -keptCommands)) rmSync(old, { recursive: true, force: true });

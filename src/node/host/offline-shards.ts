@@ -102,7 +102,8 @@ export async function findShards(
   const nameOf = (node: NodeId): string => latest.members.find(({ id }) => id === node)?.name ?? node;
   let { count } = layoutOf(latest.machine);
   let lastIndex = latest.lastIndex;
-  const [shards, sources]: [GroupState[], ShardSource[]] = [[], []];
+  const shards: GroupState[] = [];
+  const sources: ShardSource[] = [];
   // A shard that `meta` shows as being founded may have opened since, and its parent may have deleted the keys.
   for (let shard = 1; shard <= Math.max(count, listShards(latest.machine).length); shard += 1) {
     const record = getShard(latest.machine, shard);

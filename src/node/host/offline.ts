@@ -227,7 +227,9 @@ function needsKeys({ machine }: RecoveryState, address: string): boolean {
 function groupsOfBackup(meta: RecoveryState, head: BackupHead, shardRows: readonly (readonly Row[])[]): GroupStates {
   const layout = layoutOf(meta.machine);
   const shards = Array.from({ length: layout.count }, (_, at) => {
-    const [name, named, rows] = [shardName(at + 1), head.shards?.[at], shardRows[at]];
+    const name = shardName(at + 1);
+    const named = head.shards?.[at];
+    const rows = shardRows[at];
     if (named !== undefined && rows !== undefined && named.group === meta.machine.shards.get(name)?.group)
       return { machine: stateFromRows(rows), lastIndex: named.index };
     throw new UserError("BACKUP_DAMAGED", `the backup cannot be restored: it lacks the keys of ${name}`, {
@@ -298,7 +300,8 @@ async function stage(storage: Storage, group: string, token: string, rows: Itera
     page.push(row);
     if (page.length < pageRows) continue;
     await storage.stageSnapshot(group, token, page, first);
-    [page, first] = [[], false];
+    page = [];
+    first = false;
   }
   await storage.stageSnapshot(group, token, page, first);
 }

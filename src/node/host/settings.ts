@@ -75,7 +75,10 @@ const changeable = new Set([
   "trace-file-size",
   "trace-budget",
   "trace-full",
-  ...["maintenance-run", "reboot-command", "drain-on-shutdown", "shutdown-timeout"],
+  "maintenance-run",
+  "reboot-command",
+  "drain-on-shutdown",
+  "shutdown-timeout",
 ]);
 
 /** Returns the settings of a daemon that starts with these options. Throws `UserError` if it would refuse them. */
@@ -106,8 +109,15 @@ export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfi
   const sources = Object.fromEntries(waiting.map(({ name }) => [name, former.sources[name] ?? "default"]));
   return {
     ...former,
-    ...{ logLevel, history, traceRotateBytes, traceBudgetBytes, traceFull },
-    ...{ maintenanceRun, rebootCommand, drainOnShutdown, shutdownTimeoutMs },
+    logLevel,
+    history,
+    traceRotateBytes,
+    traceBudgetBytes,
+    traceFull,
+    maintenanceRun,
+    rebootCommand,
+    drainOnShutdown,
+    shutdownTimeoutMs,
     usageMetrics: next.usageMetrics,
     transferBytesPerSecond: next.transferBytesPerSecond,
     sources: { ...next.sources, ...sources },

@@ -44,8 +44,17 @@ interface Report {
 }
 
 const starting: TraceCheckStatus = {
-  ...{ state: "starting", lines: 0, behindMs: 0, detail: "", nodes: [], hasGaps: false },
-  ...{ without: [], violation: null, evidence: "", skipped: [], resuming: [] },
+  state: "starting",
+  lines: 0,
+  behindMs: 0,
+  detail: "",
+  nodes: [],
+  hasGaps: false,
+  without: [],
+  violation: null,
+  evidence: "",
+  skipped: [],
+  resuming: [],
 };
 
 export class TraceCheck {
@@ -88,7 +97,8 @@ export class TraceCheck {
   goOn(): void {
     const child = this.#child;
     this.#log.info("the violation is acknowledged; the check of traces continues");
-    [this.#child, this.#status] = [undefined, starting];
+    this.#child = undefined;
+    this.#status = starting;
     // It may still try to report the violation.
     child?.kill("SIGKILL");
     void this.#ended.then(() => this.#begin());
@@ -142,7 +152,14 @@ export class TraceCheck {
       const { without = [], skipped = [], resuming = [] } = report;
       this.#reportedMs = performance.now();
       this.#status = {
-        ...{ ...starting, state: "following", lines, behindMs, nodes, without, skipped, resuming },
+        ...starting,
+        state: "following",
+        lines,
+        behindMs,
+        nodes,
+        without,
+        skipped,
+        resuming,
         detail: obstaclesOf(report),
         hasGaps: gaps.length > 0,
       };

@@ -112,7 +112,8 @@ interface Written {
  * are optimized early from the first time on that the daemon is under writes. It returns the percentage.
  */
 export function adaptTo(raft: Written, packing: { readonly passes: number }): () => number {
-  let [entries, writes] = [raft.log.lastIndex, raft.nextSequence];
+  let entries = raft.log.lastIndex;
+  let writes = raft.nextSequence;
   const cleanup = new HeapCleanup();
   let busy = 0;
   return () => {
@@ -120,7 +121,8 @@ export function adaptTo(raft: Written, packing: { readonly passes: number }): ()
     busy = raft.log.lastIndex - entries < busyEntries ? 0 : busy + 1;
     if (saving && busy === busyLooks) compileSoon();
     const atOnce = (raft.log.lastIndex - entries) / Math.max(1, raft.nextSequence - writes);
-    [entries, writes] = [raft.log.lastIndex, raft.nextSequence];
+    entries = raft.log.lastIndex;
+    writes = raft.nextSequence;
     const percent = atOnce >= largeBatch ? largeBatchPercent : usualPercent;
     if (percent !== percentOfLoad) {
       percentOfLoad = percent;

@@ -64,7 +64,8 @@ export class WebProcess {
 
   constructor([program = "", ...args]: readonly string[], place: WebPlace, log: Log) {
     const child = (this.#child = spawn(program, args, { cwd: "/", env: webEnvironment() }));
-    let [printed, said] = ["", ""];
+    let printed = "";
+    let said = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       if (this.report !== null || printed.length > mostPrinted) return;
       printed += text;

@@ -52,14 +52,23 @@ export class Leases {
       options.trace.flush();
     };
     this.duties = new DutyLoop({
-      ...{ policy: config.failover, noRoomPauseMs, replica, requests, trace },
+      policy: config.failover,
+      noRoomPauseMs,
+      replica,
+      requests,
+      trace,
       sessionId: randomUUID(),
       clock: monotonicClock,
       log: log.for("failover", replica.raft.group),
       count: failoverCount,
     });
     this.worker = new LeaseLoop({
-      ...{ self, terms: config.lease, machine: () => replica.machine, requests, trace, timers },
+      self,
+      terms: config.lease,
+      machine: () => replica.machine,
+      requests,
+      trace,
+      timers,
       sessionId: randomUUID(),
       clock: leaseClock,
       vms: executor.leased,

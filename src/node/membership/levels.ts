@@ -54,7 +54,8 @@ export class Levels {
     this.#level = levelOf(options.replica.machine);
     options.trace.useSchema(schemaOf(this.#level));
     this.raise = new LevelRaise({
-      ...{ ...options, wallClock },
+      ...options,
+      wallClock,
       envelopeOf: oneTimeEnvelope,
       program: () => this.program(),
       contact: (member) => options.transport().contact(member),

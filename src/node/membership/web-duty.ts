@@ -68,7 +68,8 @@ export class WebDuty {
   }
 
   get status(): WebServer {
-    const [settingsIndex, self] = [this.#settingsIndex, this.#self];
+    const settingsIndex = this.#settingsIndex;
+    const self = this.#self;
     if (self === undefined) return { ...none, state: "off", settingsIndex };
     const { process, user = "", restriction = "" } = this.#started ?? {};
     const report = process?.report ?? this.#failedStart;
@@ -94,12 +95,15 @@ export class WebDuty {
   /** Must be called periodically. */
   maintain(): void {
     const { replica, clock, log } = this.#parts;
-    const [web, network] = [replica.machine.web.get(webKey), this.#network];
+    const web = replica.machine.web.get(webKey);
+    const network = this.#network;
     if (web === undefined || network === null || this.#look !== null) return;
     if (clock() < this.#lookAtMs && web.settingsIndex === this.#settingsIndex) return;
     const note = (problem: string): void => {
       if (problem !== "" && problem !== this.#problem) log.warn("the web console has a problem", { problem });
-      [this.#problem, this.#settingsIndex, this.#look] = [problem, web.settingsIndex, null];
+      this.#problem = problem;
+      this.#settingsIndex = web.settingsIndex;
+      this.#look = null;
       this.#lookAtMs = clock() + lookEveryMs;
     };
     this.#look = this.#follow(web, network).then(
@@ -134,7 +138,8 @@ export class WebDuty {
     const keys: TlsKeys | null =
       settings.files === undefined ? this.#keys.issued(this.#self, settings) : await this.#keys.read(settings.files);
     if (keys === null) return;
-    [this.#certificate, this.#certifiedAddress] = [keys.cert, this.#self.address];
+    this.#certificate = keys.cert;
+    this.#certifiedAddress = this.#self.address;
     if (this.#started === null) await this.#begin(settings.port, network);
     const { urls = [], proxies = [], oidc } = settings;
     this.#started?.process.order({ ...keys, urls, proxies, provider: oidc ? new URL(oidc.issuer).host : "" });

@@ -89,7 +89,8 @@ export class WebKeys {
     const hosts = hostsOf([self], settings);
     if (authority === undefined || !hosts.every((host) => authority.names.includes(host))) return null;
     // The certificate stays when only the names of the authority change, because browsers may have an exception for it.
-    const [basis, nowMs] = [`${hashOfKey(certificateOf(authority).publicKey)} ${hosts}`, wallClock()];
+    const basis = `${hashOfKey(certificateOf(authority).publicKey)} ${hosts}`;
+    const nowMs = wallClock();
     const ageMs = nowMs - (this.#issued?.atMs ?? 0);
     if (this.#issued?.basis === basis && ageMs > -60_000 && ageMs < renewAfterMs) return this.#issued.keys;
     const issuer = this.#open(authority);

@@ -9,11 +9,20 @@ type Result = "ok" | "refused" | "unavailable" | "failed";
 const results: Readonly<Record<number, Result>> = {
   0: "ok",
   // CANCELLED, DEADLINE_EXCEEDED, UNAVAILABLE
-  ...{ 1: "unavailable", 4: "unavailable", 14: "unavailable" },
+  1: "unavailable",
+  4: "unavailable",
+  14: "unavailable",
   // INVALID_ARGUMENT, NOT_FOUND, ALREADY_EXISTS, PERMISSION_DENIED, RESOURCE_EXHAUSTED
-  ...{ 3: "refused", 5: "refused", 6: "refused", 7: "refused", 8: "refused" },
+  3: "refused",
+  5: "refused",
+  6: "refused",
+  7: "refused",
+  8: "refused",
   // FAILED_PRECONDITION, ABORTED, OUT_OF_RANGE, UNAUTHENTICATED
-  ...{ 9: "refused", 10: "refused", 11: "refused", 16: "refused" },
+  9: "refused",
+  10: "refused",
+  11: "refused",
+  16: "refused",
 };
 
 /** Each value of the label costs 13 series, so related calls share one. */

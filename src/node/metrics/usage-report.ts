@@ -13,7 +13,8 @@ export function reportUsage(sampler: UsageSampler, report: Report): void {
   known("blixard_machine_network_bytes_total", { direction: "received" }, totals.received ?? NaN);
   known("blixard_machine_network_bytes_total", { direction: "sent" }, totals.sent ?? NaN);
   for (const { vm: record, measured } of sampler.running()) {
-    const [vm, { totals: used, latest: last }] = [record.spec.name, measured.meter];
+    const vm = record.spec.name;
+    const { totals: used, latest: last } = measured.meter;
     known("blixard_vm_cpu_seconds_total", { vm }, used.cpuPercent ?? NaN);
     known("blixard_vm_memory_used_bytes", { vm }, last?.values.memoryBytes ?? NaN);
     known("blixard_vm_disk_bytes_total", { vm, direction: "read" }, used.diskRead ?? NaN);

@@ -102,7 +102,8 @@ export class Followers {
       const caughtUp = !more && (markedMs === -Infinity || (cursor > marked && now - markedMs >= markerMs));
       if (caughtUp || cursor - marked >= markerEntries) {
         yield feed.marker(cursor);
-        [marked, markedMs] = [cursor, now];
+        marked = cursor;
+        markedMs = now;
       }
       if (more) await new Promise((resolve) => setImmediate(resolve));
       else if (!follow) return;

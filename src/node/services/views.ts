@@ -156,7 +156,11 @@ export function vmView(
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
   return {
     name: shortName(name),
-    ...{ driver, cpus, memoryMib, diskMib: usedMib(spec), image },
+    driver,
+    cpus,
+    memoryMib,
+    diskMib: usedMib(spec),
+    image,
     uuid,
     ownerId: owner,
     ownerName,

@@ -41,7 +41,10 @@ export class Groups extends LocalGroups<Group> {
   constructor(parts: GroupsParts) {
     const { self, config, loop, storage, trace, registry, log, fail } = parts;
     super(startGroup(parts.replica, parts), {
-      ...{ self, loop, log, fail },
+      self,
+      loop,
+      log,
+      fail,
       load: (id) => loadGroup(storage, id),
       start: (id, loaded) => startGroup(openReplica(id, loaded, config, self, trace), parts),
       forget: (name) => registry.forgetGroup(name),

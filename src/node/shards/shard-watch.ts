@@ -94,7 +94,8 @@ export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGe
   const { clock, follow, signal } = watch;
   const asked = new Map<number, Promise<readonly [number, Page]>>();
   /** Shards whose last page was complete, and those that have answered at all. */
-  const [caughtUp, answered] = [new Set<number>(), new Set<number>()];
+  const caughtUp = new Set<number>();
+  const answered = new Set<number>();
   let marked = { position: "", sum: sumOf(cursors), ms: -Infinity };
   while (!signal.aborted) {
     for (const [shard, after] of cursors) {
@@ -114,7 +115,8 @@ export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGe
     advance(watch, cursors, shard, after, page);
     if (page.more) caughtUp.delete(shard);
     else caughtUp.add(shard);
-    const [position, sum] = [positionText(cursors), sumOf(cursors)];
+    const position = positionText(cursors);
+    const sum = sumOf(cursors);
     const isCurrent = [...cursors.keys()].every((one) => caughtUp.has(one));
     const isDue = isCurrent && position !== marked.position && (!follow || clock() - marked.ms >= markerMs);
     if (isDue || (marked.ms > -Infinity && sum - marked.sum >= markerEntries)) {

@@ -45,7 +45,12 @@ export class Shards {
     this.#parts = parts;
     this.groups = groups;
     this.#duties = new ShardDuties({
-      ...{ ...parts, addMember, nextTurn, newId: randomUUID, start: promiseOf, knownLayout: layoutOf },
+      ...parts,
+      addMember,
+      nextTurn,
+      newId: randomUUID,
+      start: promiseOf,
+      knownLayout: layoutOf,
       soon: (work) => queueMicrotask(work),
       readLog: async (id) => (await storage.load(() => {}, id))[0],
       isLeader: () => groups.meta.replica.raft.role === "Leader",

@@ -76,7 +76,11 @@ export class LocalExecutor {
     const { machine, requests, log, mayRun, fail } = this.#options;
     const moves = moveLimits(this.#options.slowestWriteMs);
     return new Executor({
-      ...{ machine, requests, log, fail, timers },
+      machine,
+      requests,
+      log,
+      fail,
+      timers,
       mayRun: () => !this.shutdown.hasBegun && mayRun(),
       worker: { self, drivers: new Set(drivers.keys()), bootDeadlineMs, stopGraceMs, moves },
       vms: {
@@ -173,7 +177,8 @@ export class LocalExecutor {
     const guest = handle?.guest;
     return {
       ...(guest === undefined ? {} : { guest }),
-      ...{ pid: handle?.identity.pid ?? 0, doing },
+      pid: handle?.identity.pid ?? 0,
+      doing,
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),

@@ -125,14 +125,16 @@ export class LocalNetworks {
 
   /** Connects the taps of a VM as soon as its QEMU has made them. They end with it. */
   connect(spec: VmSpec, uuid: string): void {
-    const [isWatching, endMs] = [this.#awaited.size > 0, this.#options.clock() + tapMs];
+    const isWatching = this.#awaited.size > 0;
+    const endMs = this.#options.clock() + tapMs;
     for (const nic of nicsOf(spec).filter(isOverlay)) this.#awaited.set(tapOf(nic, uuid), endMs);
     if (!isWatching) this.#watchTaps();
   }
 
   /** A tap may never show, because a round that runs for another reason has taken it. */
   #watchTaps(): void {
-    const [devices, nowMs] = [devicesOfMachine(), this.#options.clock()];
+    const devices = devicesOfMachine();
+    const nowMs = this.#options.clock();
     for (const [tap, endMs] of this.#awaited) {
       if (devices.has(tap)) void this.#refresh(false);
       if (devices.has(tap) || nowMs >= endMs) this.#awaited.delete(tap);
@@ -195,7 +197,8 @@ export class LocalNetworks {
       this.#isCaughtUp = true;
     }
     if (this.#isStopped) return;
-    const [checksAll, beganMs] = [this.#checksAll, clock()];
+    const checksAll = this.#checksAll;
+    const beganMs = clock();
     this.#checksAll = false;
     const plans = this.#plans();
     this.#planAtMs = clock() + 9 * Math.min(50, Math.max(0, clock() - beganMs - 2));

@@ -193,7 +193,8 @@ export class LocalVms {
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
     const { runs, networks } = this.#options;
-    const [dir, isInNetwork] = [runs.of(uuid), portNic(spec) !== undefined];
+    const dir = runs.of(uuid);
+    const isInNetwork = portNic(spec) !== undefined;
     const launch = { driver: this.#driver(spec.driver), untilMs: leaseUntilMs };
     this.#launches.set(uuid, launch);
     return this.afterOthers(uuid, async () => {

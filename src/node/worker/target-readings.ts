@@ -20,7 +20,8 @@ export interface Restore extends RestoreOrder {
 }
 
 /** Together they bound the processes, also if a share hangs. */
-const [mostListings, mostRestores] = [4, 2];
+const mostListings = 4;
+const mostRestores = 2;
 const listingMs = 20_000;
 const restoreSilenceMs = 15 * minuteMs;
 const keptRestores = 20;
@@ -45,7 +46,8 @@ export class TargetReadings {
 
   /** Calls at the same time share one process. */
   async list(target: TargetOfSchedule): Promise<readonly TargetFile[]> {
-    const [running, text] = [this.#listings.get(target.schedule), JSON.stringify(target)];
+    const running = this.#listings.get(target.schedule);
+    const text = JSON.stringify(target);
     if (running?.target === text) return running.files;
     const reader = this.#start(target);
     const files = reader

@@ -55,7 +55,8 @@ export class UsageSampler {
   /** Returns the VMs of this worker that have a process. */
   running(): readonly { readonly vm: VmRecord; readonly measured: Measured }[] {
     return [...this.#parts.executor.handles().keys()].flatMap((uuid) => {
-      const [vm, measured] = [getVmByUuid(this.#parts.machine(), uuid), this.measuredOf(uuid)];
+      const vm = getVmByUuid(this.#parts.machine(), uuid);
+      const measured = this.measuredOf(uuid);
       return vm?.owner === this.#parts.self && measured !== undefined ? [{ vm, measured }] : [];
     });
   }

@@ -97,7 +97,8 @@ export class Founder {
       log.warn("the shard is not founded yet", { group: shardName(record.shard), error: String(error) });
       yield* wait(groups.meta.requests.nextChange(1_000));
     }
-    [this.#isBusy, this.#group] = [false, null];
+    this.#isBusy = false;
+    this.#group = null;
   }
 
   stop(): void {
@@ -196,7 +197,8 @@ export class Founder {
     function* flush(): Task<void> {
       loader.add(page);
       yield* wait(storage.stageSnapshot(group, token, page, isFirst));
-      [page, isFirst] = [[], false];
+      page = [];
+      isFirst = false;
     }
     for (const rows of foundingRows(machine, share)) {
       for (const { table, key, value } of rows) if (value !== null) page.push({ table, key, value });

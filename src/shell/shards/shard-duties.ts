@@ -60,7 +60,8 @@ export class ShardDuties {
     this.#keeping = new ShardKeeping(ports);
     this.#founder = new Founder({ ...ports, calls, founded: () => this.#keeping.maintain() });
     this.#batches = new BatchDriver({
-      ...{ isLeader, clock },
+      isLeader,
+      clock,
       machine: () => replica.machine,
       submit: (group, command, timeoutMs) => start(this.#sessionOf(group).submit(command, timeoutMs)),
       nextChange: (ms) => requests.nextChange(ms),

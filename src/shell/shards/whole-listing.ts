@@ -122,7 +122,9 @@ function* advanced(whole: WholeListing, page: ShardPage, locks: readonly Lock[])
   const lastLock = Math.max(...locks.map(({ index }) => index));
   const end = page.more ? page.records.at(-1)?.key : undefined;
   const records = new Map(page.records.map((record) => [record.key, record]));
-  let [open, appliedIndex, hasGap] = [locks, readAt, false];
+  let open = locks;
+  let appliedIndex = readAt;
+  let hasGap = false;
   for (let after = Math.min(readAt, ...locks.map(({ index }) => index)); open.length > 0;) {
     const { entries, reached } = yield* nextChanges(whole, page.shard, after);
     for (const { index, changes } of entries) {

@@ -45,7 +45,8 @@ function guestsOn({ id, replica, host }: SimulatedNode): readonly Guest[] {
 
 /** Returns what keeps the packets of `one` from `other`, or null. */
 function obstacleBetween(one: Guest, other: Guest): string | null {
-  const [here, there] = [one.plan, other.plan];
+  const here = one.plan;
+  const there = other.plan;
   if (here === undefined) return "is not in the network";
   if (!here.guests.some(({ mac, address }) => mac === one.mac && address === one.address)) return "drops its packets";
   if (here.names[one.network]?.[other.vm.spec.name] !== other.address) return "does not know the name";

@@ -122,7 +122,8 @@ function* useEveryNode(world: World): Generator<Pause, void> {
       (attempt: Attempt): void => {
         if (attempt.kind === "readable" || (attempt.kind === "replied" && attempt.reply.ok)) open.delete(what);
       };
-    const [write, read] = [`a write at ${name}`, `a consistent read at ${name}`];
+    const write = `a write at ${name}`;
+    const read = `a consistent read at ${name}`;
     open.set(write, () => node.enter(() => node.ask({ kind: "submit", envelope }, settles(write))));
     open.set(read, () => node.enter(() => node.ask({ kind: "read-index" }, settles(read))));
   }
@@ -130,7 +131,7 @@ function* useEveryNode(world: World): Generator<Pause, void> {
   const remaining = (): string | undefined => {
     if (world.scheduler.nowMs - asked >= askAgainMs) {
       asked = world.scheduler.nowMs;
-      for (const ask of [...open.values()]) ask();
+      for (const ask of Array.from(open.values())) ask();
     }
     return open.size === 0 ? undefined : `${[...open.keys()].join(", ")} did not succeed`;
   };

@@ -52,7 +52,10 @@ export class MemoryDisk implements NodeDisk {
 
   crash(writes: readonly GroupWrite[], fate: WriteFate): void {
     this.#loseUnsynced(fate);
-    if (fate !== "kept" && this.#beneath !== null) [this.#disk, this.#beneath] = [this.#beneath, null];
+    if (fate !== "kept" && this.#beneath !== null) {
+      this.#disk = this.#beneath;
+      this.#beneath = null;
+    }
     for (const write of writes) this.#endWrite(write, fate);
     this.#disk.forgetStaged();
   }

@@ -75,7 +75,8 @@ export class CopyLinks {
 
   /** Called when a guest continues. One that has arrived writes its copy from now on. */
   completeJoin(uuid: string): void {
-    const [link, volume] = [this.#joined.get(uuid), this.#node.host.volumes.fileOf(uuid)];
+    const link = this.#joined.get(uuid);
+    const volume = this.#node.host.volumes.fileOf(uuid);
     this.#joined.delete(uuid);
     if (link === undefined || volume === undefined) return;
     volume.link = this.#node.world.planted?.links === "arrives-unlinked" ? { ...link, file: noFile() } : link;
@@ -105,7 +106,10 @@ export class CopyLinks {
     volume.marked = undefined;
     if (link === undefined || link.isAwaited === true) return;
     const isFlushed = isOrderly && !link.isBroken && volume.fault === undefined;
-    if (isFlushed) [volume.durable, link.file.durable] = [volume.records, link.file.records];
+    if (isFlushed) {
+      volume.durable = volume.records;
+      link.file.durable = link.file.records;
+    }
     if (isFlushed || this.#node.world.planted?.links === "any-end-is-orderly") volume.equalSince = link.since;
   }
 
@@ -126,7 +130,7 @@ export class CopyLinks {
   }
 
   endServers(): void {
-    for (const uuid of [...this.#servers.keys()]) this.endServer(uuid);
+    for (const uuid of Array.from(this.#servers.keys())) this.endServer(uuid);
   }
 
   /** Fills a file, links it, and lets the other daemon make it durable. Each step takes time, and may fail. */

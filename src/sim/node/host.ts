@@ -252,10 +252,20 @@ export class Host {
 
   #add(uuid: string, name: string, generation: number, memory: string | null): Process {
     const process: Process = {
-      ...{ uuid, name, generation, memory },
+      uuid,
+      name,
+      generation,
+      memory,
       startedMs: this.#node.clock.localMs(),
-      ...{ ready: false, isSuspended: false, isPaused: false, isSending: false },
-      ...{ untilMs: null, exit: null, afterPowerCut: null, onReady: null, disks: "" },
+      ready: false,
+      isSuspended: false,
+      isPaused: false,
+      isSending: false,
+      untilMs: null,
+      exit: null,
+      afterPowerCut: null,
+      onReady: null,
+      disks: "",
     };
     this.processes.set(uuid, process);
     this.#ended.delete(uuid);

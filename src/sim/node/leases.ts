@@ -46,18 +46,28 @@ export class Leases {
     this.#node = node;
     const trace = (step: TracedClusterStep): void => this.#record(step);
     this.#worker = new LeaseLoop({
-      ...{ ...shellPorts(node, "lease"), terms, times, trace },
+      ...shellPorts(node, "lease"),
+      terms,
+      times,
+      trace,
       machine: () => replica.machine,
       vms: node.world.planted?.outlivesLease ? { ...vms, endAll: () => {} } : vms,
     });
     this.#duties = new DutyLoop({
-      ...{ ...shellPorts(node, "duties"), policy, noRoomPauseMs: 0, replica, trace },
+      ...shellPorts(node, "duties"),
+      policy,
+      noRoomPauseMs: 0,
+      replica,
+      trace,
       count: { noteExpiry: () => {}, noteMove: () => {}, passTime: () => {} },
     });
     this.#departures = new DepartureLoop({
-      ...{ ...shellPorts(node, "departures"), machine: () => replica.machine, mayRun: () => this.mayRun() },
+      ...shellPorts(node, "departures"),
+      machine: () => replica.machine,
+      mayRun: () => this.mayRun(),
       // Simulated workers have no processors that could differ, and no connections.
-      ...{ guestOf: () => undefined, isReachable: () => true },
+      guestOf: () => undefined,
+      isReachable: () => true,
     });
   }
 

@@ -130,7 +130,8 @@ export class SimulatedNode extends SimulatedProcess {
       group: groupName,
       self: this.id,
       raft: world.raft,
-      ...{ rows: world.rows, looseRows: 0 },
+      rows: world.rows,
+      looseRows: 0,
       random: this.chance.stream(`raft ${this.incarnation}`),
       trace,
       stored,
@@ -141,7 +142,10 @@ export class SimulatedNode extends SimulatedProcess {
     const loop = this.#newLoop(trace);
     loop.add(replica);
     const attempts = new Attempts({
-      ...{ group: groupName, loop, bound: maxOpenRequests, count: { add: () => {} } },
+      group: groupName,
+      loop,
+      bound: maxOpenRequests,
+      count: { add: () => {} },
       clock: () => this.clock.localMs(),
       wallClock: () => this.clock.wallMs(),
     });
@@ -184,7 +188,10 @@ export class SimulatedNode extends SimulatedProcess {
       this.reachPoint("flushed");
     };
     return new Loop({
-      ...{ storage: this.#writes, trace: { flush }, tickMs, diskStallMs },
+      storage: this.#writes,
+      trace: { flush },
+      tickMs,
+      diskStallMs,
       leaseMs: () => daemonLeaseMs,
       clock: () => this.clock.localMs(),
       timers: virtualTimers(this),

@@ -27,7 +27,9 @@ const confirmMs = 3_000;
 export function startBackups(node: SimulatedNode, replica: Replica, target: BackupTarget): void {
   const ports = shellPorts(node, "backup");
   const loop = new BackupLoop({
-    ...{ ...ports, replica, identity: { epoch: 1 } },
+    ...ports,
+    replica,
+    identity: { epoch: 1 },
     mayRun: () => node.parts?.leases?.mayRun() ?? true,
     wallClock: () => node.clock.wallMs(),
     begin: (job) => new VirtualTurn({ node, replica, requests: ports.requests, target }, job),
@@ -49,7 +51,8 @@ class VirtualTurn implements RunningBackup {
   #isKilled = false;
 
   constructor(parts: TurnParts, job: Job) {
-    [this.#parts, this.#job] = [parts, job];
+    this.#parts = parts;
+    this.#job = job;
     const failed = (error: unknown): void => {
       if (!(error instanceof UserError)) throw error;
       this.outcome = { failure: error.message };
@@ -86,7 +89,8 @@ class VirtualTurn implements RunningBackup {
     if (written !== undefined) return { file: written, isVerified: true };
     const latest = own[0]?.name ?? "";
     const found = yield* this.#access(() => target.chainOf(key, latest));
-    const [subject, takenMs] = [vm?.uuid ?? "", node.clock.wallMs()];
+    const subject = vm?.uuid ?? "";
+    const takenMs = node.clock.wallMs();
     const base = found !== null && continuesChain(subject, found, takenMs, longestChain) ? found : null;
     const file = { name: `${turn}.${node.incarnation}`, takenMs, base: base?.file ?? null, isOwn: true, runMs };
     yield* this.#confirm();

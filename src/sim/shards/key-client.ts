@@ -140,7 +140,8 @@ export class KeyClient {
   }
 
   *#attempt<Value>(work: (keys: KeyGroups) => Task<Value>): Task<{ readonly value: Value } | null> {
-    const [world, chance] = [this.#world, this.#chance];
+    const world = this.#world;
+    const chance = this.#chance;
     const node = chance.pick([...world.nodes.values()]);
     if (node.state === "down") return null;
     return (yield (done) => {

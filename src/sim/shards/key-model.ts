@@ -95,7 +95,8 @@ export class KeyModel {
   }
 
   checkReply(request: KeyRequest, reply: Reply): void {
-    const [result, { effect = refusal }] = [resultOf(reply), request];
+    const result = resultOf(reply);
+    const { effect = refusal } = request;
     if (request.isInDoubt || (!reply.ok && reply.code === "SESSION_EXPIRED")) return;
     request.effect = effect;
     if (result !== effect) this.#problem(`AppliedOnce: ${nameOf(request)} got "${result}", its effect was "${effect}"`);
@@ -159,7 +160,8 @@ export class KeyModel {
     const state = this.stateOf(group);
     for (const { key } of keys) {
       if (this.#homeOf(key) !== group || !ownsKey(state, key) || state.locks.get(key) !== undefined) continue;
-      const [found, expected] = [stateIn(state, key), this.tree.get(key)];
+      const found = stateIn(state, key);
+      const expected = this.tree.get(key);
       if (!isSameState(found, expected))
         this.#problem(`${law}: ${group} has ${stateText(found)} at ${key} instead of ${stateText(expected)}`);
     }
@@ -222,7 +224,8 @@ export class KeyModel {
 
   #observeOpening(shard: number): void {
     const { shardStats, lost } = this.#world();
-    const [group, former] = [getShard(this.meta, shard)?.group ?? "", this.#opened.get(shard)];
+    const group = getShard(this.meta, shard)?.group ?? "";
+    const former = this.#opened.get(shard);
     if (group === former) return;
     this.#opened.set(shard, group);
     shardStats.refoundings -= 1;
@@ -247,7 +250,8 @@ export class KeyModel {
       request.isInDoubt = true;
     }
     for (const key of keys) {
-      const [changes, found] = [this.tree.changesOf(key), stateIn(state, key)];
+      const changes = this.tree.changesOf(key);
+      const found = stateIn(state, key);
       const kept = changes.findLastIndex(
         ({ batch }) => batch !== undefined && getBatch(this.meta, batch) !== undefined,
       );

@@ -7,7 +7,8 @@ import { spawn, tried, wait, type Task } from "../../shell/task.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { attemptMs, noAnswer } from "./shard-world.ts";
 
-const [ofNode, ofLateCommand] = [clientOfNode(""), clientOfNode("late-")];
+const ofNode = clientOfNode("");
+const ofLateCommand = clientOfNode("late-");
 
 /** Runs before a node submits a command. Throws `UserError` if the command only comes later. */
 export function* disturb(node: ShardNode, group: GroupId, { client, command }: Envelope): Task<void> {

@@ -31,11 +31,23 @@ export class ShardCluster {
 
   /** Forms the cluster. It has no shards yet. */
   constructor(seed: number, size: number, hasTraces: boolean) {
-    const [scheduler, chance] = [new Scheduler(), new Chance(seed)];
+    const scheduler = new Scheduler();
+    const chance = new Chance(seed);
     const world: ShardWorld = {
-      ...{ scheduler, chance, network: new Network(scheduler, chance.stream("network")), disk: goodDisk, hasTraces },
-      ...{ problems: [], stats: noStats(), shardStats: noShardStats(), model: new KeyModel(() => world) },
-      ...{ nodes: new Map(), faults: new Set(), lost: new Map(), slowUntilMs: 0, onCommit: () => {} },
+      scheduler,
+      chance,
+      network: new Network(scheduler, chance.stream("network")),
+      disk: goodDisk,
+      hasTraces,
+      problems: [],
+      stats: noStats(),
+      shardStats: noShardStats(),
+      model: new KeyModel(() => world),
+      nodes: new Map(),
+      faults: new Set(),
+      lost: new Map(),
+      slowUntilMs: 0,
+      onCommit: () => {},
     };
     this.world = world;
     this.nodes = Array.from({ length: size }, (_, at) => {

@@ -53,8 +53,11 @@ export class ShardFaults {
     const faults = (world.faults = new Set(kinds));
     world.network.quality = {
       ...goodLinks,
-      ...{ dropChance: faults.has("loss") ? 0.002 : 0, duplicateChance: faults.has("duplicate") ? 0.01 : 0 },
-      ...{ lateChance: faults.has("late") ? 0.0003 : 0, lateMs: 500, reorder: faults.has("reorder") },
+      dropChance: faults.has("loss") ? 0.002 : 0,
+      duplicateChance: faults.has("duplicate") ? 0.01 : 0,
+      lateChance: faults.has("late") ? 0.0003 : 0,
+      lateMs: 500,
+      reorder: faults.has("reorder"),
     };
     if (faults.has("slow-disk")) world.disk = { minWriteMs: 1, maxWriteMs: 8, stallChance: 0.0005, stallMs: 1_200 };
     if (faults.has("crash-at-point")) world.onCommit = (committed) => this.#afterEntry(committed);
@@ -79,7 +82,9 @@ export class ShardFaults {
   }
 
   #inject(kind: Moment): void {
-    const [chance, { nodes }, { network }] = [this.#chance, this.#cluster, this.#world];
+    const chance = this.#chance;
+    const { nodes } = this.#cluster;
+    const { network } = this.#world;
     const node = chance.pick(nodes);
     const leader = leaderOfGroup(this.#world, "meta") ?? node;
     switch (kind) {
@@ -129,7 +134,8 @@ export class ShardFaults {
 
   /** The survivor is cut off for a moment before, so it lacks the latest entries. */
   #loseShard(): void {
-    const [chance, { model, lost }] = [this.#chance, this.#world];
+    const chance = this.#chance;
+    const { model, lost } = this.#world;
     const open = listShards(model.meta).filter(({ founder, group }) => founder === null && !lost.has(group ?? ""));
     if (open.length === 0) return;
     const { shard, group } = chance.pick(open);

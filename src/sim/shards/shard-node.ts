@@ -100,7 +100,10 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
 
   #newGroups(): LocalGroups<SimulatedGroup> {
     return new LocalGroups(this.#startGroup("meta", storedState(this, "meta")), {
-      ...{ self: this.id, loop: this.loop, log: logOf(this), forget() {} },
+      self: this.id,
+      loop: this.loop,
+      log: logOf(this),
+      forget() {},
       load: (id) => this.startTask(loadedGroup(this, id)),
       start: (id, loaded) => this.#startGroup(id, loaded),
       fail: (error) => this.onError(error),
@@ -111,7 +114,9 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     const { incarnation, trace } = this;
     const isAlive = (): boolean => this.incarnation === incarnation && this.#loop !== null;
     return new Loop({
-      ...{ storage: this.disks, tickMs: 20, diskStallMs: raft.electionTimeoutMs * 3 },
+      storage: this.disks,
+      tickMs: 20,
+      diskStallMs: raft.electionTimeoutMs * 3,
       trace: { flush: () => void (isAlive() && trace.flush()) },
       clock: () => this.clock.localMs(),
       timers: virtualTimers(this),
@@ -128,7 +133,13 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
     const { world, loop, trace } = this;
     const clock = (): number => this.clock.localMs();
     const replica = new Replica({
-      ...{ group, self: this.id, raft, rows, trace, ...loaded, nowMs: clock() },
+      group,
+      self: this.id,
+      raft,
+      rows,
+      trace,
+      ...loaded,
+      nowMs: clock(),
       random: this.chance.stream(this.newId()),
       apply: (state, entry) => {
         const applied = apply(state, entry);
@@ -226,7 +237,9 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
   #stop(state: "down" | "broken"): void {
     this.state = state;
     this.#loop?.stop();
-    [this.#loop, this.#groups, this.#duties] = [null, null, null];
+    this.#loop = null;
+    this.#groups = null;
+    this.#duties = null;
     this.trace.close();
     this.trace = noTrace();
     this.disks.crash();

@@ -18,7 +18,12 @@ const outdatedChance = 0.05;
 export function shardPorts(node: ShardNode, groups: Groups): ShardPorts {
   const { world, chance, disks } = node;
   return {
-    ...{ self: node.id, groups, loop: node.loop, trace: node.trace, storage: disks, log: logOf(node) },
+    self: node.id,
+    groups,
+    loop: node.loop,
+    trace: node.trace,
+    storage: disks,
+    log: logOf(node),
     clock: groups.meta.clock,
     epoch: () => 1,
     newId: () => node.newId(),
@@ -50,7 +55,8 @@ export function logOf({ world, member }: ShardNode): ShellLog {
 
 /** With the fault `late`, a deposed leader of `meta` drives batches a while longer. */
 function believedLeadership(node: ShardNode): () => boolean {
-  let [wasLeader, untilMs] = [false, 0];
+  let wasLeader = false;
+  let untilMs = 0;
   return () => {
     const { meta, world, clock, chance } = node;
     if (wasLeader && !meta.isLeader && world.faults.has("late")) untilMs = clock.localMs() + chance.exponential(1_000);

@@ -12,7 +12,9 @@ export function raisePorts(node: UpgradedNode, replica: Replica): LevelRaiseOpti
   const { self, sessionId, requests, log } = shellPorts(node, "raise");
   let sessions = 0;
   return {
-    ...{ self, replica, log },
+    self,
+    replica,
+    log,
     config: { newestLevel: node.most, raiseLevelAfterMs: Infinity },
     requests: {
       attemptHere(question, timeoutMs) {

@@ -150,11 +150,9 @@ export class Upgrade {
     if (this.#isCalm || !this.chance.happens(strikeChance)) return;
     const { scheduler, network } = this.#world;
     const victim = this.nodes.get(this.chance.happens(0.5) ? node.id : (leaderOf(this.#world)?.id ?? node.id)) ?? node;
-    const [fate, downMs, cutOff] = [
-      this.chance.pick(writeFates),
-      this.chance.between(50, 2_000),
-      this.chance.happens(0.3),
-    ];
+    const fate = this.chance.pick(writeFates);
+    const downMs = this.chance.between(50, 2_000);
+    const cutOff = this.chance.happens(0.3);
     scheduler.after(this.chance.between(0, 3), () => {
       if (this.#isCalm) return;
       countFault(this.#world, `raise ${moment}`);
@@ -174,7 +172,8 @@ export class Upgrade {
    * Whether two nodes refuse each other. They do if one is at a level that the program of the other does not support.
    */
   refuses(from: string, to: string): boolean {
-    const [one, other] = [this.nodes.get(from), this.nodes.get(to)];
+    const one = this.nodes.get(from);
+    const other = this.nodes.get(to);
     return one !== undefined && other !== undefined && (one.level > other.most || other.level > one.most);
   }
 }

@@ -10,7 +10,8 @@ export interface TargetFile extends KnownFile {
 }
 
 /** Some accesses hang for so long that their worker loses its turn. */
-const [stallChance, stallMs] = [0.02, 6_000];
+const stallChance = 0.02;
+const stallMs = 6_000;
 
 export class BackupTarget {
   readonly stats = { published: 0, deleted: 0 };
@@ -23,7 +24,9 @@ export class BackupTarget {
   readonly #problem: (text: string) => void;
 
   constructor(scheduler: Scheduler, chance: Chance, problem: (text: string) => void) {
-    [this.#scheduler, this.#chance, this.#problem] = [scheduler, chance, problem];
+    this.#scheduler = scheduler;
+    this.#chance = chance;
+    this.#problem = problem;
   }
 
   /** Carries out an access after the time that it takes. */
@@ -47,7 +50,8 @@ export class BackupTarget {
 
   /** Returns null if a file of the chain is missing. */
   chainOf(key: string, name: string): Chain | null {
-    const [file, length] = [this.#folderOf(key).get(name), this.chainLength(key, name)];
+    const file = this.#folderOf(key).get(name);
+    const length = this.chainLength(key, name);
     if (file === undefined || length === 0) return null;
     const { beganMs = file.takenMs } = this.chainOf(key, file.base ?? "") ?? {};
     return { file: name, bytes: length * this.fileBytes, length, beganMs };

@@ -207,7 +207,8 @@ export function partOf(
   { group, replace, applied, truncateFrom, entries = [], hardState, trimTo }: GroupWrite,
   stored: AppliedState,
 ): LogPart | undefined {
-  const [first, last] = [entries[0], entries.at(-1)];
+  const first = entries[0];
+  const last = entries.at(-1);
   if (replace !== true && truncateFrom === undefined && first === undefined && hardState === undefined)
     return undefined;
   entries.forEach((entry, at) => assert(entry.index === (first?.index ?? 0) + at, "appended entries are consecutive"));

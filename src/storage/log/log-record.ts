@@ -145,7 +145,8 @@ export function decodeRecord(bytes: Buffer, at: number): FoundRecord | undefined
     return { ...part, run: { ...part.run, packed } };
   });
   assert(runAt === end, "the entries of a record fill it");
-  const [sequence, previous] = [bytes.readDoubleLE(at + coveredFrom + 4), bytes.readUInt32LE(at + coveredFrom)];
+  const sequence = bytes.readDoubleLE(at + coveredFrom + 4);
+  const previous = bytes.readUInt32LE(at + coveredFrom);
   return {
     record: { ...record, parts },
     at,

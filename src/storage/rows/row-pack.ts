@@ -68,7 +68,8 @@ export function* packPages(group: GroupId, rows: Iterable<Row>): Generator<RowPa
   let bytes = 0;
   const finishPage = (): RowPage => {
     const packed = present(RowPage.of(Buffer.concat(page)), "packed rows are a page");
-    [page, bytes] = [[], 0];
+    page = [];
+    bytes = 0;
     return packed;
   };
   for (const { table, key, value } of rows) {

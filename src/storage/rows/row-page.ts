@@ -142,7 +142,8 @@ export class RowPage implements PackedRows {
    * Compares a row with one of another page by table and key. Negative if `row` comes first, 0 if the names are equal.
    */
   compare(row: number, page: RowPage, other: number): number {
-    const [at, otherAt] = [row * perRow, other * perRow];
+    const at = row * perRow;
+    const otherAt = other * perRow;
     const tables = compareBytes(
       this,
       this.places[at] as number,

@@ -83,7 +83,8 @@ export const moreOfSequences: readonly Builtin[] = [
   plain("SubSeqs", 1, (s: Value) => subSequences(sequence(s))),
   plain("Snoc", 2, (e: Value, s: Value) => sequence(s).append(e)),
   plain("SeqMod", 2, (a: Value, b: Value) => {
-    const [left, right] = [integer(a), integer(b)];
+    const left = integer(a);
+    const right = integer(b);
     if (right <= 0) throw new Fault(`SeqMod(${left}, ${right}) has no value`);
     return ((left % right) + right) % right || right;
   }),

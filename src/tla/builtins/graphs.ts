@@ -40,7 +40,8 @@ function possibleEdges(nodes: SetValue, edge: Edge): SetValue {
 
 function isGraph(value: Value, edge: Edge): boolean {
   if (!(value instanceof FunctionValue) || value.size !== 2) return false;
-  const [nodes, edges] = [value.get("node"), value.get("edge")];
+  const nodes = value.get("node");
+  const edges = value.get("edge");
   return nodes instanceof SetValue && edges instanceof SetValue && isSubset(edges, possibleEdges(nodes, edge));
 }
 

@@ -53,7 +53,8 @@ const denominator = (fraction: Value): bigint => BigInt(integer(field(fraction, 
 function dyadicRationals(exact: Exact): readonly Builtin[] {
   const reduced = (num: bigint, den: bigint): Value => {
     if (den <= 0n) throw new Fault(`a fraction needs a positive denominator, but it is ${den}`);
-    let [divisor, rest] = [den, num < 0n ? -num : num];
+    let divisor = den;
+    let rest = num < 0n ? -num : num;
     while (rest > 0n) [divisor, rest] = [rest, divisor % rest];
     return recordOf({ num: exact(num / divisor), den: exact(den / divisor) });
   };
@@ -66,7 +67,8 @@ function dyadicRationals(exact: Exact): readonly Builtin[] {
     ),
     plain("Half", 1, (p: Value) => reduced(numerator(p), 2n * denominator(p))),
     plain("PrettyPrint", 1, (p: Value) => {
-      const [num, den] = [numerator(p), denominator(p)];
+      const num = numerator(p);
+      const den = denominator(p);
       return den === 1n && (num === 0n || num === 1n) ? `${num}` : `${num}/${den}`;
     }),
   ];
@@ -77,7 +79,8 @@ function dyadicRationals(exact: Exact): readonly Builtin[] {
  * minus the series of the lower incomplete gamma function, whose terms are computed as logarithms to stay in range.
  */
 function chiSquaredTail(statistic: number, freedom: number): number {
-  const [a, x] = [freedom / 2, statistic / 2];
+  const a = freedom / 2;
+  const x = statistic / 2;
   if (x > 100 * (a + 10)) return 0;
   let logTerm = a * Math.log(x) - x - (freedom % 2 === 0 ? 0 : Math.log(Math.PI) / 2);
   for (let factor = a; factor > 0; factor--) logTerm -= Math.log(factor);
@@ -98,7 +101,8 @@ function fitsDistribution(expected: FunctionValue, actual: FunctionValue, alpha:
   if (keys.length < 2 || actual.size !== keys.length || keys.some((key) => actual.get(key) === undefined))
     throw new Fault("ChiSquare needs two functions with the same domain of at least two elements");
   const counts = (f: FunctionValue): number[] => keys.map((key) => Number(natural(f.get(key)!)));
-  const [weights, seen] = [counts(expected), counts(actual)];
+  const weights = counts(expected);
+  const seen = counts(actual);
   if (weights.includes(0) || sum(seen) === 0)
     throw new Fault("ChiSquare needs expected counts above 0, and at least one observation");
   const due = weights.map((weight) => (weight * sum(seen)) / sum(weights));

@@ -26,7 +26,9 @@ export function compileChoice(node: Choose, scope: Scope, set: Code, search: Cod
 function isMaximum({ bound, body }: Choose, scope: Scope): boolean {
   if (body.kind !== "quantifier" || !body.every || body.bounds.length !== 1) return false;
   const [{ names, tuple, set }] = body.bounds as [Bound];
-  const [x, y, all] = [bound?.names[0], names[0], nameOf(bound?.set)];
+  const x = bound?.names[0];
+  const y = names[0];
+  const all = nameOf(bound?.set);
   const compares = (operator: string, ...wanted: readonly unknown[]): boolean =>
     scope.lookup(operator)?.kind === "builtin" &&
     argumentsOf(body.body, operator).filter((arg, at) => nameOf(arg) === wanted[at]).length === 2;
@@ -51,7 +53,8 @@ function compileLookup({ bound, body }: Choose, scope: Scope, set: Code, search:
   const isOtherName = (node: Expression): boolean => ![undefined, bound.names[0]].includes(nameOf(node));
   if (args.length !== 1 || nameOf(args[0]) !== bound.names[0]) return search;
   if (right === undefined || !isOtherName(fn) || !isOtherName(right)) return search;
-  const [records, wanted] = [compileExpression(fn, scope), compileExpression(right, scope)];
+  const records = compileExpression(fn, scope);
+  const wanted = compileExpression(right, scope);
   const indexes = new WeakMap<Sequence, ReadonlyMap<Value, number>>();
   return (frame) => {
     const from = set(frame);

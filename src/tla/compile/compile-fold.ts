@@ -36,8 +36,10 @@ export function compileFold(operator: Operator, scope: Scope, recursion: Code): 
   const fold = foldOf(operator, scope);
   if (fold === undefined) return recursion;
   const inside = scope.inside();
-  const [element, rest] = [inside.bind(fold.element), inside.bind(fold.rest)];
-  const [set, base] = [compileExpression(fold.set, scope), compileExpression(fold.base, scope)];
+  const element = inside.bind(fold.element);
+  const rest = inside.bind(fold.rest);
+  const set = compileExpression(fold.set, scope);
+  const base = compileExpression(fold.base, scope);
   const step = compileExpression(fold.step, inside);
   return (frame) => {
     const all = set(frame);

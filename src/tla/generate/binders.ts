@@ -105,7 +105,8 @@ export function quantifierTest(node: Kind<"quantifier">, context: Context): stri
   const bound = node.bounds[0]!;
   const binder = new Binder(bound, context);
   const large = (): string => {
-    const [count, group] = [source.variable(), source.variable()];
+    const count = source.variable();
+    const group = source.variable();
     const tallied = `((${count}=${binder.total(totals.exceptions, node.body)})===undefined?undefined:${count}===0)`;
     const selection = selectionOf(node.body, bound.names[0]!);
     if (selection?.otherwise !== node.every) return tallied;
@@ -118,12 +119,14 @@ export function quantifierTest(node: Kind<"quantifier">, context: Context): stri
 function ofSeveral(node: Kind<"quantifier">, context: Context, holds: (inner: Context) => string): string {
   const { source } = context;
   const { bounds } = node;
-  const [body, sets] = [source.variable(), bounds.map(() => source.variable())];
+  const body = source.variable();
+  const sets = bounds.map(() => source.variable());
   const before = bounds.map(({ set }, at) => `${sets[at]}=${source.call(asSet, context.value(set))}`);
   const test = source.arrow(bounds.length, (...texts) =>
     holds(texts.reduce((inner, text, at) => inner.with(bounds[at]!.names[0]!, { kind: "value", text }), context)),
   );
-  const [keyOf, shared] = [source.variable(), sharedKey(node, context)];
+  const keyOf = source.variable();
+  const shared = sharedKey(node, context);
   const nested = (elements: readonly string[]): string => {
     const set = sets[elements.length];
     const call = `${body}(${elements.join(",")})`;

@@ -172,7 +172,9 @@ function updated(target: string, update: ExceptUpdate, depth: number, context: C
   const { source } = context;
   const index = update.path[depth];
   if (index === undefined) return context.with("@", { kind: "value", text: target }).value(update.value);
-  const [f, key, old] = [source.variable(), source.variable(), source.variable()];
+  const f = source.variable();
+  const key = source.variable();
+  const old = source.variable();
   const changed = source.call(runtime.replaced, f, key, old, updated(old, update, depth + 1, context));
   const before = `${f}=${source.call(runtime.asFunction, target)},${key}=${context.value(index)}`;
   return `(${before},(${old}=${f}.get(${key}))===undefined?${f}:${changed})`;

@@ -66,7 +66,8 @@ class FoundInputs {
 
   #visitCall(definition: OperatorDefinition, home: Context, args: readonly Expression[], caller: Place): void {
     let context = home;
-    const [inner, elements] = [new Set<string>(), new Set<string>()];
+    const inner = new Set<string>();
+    const elements = new Set<string>();
     for (const [index, { name }] of definition.parameters.entries()) {
       const node = args[index];
       if (node !== undefined && isOuter(node, caller)) {

@@ -77,7 +77,8 @@ export class Program implements Generator {
   predicate(generated: Generated, places: readonly number[]): (now: Values) => boolean {
     const marks = this.marks!;
     const registers = this.#registers;
-    const [read, values]: [number[], Value[]] = [[], []];
+    const read: number[] = [];
+    const values: Value[] = [];
     /** The number of variables that the last true evaluation has read, or -1. */
     let count = -1;
     return (now) => {

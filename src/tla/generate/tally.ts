@@ -131,7 +131,10 @@ function closest<T>(
   let most = 1;
   for (const evaluation of evaluations) {
     const shared = tries.reduce((sum, trie, at) => sum + sharedParts(evaluation.tries[at], trie), 0);
-    if (shared >= most) [best, most] = [evaluation, shared];
+    if (shared >= most) {
+      best = evaluation;
+      most = shared;
+    }
   }
   return best;
 }

@@ -50,7 +50,9 @@ export class Components {
   /** Returns the components of the graph that has only `nodes` and the edges that `has` accepts. */
   among(nodes: readonly number[], has: (edge: number) => boolean): number[][] {
     const { starts, targets } = this.#graph;
-    const [order, low, next] = [this.#order, this.#low, this.#edge];
+    const order = this.#order;
+    const low = this.#low;
+    const next = this.#edge;
     const open: number[] = [];
     const path: number[] = [];
     const found: number[][] = [];

@@ -43,7 +43,8 @@ export class MessageReader {
   /** Passes every message that is complete with this piece to the taker. Returns a refusal if the call must end. */
   read(piece: Buffer): Refusal | undefined {
     const bytes = this.held === 0 && !this.#isLent ? piece : this.#keep(piece);
-    let [at, messages] = [0, 0];
+    let at = 0;
+    let messages = 0;
     while (at + prefixBytes <= bytes.length) {
       const length = bytes.readUInt32BE(at + 1);
       const takeCompressed = bytes[at] === 1 ? this.#taker.compressed : undefined;

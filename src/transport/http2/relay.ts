@@ -217,7 +217,8 @@ export class Relay {
 
   /** Returns false if the connection window of the client is too small for the frame. */
   #send(frame: Buffer): boolean {
-    const [type, flags] = [frame[3], frame[4] as number];
+    const type = frame[3];
+    const flags = frame[4] as number;
     const length = type === frameType.data ? frame.length - headBytes : 0;
     if (length > this.#writer.window) return false;
     this.#writer.window -= length;

@@ -85,7 +85,8 @@ export class NodeKeys {
    */
   useCertificate(chain: string, trusted?: readonly X509Certificate[], closed?: boolean): Promise<void> {
     return this.#change(async () => {
-      const [authorities, isClosed] = [trusted ?? this.#authorities, closed ?? this.#isClosed];
+      const authorities = trusted ?? this.#authorities;
+      const isClosed = closed ?? this.#isClosed;
       const { pair } = await this.#requireOwn();
       await this.#files.write({ "node.pem": chain, "ca.pem": textOfAuthorities(authorities, isClosed) });
       this.#own = ownKeyOf(pair, chain);
@@ -171,10 +172,7 @@ export class NodeKeys {
   /** All keys and certificates, for comparison. A certificate that this node has signed itself is new at each load. */
   get #text(): string {
     const certificate = this.#isCertified ? this.#own?.tls.cert : null;
-    return JSON.stringify([
-      ...[this.#own?.hash, certificate, this.#authorities.map(String), this.#isClosed],
-      this.#sealKey,
-    ]);
+    return JSON.stringify([this.#own?.hash, certificate, this.#authorities.map(String), this.#isClosed, this.#sealKey]);
   }
 
   #change<T>(change: () => Promise<T>): Promise<T> {

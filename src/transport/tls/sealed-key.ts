@@ -22,7 +22,8 @@ export function seal(key: KeyObject, pin: string, sealKey: Buffer): string {
 /** Decrypts a key. Returns null if it was sealed with another seal key. */
 export function unseal(text: string, pin: string, sealKey: Buffer): KeyObject | null {
   const bytes = Buffer.from(text, "base64");
-  const [nonce, tag] = [bytes.subarray(0, nonceBytes), bytes.subarray(nonceBytes, nonceBytes + tagBytes)];
+  const nonce = bytes.subarray(0, nonceBytes);
+  const tag = bytes.subarray(nonceBytes, nonceBytes + tagBytes);
   try {
     const decipher = createDecipheriv(algorithm, sealKey, nonce, { authTagLength: tagBytes })
       .setAAD(Buffer.from(pin))

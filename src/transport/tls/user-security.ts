@@ -36,7 +36,9 @@ function keysOf(name: string, pair: KeyPair): TlsKeys {
 export function securityOfUser(keys: TlsKeys, cluster: KnownCluster): TlsSecurity {
   const { clusterId, authorities, nodeKeys, authorityChanged } = cluster;
   const known = {
-    ...{ clusterId, authorities, isCurrent: true },
+    clusterId,
+    authorities,
+    isCurrent: true,
     keysOf: (node: NodeId) => nodeKeys.get(node),
     userOf: () => undefined,
     isFormer: () => false,

@@ -101,7 +101,8 @@ class Follower {
     const { signal, onState, source, once = false, checkpointEveryMs = defaultCheckpointEveryMs } = this.#options;
     try {
       while (!signal.aborted) {
-        const [beganMs, before] = [performance.now(), this.#progress];
+        const beganMs = performance.now();
+        const before = this.#progress;
         await this.#findTraces();
         if (signal.aborted) break;
         if (this.#mustBeginAgain()) return undefined;
@@ -137,7 +138,12 @@ class Follower {
     const sinceMs = Math.min(this.#queue.oldestMs ?? now, this.#isAllRead ? now : this.#readAllMs, stepMs);
     const silent = [...this.#members.values()].filter(({ state }) => state === "silent");
     return {
-      ...{ lines, steps, nodes, behindMs: now - sinceMs, cluster: this.#traces.cluster, absent: this.#absent },
+      lines,
+      steps,
+      nodes,
+      behindMs: now - sinceMs,
+      cluster: this.#traces.cluster,
+      absent: this.#absent,
       isCatchingUp: !this.#hasCaughtUp && !this.#queue.isPastFirstEnds,
       checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
@@ -301,7 +307,8 @@ class Follower {
       if (share < 1) await this.#rest((user + system) / 1000 / share - (performance.now() - pausedMs));
       else await new Promise((resolve) => setImmediate(resolve));
       if (signal.aborted) return undefined;
-      [pausedMs, used] = [performance.now(), process.cpuUsage()];
+      pausedMs = performance.now();
+      used = process.cpuUsage();
     }
     return undefined;
   }

@@ -14,8 +14,13 @@ const ratio = /^[+-]?\d+\/\d+$/;
 const closers: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" };
 const characterNames = ["newline", "return", "space", "tab", "formfeed", "backspace"];
 const escapes: Readonly<Record<string, string>> = {
-  ...{ t: "\t", r: "\r", n: "\n", b: "\b", f: "\f" },
-  ...{ "\\": "\\", '"': '"' },
+  t: "\t",
+  r: "\r",
+  n: "\n",
+  b: "\b",
+  f: "\f",
+  "\\": "\\",
+  '"': '"',
 };
 
 /** Returns the values in `text`, which begins on line `firstLine` of its file. Throws `SyntaxFault`. */

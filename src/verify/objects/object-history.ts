@@ -79,8 +79,14 @@ function operationsOf(events: readonly ClientEvent[]): Unnumbered[] {
   const operations: Unnumbered[] = [];
   const finish = (invoked: ClientEvent & { readonly at: number }, output?: Data, returnedAt: number | null = null) =>
     operations.push({
-      ...{ process: invoked.process, f: invoked.f, key: invoked.key ?? "", input: invoked.value, output },
-      ...{ invokedAt: invoked.at, returnedAt, line: invoked.line },
+      process: invoked.process,
+      f: invoked.f,
+      key: invoked.key ?? "",
+      input: invoked.value,
+      output,
+      invokedAt: invoked.at,
+      returnedAt,
+      line: invoked.line,
     });
   for (const event of inTime(keyed)) {
     const { type, process, f, line } = event;

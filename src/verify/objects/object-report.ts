@@ -31,7 +31,9 @@ export function objectsText(verdict: ObjectVerdict): string {
 /** Returns the verdict as a JSON document with the additional field `ok`. */
 export function objectsJson({ objects, ...verdict }: ObjectVerdict): string {
   const each = objects.map(({ key, kind, operations, order, after, violation }) => ({
-    ...{ key, kind, operations: operations.length },
+    key,
+    kind,
+    operations: operations.length,
     ...(violation === undefined
       ? {}
       : {

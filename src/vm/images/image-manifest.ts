@@ -12,7 +12,13 @@ export function manifestDigest(manifest: ImageManifest): string {
   const blob = (it: ImageManifest["kernel"] | undefined): object | undefined =>
     it && { sha256: it.sha256, bytes: it.bytes };
   const canonical = {
-    ...{ kernel: blob(kernel), initrd: blob(initrd), disk: blob(disk), iso: blob(iso), cmdline, memoryMib, ready },
+    kernel: blob(kernel),
+    initrd: blob(initrd),
+    disk: blob(disk),
+    iso: blob(iso),
+    cmdline,
+    memoryMib,
+    ready,
     boot: boot && { firmware: boot.firmware, machine: boot.machine },
   };
   return createHash("sha256").update(JSON.stringify(canonical)).digest("hex");

@@ -245,7 +245,8 @@ export async function hashOf(path: string, signal?: AbortSignal): Promise<string
 export async function copyDisk(from: string, to: string, sha256: string, offset = 0): Promise<void> {
   const draft = `${to}.new`;
   const hash = createHash("sha256");
-  const [source, target] = [await open(from, "r"), await open(draft, "w", 0o600)];
+  const source = await open(from, "r");
+  const target = await open(draft, "w", 0o600);
   try {
     let position = offset;
     for await (const piece of piecesOf(source, 0)) {

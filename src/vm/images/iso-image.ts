@@ -10,7 +10,11 @@ export interface IsoFile {
 
 const sector = 2_048;
 // The first 16 sectors are for the system. Then follow the volume descriptor, its terminator, and two path tables.
-const [descriptorAt, terminatorAt, littleTableAt, bigTableAt, rootAt] = [16, 17, 18, 19, 20];
+const descriptorAt = 16;
+const terminatorAt = 17;
+const littleTableAt = 18;
+const bigTableAt = 19;
+const rootAt = 20;
 const pathTableBytes = 10;
 
 /** Returns the file system. Throws if the directory does not fit into one sector. */

@@ -16,10 +16,25 @@ export interface DhcpAnswer {
   readonly to: string;
 }
 
-const [discover, offer, request, ack, nak, inform] = [1, 2, 3, 5, 6, 8];
+const discover = 1;
+const offer = 2;
+const request = 3;
+const ack = 5;
+const nak = 6;
+const inform = 8;
 const codes = {
-  ...{ pad: 0, mask: 1, dns: 6, hostname: 12, domain: 15, mtu: 26, requested: 50, leaseTime: 51, type: 53 },
-  ...{ server: 54, clientId: 61, end: 255 },
+  pad: 0,
+  mask: 1,
+  dns: 6,
+  hostname: 12,
+  domain: 15,
+  mtu: 26,
+  requested: 50,
+  leaseTime: 51,
+  type: 53,
+  server: 54,
+  clientId: 61,
+  end: 255,
 } as const;
 const cookie = 0x63825363;
 const optionsAt = 240;
@@ -38,7 +53,9 @@ export function answerDhcp(asked: Buffer, leaseOf: (mac: string) => Lease | unde
   const to = own === lease.address ? own : "255.255.255.255";
   const answer = (kind: number, address: string | null, more: readonly Buffer[]): Buffer =>
     reply(asked, address, [
-      ...[option(codes.type, Buffer.of(kind)), option(codes.server, bytesOf(lease.server)), ...more],
+      option(codes.type, Buffer.of(kind)),
+      option(codes.server, bytesOf(lease.server)),
+      ...more,
       // RFC 6842
       ...[options.get(codes.clientId) ?? []].flat().map((id) => option(codes.clientId, id)),
     ]);

@@ -67,7 +67,8 @@ export class GuestServices {
 
   /** Returns the answer to the query of the guest with this address, or null if it gets none. */
   async resolve(query: Buffer, from: string, byTcp: boolean): Promise<Buffer | null> {
-    const [guest, question] = [this.#guests.get(from), questionOf(query)];
+    const guest = this.#guests.get(from);
+    const question = questionOf(query);
     if (guest === undefined || question === null) return null;
     const zones = [this.#network, ...guest.networks].flatMap((network) => this.#zones.get(network) ?? []);
     const own = answerFromZones(query, question, zones);

@@ -43,7 +43,8 @@ export class JoinedNetwork {
     await namespace.keep();
     const outside = devicesOfMachine();
     const [first = "", second = "", ...table] = (await namespace.run(["sh", "-c", examination])).split("\n");
-    const [devices, forwardings] = [JSON.parse(first) as Device[], JSON.parse(second) as Forwarding[]];
+    const devices = JSON.parse(first) as Device[];
+    const forwardings = JSON.parse(second) as Forwarding[];
     const place = { namespace: namespace.path, ownsHost: isOwnAddress(plan.self.host) };
     const { prepare, bring, connect, flood, forget } = changesFor(plan, { devices, forwardings, outside }, place);
     const { script, mark } = networkRules(plan);

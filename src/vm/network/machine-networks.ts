@@ -70,7 +70,8 @@ export class MachineNetworks {
       if (this.#mayHaveTable && this.#mayHaveReplyTable) await this.#deleteReplyTable();
       return;
     }
-    [this.#mayHaveTable, this.#mayHaveReplyTable] = [true, true];
+    this.#mayHaveTable = true;
+    this.#mayHaveReplyTable = true;
     // The whole table would list every client.
     const listed = await runTool(["nft", "list", "chain", ...replyTable.split(" "), "in"]).catch(() => "");
     if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);

@@ -35,7 +35,8 @@ export async function probePeers(peers: readonly NetworkMember[]): Promise<reado
   const found = new Map(peers.map(({ node, address }) => [address, { node, largestBytes: 0, hasTcp: false }]));
   const udp = createSocket("udp4").on("error", () => undefined);
   udp.on("message", (answer, { address }) => {
-    const [peer, bytes] = [found.get(address), Number(answer.toString()) + headerBytes];
+    const peer = found.get(address);
+    const bytes = Number(answer.toString()) + headerBytes;
     if (peer !== undefined && bytes > peer.largestBytes) peer.largestBytes = bytes;
   });
   for (let round = 0; round < rounds; round++) {

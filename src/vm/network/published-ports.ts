@@ -53,7 +53,8 @@ export class PublishedPorts {
     const closed = [...this.#listeners.values()].filter(({ close }) => close === null);
     await this.#open(
       closed.map(({ port: { protocol, address, port } }) => ({
-        ...{ address, port },
+        address,
+        port,
         kind: protocol === "tcp" ? "listen" : "bind",
       })),
       (place, socket) => {

@@ -51,7 +51,8 @@ export class BackupBitmaps {
 
   /** Holds the volume by `hold`. If QEMU refuses anything, the changes are not known, and the backup reads all. */
   track({ series, id, since }: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
-    const [next, base] = [`${prefix}${series}:${id}`, `${prefix}${series}:${since}`];
+    const next = `${prefix}${series}:${id}`;
+    const base = `${prefix}${series}:${since}`;
     return this.alone(async () => {
       await this.#begin(next, base, `${prefix}${series}:`).catch((error: unknown) => {
         if (!isQmpError(error, "refused")) throw error;

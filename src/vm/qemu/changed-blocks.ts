@@ -63,7 +63,8 @@ export class ChangedBlocks {
   /** Forgets the oldest writes, if `makeDurable` resolves. May be called only while the guest writes the copy. */
   async age(makeDurable: () => Promise<void>): Promise<void> {
     const all = await this.#all();
-    const [oldest, newest] = [all[0], all.at(-1)];
+    const oldest = all[0];
+    const newest = all.at(-1);
     if (oldest === undefined || newest === undefined) return;
     if (all.length < mostBitmaps) await this.#add(newest.base, newest.number + 1);
     await makeDurable();

@@ -96,7 +96,8 @@ export class DiskErrors {
       this.#mustCheck = false;
       // Only a query can be refused here, which the next error repeats.
       await this.#qmp.cleanUp(() => this.#continueGuest()).catch(() => undefined);
-      [this.#reason, this.#fault] = [null, null];
+      this.#reason = null;
+      this.#fault = null;
     }
     this.#isChecking = false;
   }

@@ -81,8 +81,13 @@ export class DiskMirror {
       .withLimit(connectMs)
       .must("blockdev-add", { ...node, server: { type: "unix", path: mirrorSocket } });
     await this.#qmp.must("blockdev-mirror", {
-      ...{ "job-id": `${jobPrefix}${place}`, device, target, "filter-node-name": mirroredPrefix + exportOf(device) },
-      ...{ sync: "full", "copy-mode": "background", "auto-dismiss": false },
+      "job-id": `${jobPrefix}${place}`,
+      device,
+      target,
+      "filter-node-name": mirroredPrefix + exportOf(device),
+      sync: "full",
+      "copy-mode": "background",
+      "auto-dismiss": false,
     });
   }
 

@@ -86,7 +86,8 @@ export class NbdProcess {
   /** Starts the server in a session of its own. Returns false if the port is taken. */
   async #listen({ link, host }: ServerOrder, port: number, path: string): Promise<boolean> {
     const dir = this.#directory;
-    const [logPath, pidPath] = [join(dir, "log"), join(dir, "pid")];
+    const logPath = join(dir, "log");
+    const pidPath = join(dir, "pid");
     await rm(pidPath, { force: true });
     const log = openSync(logPath, "w", 0o600);
     // prettier-ignore

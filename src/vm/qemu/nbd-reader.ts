@@ -17,9 +17,12 @@ const handshakeFlags = 3;
 const options = { exportName: 1, structuredReplies: 8, metaContext: 10 } as const;
 const optionReplies = { done: 1, metaContext: 4 } as const;
 const commands = { read: 0, blockStatus: 7 } as const;
-const [structuredMagic, lastChunkFlag, blockStatusChunk] = [0x668e33ef, 1, 5];
+const structuredMagic = 0x668e33ef;
+const lastChunkFlag = 1;
+const blockStatusChunk = 5;
 /** Most bytes that one request for marks covers, and that its answer may have. */
-const [statusRangeBytes, statusAnswerBytes] = [2 ** 31, 1024 * 1024];
+const statusRangeBytes = 2 ** 31;
+const statusAnswerBytes = 1024 * 1024;
 const headerBytes = 16;
 
 export class NbdReader {

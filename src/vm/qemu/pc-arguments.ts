@@ -31,8 +31,10 @@ export function pcArguments(pc: Pc, extras: readonly MachineExtra[], cd: string 
 /** Returns the extras of a running QEMU. */
 export function extrasIn(argv: readonly string[]): readonly MachineExtra[] {
   const patterns: Readonly<Record<MachineExtra, RegExp>> = {
-    ...{ balloon: /^virtio-balloon-pci,/, cdrom: /^ide-cd,id=cdrom,/ },
-    ...{ tablet: /^usb-tablet,/, vhost: /^tap,.*,vhost=on$/ },
+    balloon: /^virtio-balloon-pci,/,
+    cdrom: /^ide-cd,id=cdrom,/,
+    tablet: /^usb-tablet,/,
+    vhost: /^tap,.*,vhost=on$/,
   };
   const extras = Object.keys(patterns) as readonly MachineExtra[];
   return extras.filter((extra) => argv.some((word) => patterns[extra].test(word)));
@@ -50,7 +52,8 @@ function firmwareArguments({ firmware, nvram }: Pc): readonly string[] {
   ];
   return [
     ...blockdev({ driver: "file", "node-name": "firmware", filename: firmwareFiles[firmware].code, "read-only": true }),
-    ...["-machine", `pflash0=firmware,pflash1=${rangeNode(nvramRanges(nvram)[firmware])}`],
+    "-machine",
+    `pflash0=firmware,pflash1=${rangeNode(nvramRanges(nvram)[firmware])}`,
     ...(firmware === "secure" ? secure : []),
   ];
 }
@@ -75,6 +78,7 @@ function cdArguments(filename: string | null): readonly string[] {
   const device = { id: cdDrive.id, bus: "ide.1", bootindex: "3", ...(filename !== null && { drive: cdDrive.node }) };
   return [
     ...(filename === null ? [] : blockdev({ driver: "file", "node-name": cdDrive.node, filename, "read-only": true })),
-    ...["-device", `ide-cd,${option(device)}`],
+    "-device",
+    `ide-cd,${option(device)}`,
   ];
 }

@@ -214,8 +214,10 @@ function nicArguments(bus: "device" | "pci", nic: QemuNic, place: number, machin
   // An empty `romfile` prevents a boot from the network.
   const device = option({ netdev: id, mac: nic.mac, ...(bus === "pci" && { romfile: "" }), ...mtu });
   return [
-    ...["-netdev", nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap) + vhost],
-    ...["-device", `${isVirtio ? `virtio-net-${bus}` : nicModel},${device}`],
+    "-netdev",
+    nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap) + vhost,
+    "-device",
+    `${isVirtio ? `virtio-net-${bus}` : nicModel},${device}`,
   ];
 }
 
@@ -264,7 +266,8 @@ function volumeArguments(bus: Bus, volume: Volume, { waits, isDirect }: MachineB
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];
   return [
     ...top,
-    ...["-blockdev", JSON.stringify(frontOf(volumeNode))],
+    "-blockdev",
+    JSON.stringify(frontOf(volumeNode)),
     ...controllers[bus],
     // A live migration also takes along disks that the guest does not have.
     ...nodeRanges(volume).flatMap((range) => ["-blockdev", JSON.stringify(rangeOf(range))]),

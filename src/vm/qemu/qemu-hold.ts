@@ -132,7 +132,8 @@ class QemuHold {
     return {
       bytes: reader.size,
       async read(place, total) {
-        const [position, length] = [place * chunkBytes, lengthOf(place, total)];
+        const position = place * chunkBytes;
+        const length = lengthOf(place, total);
         try {
           if (await holes.cover(position, length)) return zeros.subarray(0, length);
           return await reader.read(position, length, clusterBytes);

@@ -36,7 +36,8 @@ import { chunkBytes } from "../chunk-reader.ts";
 const comparedFile = "copy-compared";
 const awaitedFile = "awaited.json";
 const arrivingFile = "arriving";
-const [job, bitmap] = ["fill", "unsent"];
+const job = "fill";
+const bitmap = "unsent";
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
 

@@ -131,7 +131,8 @@ export class QemuMemory implements VmMemory {
     await rm(join(this.#dir.path, memorySocket), { force: true });
     const server = await listenIn(this.#dir, memorySocket);
     const over = new AbortController();
-    let [sent, begun] = [false, Promise.resolve()];
+    let sent = false;
+    let begun = Promise.resolve();
     let socket: Socket | undefined;
     server.once("connection", (accepted: Socket) => (socket = accepted.on("error", () => undefined)));
     // A reader that has stalled never continues this generator, so the signal must end the transfer by itself.

@@ -23,7 +23,8 @@ interface Guest {
 export function seedImage({ name, uuid, nics, cloudInit = {} }: Guest): Buffer {
   const { hostname = name, sshKeys = [], userData = "#cloud-config\n{}\n", networkConfig } = cloudInit;
   const metaData: Readonly<Record<string, unknown>> = {
-    ...{ "instance-id": uuid, "local-hostname": hostname },
+    "instance-id": uuid,
+    "local-hostname": hostname,
     ...(sshKeys.length === 0 ? {} : { "public-keys": sshKeys }),
     ...metaDataOf(cloudInit),
   };

@@ -60,8 +60,10 @@ export function resourceArguments(
   return [
     ...(folders.length === 0 ? [] : memory),
     ...folders.flatMap((folder, place) => [
-      ...["-chardev", `socket,id=share${place},path=${socketOf(folder)}`],
-      ...["-device", `vhost-user-fs-pci,chardev=share${place},tag=${folder.name}`],
+      "-chardev",
+      `socket,id=share${place},path=${socketOf(folder)}`,
+      "-device",
+      `vhost-user-fs-pci,chardev=share${place},tag=${folder.name}`,
     ]),
     ...devices.flatMap((address) => ["-device", `vfio-pci,host=${address}`]),
   ];

@@ -83,7 +83,8 @@ export class JsonMapping {
   /** Returns the message for the encoder. Throws `UserError` if the JSON does not fit, or has a withheld value. */
   fromJson(message: string, json: unknown, path = ""): JsonObject {
     if (!isObject(json)) throw invalid(`${path === "" ? "the request" : path} must be an object`);
-    const [fields, prefix] = [this.fieldsOf(message), path === "" ? "" : `${path}.`];
+    const fields = this.fieldsOf(message);
+    const prefix = path === "" ? "" : `${path}.`;
     const names = fields.map(({ name }) => name);
     const result: Record<string, unknown> = {};
     for (const [name, given] of Object.entries(json)) {

@@ -43,7 +43,9 @@ export function openApiOf({ mapping, operations }: Api, comments: Comments): Jso
 function operationOf(mapping: JsonMapping, operation: Operation, comments: Comments): JsonObject {
   const { title, call, verb, role, request, response, paging } = operation;
   const query = (verb === "GET" ? parametersOf(mapping, operation) : []).map(({ field, message }) => ({
-    ...{ name: field.name, in: "query", schema: typeOf(field) },
+    name: field.name,
+    in: "query",
+    schema: typeOf(field),
     ...described(comments.get(`${message}.${field.name}`)),
   }));
   const body = { required: true, content: { "application/json": { schema: schemaRef(request) } } };
@@ -73,13 +75,17 @@ const refusal = { $ref: "#/components/responses/Refusal" };
 const pageParameters = [
   { name: "after", in: "query", description: "`next` of the page before.", schema: { type: "string" } },
   {
-    ...{ name: "limit", in: "query", description: "Most items in the page." },
+    name: "limit",
+    in: "query",
+    description: "Most items in the page.",
     schema: { type: "integer", minimum: 1, maximum: largestLimit, default: defaultLimit },
   },
 ];
 
 const keyParameter = {
-  ...{ name: "Idempotency-Key", in: "header", schema: { type: "string", pattern: keyPattern.source } },
+  name: "Idempotency-Key",
+  in: "header",
+  schema: { type: "string", pattern: keyPattern.source },
   description: "The request id. Another request with it gets the first answer, and changes nothing.",
 };
 
@@ -95,7 +101,9 @@ const refusalSchema = {
         // No enum, because clients that check it would fail on a new code.
         code: { type: "string", description: `One of ${errorCodes.join(", ")}.` },
         message: { type: "string" },
-        ...{ node: textOrNull, group: textOrNull, leader: textOrNull },
+        node: textOrNull,
+        group: textOrNull,
+        leader: textOrNull,
         next: { ...textOrNull, description: "What to do." },
         retrySafe: { type: "boolean", description: "The same request can be sent again, with its Idempotency-Key." },
       },

@@ -44,7 +44,8 @@ export function apiOf(schema: Schema): Api {
       const { name, request, response } = method;
       const role = rolesUpwards.find((one) => method.may.includes(one));
       if (role === undefined) continue;
-      const [title, path] = [`${service}.${name}`, `${apiPrefix}${kebab(service)}/${kebab(name)}`];
+      const title = `${service}.${name}`;
+      const path = `${apiPrefix}${kebab(service)}/${kebab(name)}`;
       const why = method.requestStream ? "is a stream in both directions" : withheldCalls[title];
       if (why !== undefined) {
         withheld.set(path, why);

@@ -8,7 +8,8 @@ const member = /^\s+(?:rpc (\w+)|(?:repeated |optional )?[\w.]+ (\w+) = \d)/;
  */
 export function readComments(proto: string): ReadonlyMap<string, string> {
   const comments = new Map<string, string>();
-  let [parent, above] = ["", [] as string[]];
+  let parent = "";
+  let above: string[] = [];
   for (const line of proto.split("\n")) {
     const [, code = line, comment = ""] = /^(.*?)\/\/ ?(.*)$/.exec(line) ?? [];
     if (code.trim() === "") {

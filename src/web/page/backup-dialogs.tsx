@@ -10,7 +10,10 @@ import { useRead } from "./read.ts";
 export function RunDialog({ schedule: { name, covers, target, keeps } }: { schedule: ScheduleRow }) {
   return (
     <CallDialog
-      {...{ title: `Run schedule ${name} now`, button: "Run", call: "Backup.Run", fields: { schedule: name } }}
+      title={`Run schedule ${name} now`}
+      button="Run"
+      call="Backup.Run"
+      fields={{ schedule: name }}
       command={["backup", "run", name]}
     >
       <dl>
@@ -31,7 +34,10 @@ export function BackUpDialog({ vm }: { vm: string }) {
   const schedule = chosen || (read.value?.[0]?.name ?? "");
   return (
     <CallDialog
-      {...{ title: `Back up ${vm}`, button: "Back up", call: "Backup.Run", fields: { schedule, vm } }}
+      title={`Back up ${vm}`}
+      button="Back up"
+      call="Backup.Run"
+      fields={{ schedule, vm }}
       isReady={schedule !== ""}
       command={["backup", "run", schedule || "SCHEDULE", "--vm", vm]}
       onDone={() => go("/backups")}
@@ -71,7 +77,10 @@ export function RestoreDialog({ schedule, file, taken }: { schedule: string; fil
   const flags = ["--name", name || "NAME", ...(inPlace ? ["--in-place"] : []), ...(start ? ["--start"] : [])];
   return (
     <CallDialog
-      {...{ title: `Restore ${vm} of ${taken}`, button: "Restore", call: "Backup.Restore", isReady: name !== "" }}
+      title={`Restore ${vm} of ${taken}`}
+      button="Restore"
+      call="Backup.Restore"
+      isReady={name !== ""}
       {...(inPlace && { confirm: name })}
       fields={{ schedule, file: file.file, worker, name, inPlace, start }}
       command={["vm", "restore", ...words, ...flags]}

@@ -99,7 +99,10 @@ export function Backups() {
             <section>
               <Heading title="Schedules" />
               <Rows
-                {...{ label: "Schedules", rows: schedules, columns: scheduleColumns, actions: scheduleActions }}
+                label="Schedules"
+                rows={schedules}
+                columns={scheduleColumns}
+                actions={scheduleActions}
                 keyOf={({ name }) => name}
                 empty="There is no schedule, so no VM is backed up."
               />
@@ -108,7 +111,10 @@ export function Backups() {
               <section>
                 <Heading title="Latest backup of each VM" />
                 <Rows
-                  {...{ label: "Latest backups", rows: latest, columns: latestColumns, actions: latestActions }}
+                  label="Latest backups"
+                  rows={latest}
+                  columns={latestColumns}
+                  actions={latestActions}
                   keyOf={({ schedule, vm }) => `${schedule}/${vm}`}
                   empty="No schedule has run yet."
                 />
@@ -176,7 +182,8 @@ const fileColumns = [
 ];
 
 export function BackupFiles({ schedule }: { schedule: string }) {
-  const [vm, after] = [queried("vm"), queried("after")];
+  const vm = queried("vm");
+  const after = queried("after");
   const [outcome, setOutcome] = useState<Outcome<FilesData> | null>(null);
   const [reads, setReads] = useState(0);
   // Each list costs a worker a process, and may cost money in S3. So the page does not poll it.
@@ -220,7 +227,7 @@ function Files({ schedule, data: { files, older, failures } }: { schedule: strin
         text="Restore"
         of={`${file.vm} of ${dateText(file.takenMs)}`}
         needs="change"
-        dialog={<RestoreDialog {...{ schedule, file }} taken={dateText(file.takenMs)} />}
+        dialog={<RestoreDialog schedule={schedule} file={file} taken={dateText(file.takenMs)} />}
       />
     );
   return (

@@ -14,7 +14,8 @@ import type { SeriesName } from "../../usage/series.ts";
 const height = 138;
 const font = "11px Inter, system-ui, sans-serif";
 const shownMarks = 6;
-const [hour, day] = [60, 1_440];
+const hour = 60;
+const day = 1_440;
 const tickMinutes = [10, 15, 30, 3 * hour, 6 * hour, 12 * hour, day, 2 * day];
 const tickPixels = 60;
 
@@ -92,7 +93,8 @@ class Chart {
   }
 
   show(usage: UsageData | null, marks: readonly MarkGroup[]): void {
-    [this.#usage, this.#marks] = [usage, marks];
+    this.#usage = usage;
+    this.#marks = marks;
     const { title, series, format } = this.#graph;
     const peaks = series.flatMap(({ name, label }) => {
       const values = measured(usage?.points ?? [], name);
@@ -136,7 +138,10 @@ class Chart {
     const colour = (name: string) => (): string => colourOf(this.#area, name);
     const axis = { font, stroke: colour("quiet"), ticks: { show: false } };
     return {
-      ...{ width: this.#area.clientWidth, height, padding: [14, 2, 0, 0], legend: { show: false } },
+      width: this.#area.clientWidth,
+      height,
+      padding: [14, 2, 0, 0],
+      legend: { show: false },
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: "usage" }, points: { size: 6 } },
       scales: {
         x: { time: false, range: () => [(this.#usage?.fromMs ?? 0) / 1000, (this.#usage?.untilMs ?? 1000) / 1000] },
@@ -145,7 +150,10 @@ class Chart {
       axes: [
         { ...axis, size: 22, gap: 6, splits: timeTicks, grid: { show: false }, values: tickTexts },
         {
-          ...{ ...axis, size: 62, gap: 6, grid: { width: 1, stroke: colour("rule") } },
+          ...axis,
+          size: 62,
+          gap: 6,
+          grid: { width: 1, stroke: colour("rule") },
           splits: (_plot, _axis, _least, most) => [0, most / 2, most],
           values: (_plot, splits) => splits.map((value) => (value === 0 ? "0" : this.#graph.format(value))),
         },

@@ -97,7 +97,9 @@ export function Opener({ text, of, needs = "admin", refusal = "", dialog }: Open
   return (
     <ChangeButton
       class={of === undefined ? "main" : "small"}
-      {...{ needs, label, refusal }}
+      needs={needs}
+      label={label}
+      refusal={refusal}
       onClick={() => open(dialog)}
     >
       {of === undefined ? text : `${text}…`}
@@ -119,14 +121,18 @@ interface RemovalProps {
 export function Removal({ verb, noun, name, call, topic = noun, refusal = "", children }: RemovalProps) {
   const dialog = (
     <CallDialog
-      {...{ title: `${verb} ${noun} ${name}`, button: verb, call, fields: { name }, confirm: name }}
+      title={`${verb} ${noun} ${name}`}
+      button={verb}
+      call={call}
+      fields={{ name }}
+      confirm={name}
       needs="admin"
       command={[topic, verb.toLowerCase(), name]}
     >
       <p>{children}</p>
     </CallDialog>
   );
-  return <Opener text={verb} of={name} {...{ dialog, refusal }} />;
+  return <Opener text={verb} of={name} dialog={dialog} refusal={refusal} />;
 }
 
 /** Returns the flags for the values of a form. `switches` have no value, and `repeated` ones several. */

@@ -17,7 +17,11 @@ import { call, stream, whileVisible } from "./server.ts";
 const name = parameter("name");
 const mayType = parameter("types") === "yes";
 const terminal = new Terminal({
-  ...{ convertEol: true, disableStdin: !mayType, scrollback: 5_000, fontSize: 12, lineHeight: 1.2 },
+  convertEol: true,
+  disableStdin: !mayType,
+  scrollback: 5_000,
+  fontSize: 12,
+  lineHeight: 1.2,
   fontFamily: 'ui-monospace, "SF Mono", Menlo, Consolas, "DejaVu Sans Mono", monospace',
   theme: { background: "#15191c", foreground: "#dfe4e7" },
   // A guest must not open addresses in the browser.

@@ -21,7 +21,8 @@ export function Dialog({
   const { open } = useShell();
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
-    const [element, opener] = [dialog.current, document.activeElement];
+    const element = dialog.current;
+    const opener = document.activeElement;
     element?.showModal();
     return () => {
       element?.close();
@@ -131,7 +132,9 @@ export interface FieldProps {
 export function Field({ label, value, onInput, placeholder, options, isLong, isSecret, hint, help }: FieldProps) {
   const id = useId();
   const props = {
-    ...{ value, "aria-label": label, "aria-describedby": hint ? id : undefined },
+    value,
+    "aria-label": label,
+    "aria-describedby": hint ? id : undefined,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) => onInput(currentTarget.value),
   };
   const typed = { ...props, placeholder, spellcheck: false };
@@ -176,7 +179,13 @@ export function SizeField(props: Omit<FieldProps, "options"> & { readonly unit: 
   };
   return (
     <div class="size">
-      <Field {...{ label, placeholder, help }} value={text} onInput={(typed) => change(typed, unitIn(typed) ?? unit)} />
+      <Field
+        label={label}
+        placeholder={placeholder}
+        help={help}
+        value={text}
+        onInput={(typed) => change(typed, unitIn(typed) ?? unit)}
+      />
       <select
         aria-label={`Unit of ${label}`}
         value={unit}

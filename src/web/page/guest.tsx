@@ -12,7 +12,8 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
   const { frame } = useShell();
   const [shown, show] = useState<"console" | "screen">("console");
   const [held, setHeld] = useState<readonly Modifier[]>([]);
-  const [guest, section] = [useRef<HTMLIFrameElement>(null), useRef<HTMLElement>(null)];
+  const guest = useRef<HTMLIFrameElement>(null);
+  const section = useRef<HTMLElement>(null);
   // A lost connection must not load the frame again: its last output would be gone.
   const hasTyped = useRef(false);
   const mayType = (hasTyped.current ||= row.kind === "vm" && frame.refusals.type === "");
@@ -37,7 +38,7 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
   return (
     <section ref={section}>
       <Heading title={title}>
-        {takesKeys && <InputButtons {...{ held, order, toggle }} />}
+        {takesKeys && <InputButtons held={held} order={order} toggle={toggle} />}
         {mayHaveScreen && (
           <ChangeButton class="small" needs="type" onClick={() => (show(other), setHeld([]))}>
             Show {other}

@@ -144,7 +144,10 @@ function FetchDialog({ row }: { row: CatalogueRow }) {
   const { name, source, isThere } = row;
   return (
     <CallDialog
-      {...{ title: `${verbOf(row)} ${name}`, button: verbOf(row), call: "Image.Fetch", onDone: watchJobs }}
+      title={`${verbOf(row)} ${name}`}
+      button={verbOf(row)}
+      call="Image.Fetch"
+      onDone={watchJobs}
       fields={{ name, newVersion: isThere }}
       command={["image", "import", name, ...(isThere ? ["--new-version"] : [])]}
     >
@@ -197,7 +200,10 @@ function UploadDialog({ taken }: { taken: readonly string[] }) {
   const { fields, words, inputs } = useNewImage(file?.name ?? "", taken, "optional");
   return (
     <CallDialog<{ job: string }>
-      {...{ title: "Upload an image", button: "Upload", call: "Image.Upload", isReady: file !== undefined }}
+      title="Upload an image"
+      button="Upload"
+      call="Image.Upload"
+      isReady={file !== undefined}
       fields={{ ...fields, file: file?.name, bytes: file?.size }}
       command={["image", "import", file === undefined ? "FILE" : `./${file.name}`, ...words]}
       onDone={({ job }) => (watchJobs(), file && sendFile(job, file))}
@@ -220,7 +226,11 @@ function UrlDialog({ taken }: { taken: readonly string[] }) {
   const isUnchecked = skips && fields.sha256 === "";
   return (
     <CallDialog
-      {...{ title: "Fetch an image", button: "Fetch", call: "Image.FetchUrl", isReady: url !== "", onDone: watchJobs }}
+      title="Fetch an image"
+      button="Fetch"
+      call="Image.FetchUrl"
+      isReady={url !== ""}
+      onDone={watchJobs}
       needs="admin"
       fields={{ ...fields, url, isUnchecked }}
       command={["image", "import", url || "URL", ...words, ...(isUnchecked ? ["--no-checksum"] : [])]}
@@ -235,7 +245,10 @@ function UrlDialog({ taken }: { taken: readonly string[] }) {
 function RemoveDialog({ name }: { name: string }) {
   return (
     <CallDialog
-      {...{ title: `Remove the image ${name}`, button: "Remove", call: "Image.Remove", confirm: name }}
+      title={`Remove the image ${name}`}
+      button="Remove"
+      call="Image.Remove"
+      confirm={name}
       fields={{ name }}
       command={["image", "remove", name]}
     >

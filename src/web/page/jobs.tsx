@@ -15,7 +15,9 @@ export function watchJobs(): void {
 export function JobList() {
   const [jobs, setJobs] = useState<readonly JobData[]>([]);
   useEffect(() => {
-    let [timer, latest, known] = [0, 0, jobs];
+    let timer = 0;
+    let latest = 0;
+    let known = jobs;
     const ask = async (): Promise<void> => {
       const round = ++latest;
       clearTimeout(timer);

@@ -92,7 +92,9 @@ export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) 
               isShown(at) && (
                 <Row
                   key={row.id}
-                  {...{ row, at, onSelect }}
+                  row={row}
+                  at={at}
+                  onSelect={onSelect}
                   count={rows.length}
                   time={times[at] ?? ""}
                   isSelected={at === selected}
@@ -110,11 +112,13 @@ export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) 
 
 /** A time is shown once. The first row of a day that is not the day of the row before it, or today, names the day. */
 function timesOf(rows: readonly Step[]): readonly string[] {
-  let [day, time] = [dayOf(Date.now()), ""];
+  let day = dayOf(Date.now());
+  let time = "";
   return rows.map(({ timeMs }) => {
     if (timeMs === undefined) return "";
     const before = [day, time];
-    [day, time] = [dayOf(timeMs), clockTime(timeMs)];
+    day = dayOf(timeMs);
+    time = clockTime(timeMs);
     return day === before[0] ? (time === before[1] ? "" : time) : `${day}\n${time}`;
   });
 }

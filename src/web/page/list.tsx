@@ -51,7 +51,7 @@ export function List({ page: { kind, counts, rows, paging } }: { page: ListPage 
               )}
             />
           </div>
-          {rows.length > 0 && <Table {...{ rows, selection }} isSorted />}
+          {rows.length > 0 && <Table rows={rows} selection={selection} isSorted />}
           {rows.length === 0 && (
             <p class="note">
               No {nouns[kind]} matches{filter && ` “${filter}”`}.{" "}
@@ -157,7 +157,7 @@ function Table({ rows, isSorted = false, selection }: TableProps) {
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Row key={`${row.kind} ${row.name}`} {...{ row, selection }} showsKind={!isSorted} />
+            <Row key={`${row.kind} ${row.name}`} row={row} selection={selection} showsKind={!isSorted} />
           ))}
         </tbody>
       </table>

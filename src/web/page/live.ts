@@ -29,7 +29,8 @@ export function useLive(address: string, token: number): Live {
         const signal = AbortSignal.any([hidden, silent.signal]);
         for await (const line of linesOf(`/live?${new URLSearchParams({ page: address })}`, { signal })) {
           clearTimeout(timer);
-          [timer, heardMs] = [setTimeout(() => silent.abort(), silenceMs), Date.now()];
+          timer = setTimeout(() => silent.abort(), silenceMs);
+          heardMs = Date.now();
           if (line === "" || hidden.aborted) continue;
           const update = JSON.parse(line) as Update | { readonly error: CallError };
           if ("error" in update)

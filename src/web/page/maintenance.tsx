@@ -67,7 +67,7 @@ function Round({ state, what, machines }: RoundData) {
           <Prose text={state.reason} />
         </p>
       </div>
-      <Rows label="Machines" rows={machines} keyOf={({ name }) => name} empty="" {...{ columns, actions }} />
+      <Rows label="Machines" rows={machines} keyOf={({ name }) => name} empty="" columns={columns} actions={actions} />
     </>
   );
 }
@@ -86,7 +86,10 @@ function StartDialog() {
     setOmitted(isChosen ? omitted.filter((other) => other !== name) : [...omitted, name]);
   return (
     <CallDialog
-      {...{ title: "Start a round of reboots", button: "Start", call: "Maintenance.Start", fields }}
+      title="Start a round of reboots"
+      button="Start"
+      call="Maintenance.Start"
+      fields={fields}
       needs="admin"
       isReady={chosen.length > 0 && plan.value?.problems.length === 0}
       command={["cluster", "maintain", "--reboot", ...flagWords(fields)]}
@@ -142,7 +145,10 @@ function Plan({ order, moves, notes, problems }: RoundPlan) {
 function StopDialog() {
   return (
     <CallDialog
-      {...{ title: "Stop the round", button: "Stop", call: "Maintenance.Stop", fields: {} }}
+      title="Stop the round"
+      button="Stop"
+      call="Maintenance.Stop"
+      fields={{}}
       needs="admin"
       command={["cluster", "maintain", "--stop"]}
     >
@@ -156,7 +162,10 @@ function StopDialog() {
 function ReturnDialog({ node }: { node: string }) {
   return (
     <CallDialog
-      {...{ title: `Undrain ${node}`, button: "Undrain", call: "Maintenance.Return", fields: { node } }}
+      title={`Undrain ${node}`}
+      button="Undrain"
+      call="Maintenance.Return"
+      fields={{ node }}
       command={["worker", "undrain", node, "--return"]}
     >
       <p>Do this when the machine is well. It takes VMs again, and those that have left it move back live.</p>

@@ -64,7 +64,9 @@ export function Networks() {
               label="Networks"
               keyOf={({ name }) => name}
               empty="There is no network."
-              {...{ rows, columns, actions }}
+              rows={rows}
+              columns={columns}
+              actions={actions}
             />
           )}
         </Read>
@@ -86,7 +88,10 @@ function CreateDialog() {
   ];
   return (
     <CallDialog
-      {...{ title: "Create a network", button: "Create", call: "Network.Create", fields: { name, ...flags } }}
+      title="Create a network"
+      button="Create"
+      call="Network.Create"
+      fields={{ name, ...flags }}
       needs="admin"
       isReady={name !== "" && !(isPool && [range, bridge, pool].includes(""))}
       command={["network", "create", name || "NAME", ...words]}

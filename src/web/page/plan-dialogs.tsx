@@ -88,7 +88,10 @@ export function CreateDialog({ image = "default" }: { image?: string }) {
   const words = [...flagWords(form.sections, changed), ...(node === "" ? [] : ["--node", node])];
   return (
     <CallDialog
-      {...{ title: "Create VM", button: "Create and start", call: "Vm.Create", isReady: name !== "" && isRead }}
+      title="Create VM"
+      button="Create and start"
+      call="Vm.Create"
+      isReady={name !== "" && isRead}
       fields={{ ...changed, name, node }}
       command={["vm", "create", name || "NAME", ...words]}
       notes={<PlanNotes plan={failure ?? plan} />}
@@ -118,7 +121,10 @@ export function ChangeDialog({ page: { row, form: present } }: { page: WorkloadP
   );
   return (
     <CallDialog
-      {...{ title: `Change ${row.name}`, button: "Change", call: "Vm.Set", isReady }}
+      title={`Change ${row.name}`}
+      button="Change"
+      call="Vm.Set"
+      isReady={isReady}
       fields={{ ...changed, name: row.name }}
       command={["vm", "set", row.name, ...flagWords(form.sections, changed)]}
       notes={<PlanNotes plan={failure ?? plan} />}
@@ -146,7 +152,10 @@ export function MoveDialog({ page: { row, group } }: { page: WorkloadPage }) {
   const noRoom = plan !== null && to === "" ? `No other worker can take ${name}` : "";
   return (
     <CallDialog
-      {...{ title: `Move ${name} from ${worker}`, button: "Move", call: "Vm.Migrate", isReady }}
+      title={`Move ${name} from ${worker}`}
+      button="Move"
+      call="Vm.Migrate"
+      isReady={isReady}
       fields={{ name, to, live }}
       command={["vm", "migrate", name, ...(to === "" ? [] : ["--to", to]), ...(live ? ["--live"] : [])]}
       notes={<PlanNotes plan={{ refusal: error?.message ?? (plan?.refusal || noRoom), notes: [] }} />}

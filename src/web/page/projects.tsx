@@ -66,7 +66,9 @@ export function Projects() {
               label="Projects"
               keyOf={({ name }) => name}
               empty="There is no project."
-              {...{ rows, columns, actions }}
+              rows={rows}
+              columns={columns}
+              actions={actions}
             />
           )}
         </Read>

@@ -35,7 +35,9 @@ export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
     region,
     ...common
   } = values;
-  const [name, isNew, to] = [schedule?.name ?? typed, schedule === undefined, values["to"] ?? ""];
+  const name = schedule?.name ?? typed;
+  const isNew = schedule === undefined;
+  const to = values["to"] ?? "";
   const isS3 = /^\s*s3:/i.test(to);
   const flags = { ...common, ...(isS3 ? { endpoint, region } : { local }) };
   const keys = isS3 ? { "access-key": access, "secret-key": secret } : {};
@@ -49,7 +51,7 @@ export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
       isReady={name !== "" && !taken.includes(name) && to !== "" && Boolean(values["vms"] || values["cluster"])}
       notes={taken.includes(name) && <p class="state bad">A schedule has this name already.</p>}
       command={["backup", "schedule", name || "NAME", ...flagWords({ ...flags, to: to || "TARGET" }, { switches })]}
-      onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog {...{ name, recoveryKey }} />)}
+      onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog name={name} recoveryKey={recoveryKey} />)}
     >
       <div class="fields">
         {isNew && <Field label="Name" {...field("name")} />}

@@ -32,7 +32,13 @@ function channelFor(session: string, close: () => void) {
     return taken;
   });
   return {
-    ...{ send, close, binaryType: "arraybuffer", protocol: "", readyState: "open", onerror: null, onopen: null },
+    send,
+    close,
+    binaryType: "arraybuffer",
+    protocol: "",
+    readyState: "open",
+    onerror: null,
+    onopen: null,
     onmessage: (_message: { data: ArrayBuffer }): void => {},
     onclose: (_event: object): void => {},
   };

@@ -31,7 +31,9 @@ export async function* linesOf(path: string, options: RequestInit): AsyncGenerat
 }
 
 export const noServer: CallError = {
-  ...{ code: "UNREACHABLE", message: `${isConsole ? "this node" : "`blixard web`"} does not answer`, mayRepeat: true },
+  code: "UNREACHABLE",
+  message: `${isConsole ? "this node" : "`blixard web`"} does not answer`,
+  mayRepeat: true,
   next: isConsole ? "Try again, or open the console at another node." : "See whether it still runs.",
 };
 

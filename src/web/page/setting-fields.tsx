@@ -19,7 +19,7 @@ export function SettingSections({ sections, values, onInput, needed }: SectionsP
   const fieldsOf = ({ fields }: FormSection) => (
     <div class="fields settings">
       {fields.map((field) => (
-        <Setting key={field.flag} {...{ field, onInput }} value={values[field.flag] ?? field.initial} />
+        <Setting key={field.flag} field={field} onInput={onInput} value={values[field.flag] ?? field.initial} />
       ))}
     </div>
   );

@@ -80,7 +80,10 @@ function SeveralDialog({ rows, onSelect, verb }: SeveralProps & { verb: Verb }) 
   const [typed, setTyped] = useState("");
   const left = rows.filter(({ name }) => outcomes.get(name) !== null);
   const requests = left.map(({ name, state }) => ({
-    ...{ name, to, force: verb === "Power off", confirm: name },
+    name,
+    to,
+    force: verb === "Power off",
+    confirm: name,
     live: verb === "Move" && live && state.word !== "stopped" && state.word !== "failed",
   }));
   const confirmation = verb === "Delete" ? `delete ${counted(rows.length, "VM")}` : "";
@@ -110,7 +113,7 @@ function SeveralDialog({ rows, onSelect, verb }: SeveralProps & { verb: Verb }) 
           onChange={(isOn) => setMove([to, isOn])}
         />
       )}
-      <OutcomeList {...{ rows, outcomes }} />
+      <OutcomeList rows={rows} outcomes={outcomes} />
       {confirmation && (
         <Field
           label={`Type ${confirmation} to confirm this in the cluster ${frame.cluster}`}

@@ -9,10 +9,12 @@ const mostFailures = 100;
 export async function sendFile(job: string, file: Blob): Promise<void> {
   const warn = (event: Event): void => event.preventDefault();
   addEventListener("beforeunload", warn);
-  for (let [offset, failures] = [0, 0]; offset < file.size && failures < mostFailures;) {
+  for (let offset = 0, failures = 0; offset < file.size && failures < mostFailures;) {
     const outcome = await sendPiece(job, offset, file.slice(offset, offset + uploadPieceBytes)).catch(() => null);
-    if (outcome !== null && "value" in outcome) [offset, failures] = [outcome.value, 0];
-    else if (outcome?.error.code === "NOT_FOUND") break;
+    if (outcome !== null && "value" in outcome) {
+      offset = outcome.value;
+      failures = 0;
+    } else if (outcome?.error.code === "NOT_FOUND") break;
     else await pause((failures++, 1_000));
   }
   removeEventListener("beforeunload", warn);

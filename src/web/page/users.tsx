@@ -39,7 +39,14 @@ export function Users() {
       <section>
         <Read read={useRead<readonly UserRow[]>("User.Rows", {})} loading="Reading the users…">
           {(rows) => (
-            <Rows label="Users" keyOf={({ name }) => name} empty="There is no user." {...{ rows, columns, actions }} />
+            <Rows
+              label="Users"
+              keyOf={({ name }) => name}
+              empty="There is no user."
+              rows={rows}
+              columns={columns}
+              actions={actions}
+            />
           )}
         </Read>
       </section>
@@ -66,13 +73,17 @@ function AddDialog() {
   const [role, setRole] = useState("viewer");
   return (
     <CallDialog<Invitation>
-      {...{ title: "Add a user", button: "Add", call: "User.Add", fields: { name, role }, isReady: name !== "" }}
+      title="Add a user"
+      button="Add"
+      call="User.Add"
+      fields={{ name, role }}
+      isReady={name !== ""}
       needs="admin"
       command={["user", "add", name || "NAME", "--role", role]}
-      onDone={(invitation) => open(<InvitationDialog {...{ name, invitation }} />)}
+      onDone={(invitation) => open(<InvitationDialog name={name} invitation={invitation} />)}
     >
       <Field label="Name" value={name} onInput={setName} />
-      <Roles {...{ role, setRole }} />
+      <Roles role={role} setRole={setRole} />
     </CallDialog>
   );
 }
@@ -81,12 +92,15 @@ function RoleDialog({ user: { name, role: before } }: { user: UserRow }) {
   const [role, setRole] = useState(before);
   return (
     <CallDialog
-      {...{ title: `Change the role of ${name}`, button: "Change", call: "User.SetRole", fields: { name, role } }}
+      title={`Change the role of ${name}`}
+      button="Change"
+      call="User.SetRole"
+      fields={{ name, role }}
       needs="admin"
       isReady={role !== before}
       command={["user", "set", name, "--role", role]}
     >
-      <Roles {...{ role, setRole }} />
+      <Roles role={role} setRole={setRole} />
     </CallDialog>
   );
 }
@@ -95,10 +109,13 @@ function LinkDialog({ name }: { name: string }) {
   const { open } = useShell();
   return (
     <CallDialog<Invitation>
-      {...{ title: `New link for ${name}`, button: "Make link", call: "User.Invite", fields: { name } }}
+      title={`New link for ${name}`}
+      button="Make link"
+      call="User.Invite"
+      fields={{ name }}
       needs="admin"
       command={["user", "token", name]}
-      onDone={(invitation) => open(<InvitationDialog {...{ name, invitation }} />)}
+      onDone={(invitation) => open(<InvitationDialog name={name} invitation={invitation} />)}
     >
       <p>With it, {name} sets a new password, or logs in on a further machine. It replaces a link that was not used.</p>
     </CallDialog>

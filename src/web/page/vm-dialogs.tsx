@@ -42,7 +42,10 @@ export function MoreDialog({ page: { row, desired, group } }: { page: WorkloadPa
 function PowerOffDialog({ name }: { name: string }) {
   return (
     <CallDialog
-      {...{ title: `Power off ${name}`, button: "Power off", call: "Vm.Stop", isDangerous: true }}
+      title={`Power off ${name}`}
+      button="Power off"
+      call="Vm.Stop"
+      isDangerous={true}
       fields={{ name, force: true }}
       command={["vm", "kill", name]}
     >
@@ -54,7 +57,10 @@ function PowerOffDialog({ name }: { name: string }) {
 export function CancelTaskDialog({ name }: { name: string }) {
   return (
     <CallDialog
-      {...{ title: `Cancel the task ${name}`, button: "End the task", call: "Task.Cancel", isDangerous: true }}
+      title={`Cancel the task ${name}`}
+      button="End the task"
+      call="Task.Cancel"
+      isDangerous={true}
       fields={{ name }}
       command={["task", "cancel", name]}
     >
@@ -79,7 +85,11 @@ function CloneDialog({ name }: { name: string }) {
   ];
   return (
     <CallDialog
-      {...{ title: `Clone ${name}`, button: "Clone", call: "Vm.Clone", isReady: newName !== "", onDone: watchJobs }}
+      title={`Clone ${name}`}
+      button="Clone"
+      call="Vm.Clone"
+      isReady={newName !== ""}
+      onDone={watchJobs}
       fields={{ name, newName, node, start, runUserData }}
       command={["vm", "clone", name, newName || "NEW-NAME", ...flags]}
     >

@@ -31,7 +31,7 @@ export function WorkerTable({ workers, isWhole = false }: { workers: readonly Wo
         </thead>
         <tbody>
           {workers.map((worker) => (
-            <Worker key={worker.name} {...{ worker, isWhole }} />
+            <Worker key={worker.name} worker={worker} isWhole={isWhole} />
           ))}
         </tbody>
       </table>
@@ -192,7 +192,7 @@ function JoinDialog({ name, seed, made }: { name: string; seed: string; made: Jo
 function TokenDialog({ seed }: { seed: string }) {
   const { open } = useShell();
   const [name, setName] = useState("");
-  const show = (made: JoinToken): void => open(<JoinDialog {...{ name, seed, made }} />);
+  const show = (made: JoinToken): void => open(<JoinDialog name={name} seed={seed} made={made} />);
   return (
     <CallDialog
       title="Add a worker"

@@ -139,7 +139,10 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
   const { open } = useShell();
   const { name } = row;
   const button = (snapshot: string, effects: readonly string[], action: "restore" | "delete", text: string) => (
-    <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog {...{ name, snapshot, action, effects }} />)}>
+    <ChangeButton
+      class="small"
+      onClick={() => open(<OldSnapshotDialog name={name} snapshot={snapshot} action={action} effects={effects} />)}
+    >
       {text}
     </ChangeButton>
   );

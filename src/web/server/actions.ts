@@ -38,7 +38,11 @@ export class Actions {
       const client =
         call.is === "write" || call.is === "once" ? parseUuid(fields.text("id"), "an id of an action") : "";
       const parts: CallParts = {
-        ...{ fields, session, jobs: this.jobs, workloads: this.#workloads, signal: AbortSignal.any([gone, signal]) },
+        fields,
+        session,
+        jobs: this.jobs,
+        workloads: this.#workloads,
+        signal: AbortSignal.any([gone, signal]),
         write: (ask, options) => session.write(ask, { ...options, client }),
       };
       if ("stream" in call) for await (const value of call.stream(parts)) yield { value };

@@ -39,8 +39,12 @@ async function restore({ fields, write }: CallParts): Promise<object> {
   const inPlace = fields.flag("inPlace");
   if (inPlace) fields.requireConfirmed("name");
   const asked = {
-    ...{ schedule: scheduleIn(fields), file: fields.text("file"), worker: fields.text("worker") },
-    ...{ name: parseName(fields.text("name"), "VM"), inPlace, start: fields.flag("start") },
+    schedule: scheduleIn(fields),
+    file: fields.text("file"),
+    worker: fields.text("worker"),
+    name: parseName(fields.text("name"), "VM"),
+    inPlace,
+    start: fields.flag("start"),
   };
   const begun = await write(
     (daemon, request, options) => daemon.cluster.restoreBackup({ ...asked, request }, options),

@@ -107,7 +107,8 @@ export class ClusterMirror implements ClusterState {
       const { workers } = await this.#link.session.once((daemon, options) => daemon.worker.list({}, options));
       if (this.lost !== null) this.workloadMirror.readAll();
       this.#setWorkers(workers);
-      [this.lost, this.#answeredMs] = [null, Date.now()];
+      this.lost = null;
+      this.#answeredMs = Date.now();
     } catch (thrown) {
       const error = userErrorOf(thrown);
       if (error === null) throw thrown;
@@ -156,7 +157,9 @@ export class ClusterMirror implements ClusterState {
     const { checkOn, sharding, wantedVoters } = await session.once((daemon, options) =>
       daemon.cluster.clusterStatus({}, options),
     );
-    [this.isCheckOn, this.shards, this.wantedVoters] = [checkOn, sharding?.shards ?? [], wantedVoters];
+    this.isCheckOn = checkOn;
+    this.shards = sharding?.shards ?? [];
+    this.wantedVoters = wantedVoters;
     const holders = new Set(this.shards.flatMap(holdersOf));
     const due = members.filter(
       (member, at) =>

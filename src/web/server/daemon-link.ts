@@ -83,8 +83,11 @@ export class DaemonLink {
   }
 
   #take(session: DaemonSession, status: NodeStatusResponse): true {
-    const [former, replaced] = [this.#session, this.#replaced];
-    [this.#session, this.#status, this.#replaced] = [session, status, newController()];
+    const former = this.#session;
+    const replaced = this.#replaced;
+    this.#session = session;
+    this.#status = status;
+    this.#replaced = newController();
     replaced.abort();
     setTimeout(() => former.close(), closeAfterMs).unref();
     return true;

@@ -20,8 +20,14 @@ export function hasToken({ authorization = "" }: IncomingHttpHeaders, token: str
 /** `isFrame`: the console or the screen. Their libraries create `<style>` elements, and the page embeds them. */
 export function safetyHeaders(isFrame: boolean): Readonly<Record<string, string>> {
   const policy = [
-    ...["default-src 'none'", "script-src 'self'", `style-src 'self'${isFrame ? " 'unsafe-inline'" : ""}`],
-    ...["connect-src 'self'", "img-src 'self' data:", "frame-src 'self'", "base-uri 'none'", "form-action 'none'"],
+    "default-src 'none'",
+    "script-src 'self'",
+    `style-src 'self'${isFrame ? " 'unsafe-inline'" : ""}`,
+    "connect-src 'self'",
+    "img-src 'self' data:",
+    "frame-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
     `frame-ancestors ${isFrame ? "'self'" : "'none'"}`,
   ];
   return {

@@ -56,7 +56,8 @@ function digestIn({ fields }: CallParts): string | undefined {
 
 function download({ session, jobs }: CallParts, source: ImageSource, settings: ImageSettings, guard: AddressGuard) {
   return jobs.start({
-    ...{ title: `Download of ${settings.name}`, mayCancel: true },
+    title: `Download of ${settings.name}`,
+    mayCancel: true,
     work: async ({ progress, signal }) => {
       await withScratch((directory) => importUrl(session, source, settings, { progress, signal, directory, guard }));
       return ready(settings.name);
@@ -86,11 +87,14 @@ async function fetchUrl(parts: CallParts): Promise<object> {
 async function upload(parts: CallParts): Promise<object> {
   const { session, fields, jobs } = parts;
   await requireRole(session, "operator", "upload an image");
-  const [original, bytes, digest] = [fields.text("file").slice(0, 200), fields.count("bytes"), digestIn(parts)];
+  const original = fields.text("file").slice(0, 200);
+  const bytes = fields.count("bytes");
+  const digest = digestIn(parts);
   const settings = { ...(await settingsFor(parts, parseName(fields.text("name"), "image"))), original };
   await requireRoom(original, bytes);
   return jobs.start({
-    ...{ title: `Upload of ${settings.name}`, mayCancel: true },
+    title: `Upload of ${settings.name}`,
+    mayCancel: true,
     work: (job) =>
       receiveUpload(jobs, job, bytes, async (path) => {
         const { progress, signal } = job;

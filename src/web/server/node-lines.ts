@@ -41,7 +41,10 @@ export class NodeLines {
         timer.refresh();
         pieces.push(part.data);
         if (part.continues) continue;
-        if (part.offset === 0) [this.#decoder, this.#rest] = [new StringDecoder(), ""];
+        if (part.offset === 0) {
+          this.#decoder = new StringDecoder();
+          this.#rest = "";
+        }
         for await (const bytes of Readable.from(pieces).pipe(createGunzip())) {
           timer.refresh();
           if (!this.#takeLines(bytes as Buffer, take)) return;

@@ -34,7 +34,8 @@ export class PageFiles {
     const bytes = isPacked ? (file.packed ??= gzipSync(file.bytes)) : file.bytes;
     response.writeHead(200, {
       ...safetyHeaders(name === "console.html" || name === "screen.html"),
-      ...{ "content-type": `${types[extname(name)] ?? "text/plain"}; charset=utf-8`, "content-length": bytes.length },
+      "content-type": `${types[extname(name)] ?? "text/plain"}; charset=utf-8`,
+      "content-length": bytes.length,
       ...(isPacked ? { "content-encoding": "gzip" } : {}),
     });
     response.end(bytes);

@@ -98,7 +98,8 @@ export class Pages {
 
   /** The story begins with the oldest event that the cluster keeps about the workload, or with its last change. */
   #story(about: string): Reading<Landmark> | null {
-    const [kind, name] = [kindOf(about), shortName(about)];
+    const kind = kindOf(about);
+    const name = shortName(about);
     const events = eventsAbout(this.#mirror, kind, name);
     const view = this.#mirror.workloads[kind].get(name)?.view;
     const fromIndex = Math.min(events[0]?.index ?? Infinity, view?.changedIndex ?? Infinity);

@@ -20,7 +20,8 @@ export function bodyOf(request: IncomingMessage, mostBytes: number): AsyncIterab
 async function* chunksOf(request: IncomingMessage, mostBytes: number, isTooLarge: boolean): AsyncGenerator<Buffer> {
   // Not `for await`, which would destroy the connection before the refusal is sent.
   const chunks = request[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
-  let [bytes, patienceMs] = [0, firstPatienceMs];
+  let bytes = 0;
+  let patienceMs = firstPatienceMs;
   while (bytes <= mostBytes + surplusBytes) {
     const beganMs = performance.now();
     const next = await within(chunks.next(), patienceMs);

@@ -38,7 +38,8 @@ function live({ response, address }: Exchange, { pages, mirror }: Visitor): void
 async function upload({ response, address, body }: Exchange, { actions }: Visitor): Promise<void> {
   const chunks: Buffer[] = [];
   for await (const chunk of body) chunks.push(chunk);
-  const [job, offset] = [address.searchParams.get("job") ?? "", Number(address.searchParams.get("offset"))];
+  const job = address.searchParams.get("job") ?? "";
+  const offset = Number(address.searchParams.get("offset"));
   sendJson(response, 200, { value: await addPiece(actions.jobs, job, offset, Buffer.concat(chunks)) });
 }
 

@@ -44,7 +44,8 @@ export async function receiveUpload<T>(
   // The first piece may arrive before the directory is made. Later ones wait for the one before them.
   let last: Promise<unknown> = new Promise<string>((resolve) => (setPath = resolve));
   const target = last as Promise<string>;
-  let [received, timer] = [0, undefined as NodeJS.Timeout | undefined];
+  let received = 0;
+  let timer = undefined as NodeJS.Timeout | undefined;
   const complete = new Promise<void>((resolve, reject) => {
     timer = setTimeout(() => reject(stalled()), stallMs).unref();
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });

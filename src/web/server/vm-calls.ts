@@ -77,7 +77,9 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
   const isSaid = refusal?.code === "NO_CAPACITY" && refusal.message.startsWith("no worker has");
   return {
     workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, score }) => ({
-      ...{ name, fits: verdict !== "rejected", reason: verdict === "rejected" ? reason : "" },
+      name,
+      fits: verdict !== "rejected",
+      reason: verdict === "rejected" ? reason : "",
       free: score === null ? "" : formatMebibytes(score),
     })),
     refusal: isSaid ? "No worker has room. Choose less, or add a worker." : refusalText(refusal?.message ?? ""),
@@ -99,7 +101,10 @@ async function planMove({ fields, session }: CallParts): Promise<MovePlanData> {
   const asked = { name: fields.text("name") };
   const { targets, ...refusals } = await session.read((daemon, options) => daemon.vm.planMigrate(asked, options));
   const workers = targets.map(({ name, refusal, liveRefusal, freeMemoryMib, hasCopy }) => ({
-    ...{ name, fits: refusal === "", liveRefusal, free: formatMebibytes(freeMemoryMib) },
+    name,
+    fits: refusal === "",
+    liveRefusal,
+    free: formatMebibytes(freeMemoryMib),
     reason: refusal === refusals.refusal ? (hasCopy ? "has its second copy" : "") : refusal,
   }));
   return { ...refusals, workers };
@@ -112,12 +117,18 @@ function plan(parts: CallParts): Promise<unknown> {
 
 async function clone({ fields, session, workloads, jobs }: CallParts): Promise<object> {
   await requireRole(session, "operator", "clone a VM");
-  const [vm, name] = [parseName(fields.text("name"), "VM"), parseName(fields.text("newName"), "VM")];
+  const vm = parseName(fields.text("name"), "VM");
+  const name = parseName(fields.text("newName"), "VM");
   if (workloads.vm.get(name) !== undefined)
     throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, { next: "Choose another name." });
   const options = {
-    ...{ vm, name, from: "", node: fields.text("node"), start: fields.flag("start") },
-    ...{ publish: undefined, runsUserData: fields.flag("runUserData") },
+    vm,
+    name,
+    from: "",
+    node: fields.text("node"),
+    start: fields.flag("start"),
+    publish: undefined,
+    runsUserData: fields.flag("runUserData"),
   };
   return jobs.start({
     title: `Clone of ${vm}`,

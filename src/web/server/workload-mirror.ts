@@ -121,7 +121,8 @@ export class WorkloadMirror {
   }
 
   async #readOne(full: string): Promise<void> {
-    const [kind, name] = [kindOf(full), shortName(full)];
+    const kind = kindOf(full);
+    const name = shortName(full);
     const before = this.lists[kind].get(name);
     const { vm } = await this.#link.session
       .once((daemon, options) => daemon[kind].get({ name }, options))
@@ -138,7 +139,7 @@ export class WorkloadMirror {
     for (const [name, seenMs] of this.#seenMs) if (isOld(seenMs)) this.#seenMs.delete(name);
     for (const [name, { seenMs }] of this.#snapshots) if (isOld(seenMs)) this.#snapshots.delete(name);
     await inParallel([...this.#seenMs.keys()].slice(0, mostSingleReads), requestsAtOnce, (name) => this.#readOne(name));
-    for (const name of [...this.#snapshots.keys()]) {
+    for (const name of Array.from(this.#snapshots.keys())) {
       const listed = await this.#link.session
         .once((daemon, options) => daemon.vm.listSnapshots({ name }, options), 2 * pollMs)
         .then(({ snapshots, unreachable }) => ({ snapshots, warnings: unreachable.map(unreachableNote) }))

@@ -13,22 +13,48 @@ type NameOf = (node: string) => string;
 
 /** What follows the subject, by the word of the event. `@` stands for its node. */
 const ofWorkloads: Readonly<Record<string, string>> = {
-  ...{ created: "is created on @", placed: "is placed on @", moved: "moves to @", deleted: "is deleted" },
-  ...{ pending: "waits for its start on @", starting: "starts on @", running: "runs on @", stopping: "stops" },
-  ...{ stopped: "has stopped", failed: "has failed", paused: "is paused", "paused-asked": "is to pause" },
-  ...{ "start-asked": "is to start", "stop-asked": "is to stop", "delete-asked": "is to be deleted" },
-  ...{ "disk-added": "gets a disk", "disk-grown": "gets a larger disk", "disk-given-up": "gives up its disk" },
-  ...{ "copy-placed": "gets a second copy", "copy-in-sync": "has its second copy in sync", stays: "stays on @" },
-  ...{ "copy-excluded": "runs without its second copy", "ended-twice": "may have run twice" },
-  ...{ "disk-attached": "has a disk attached", "disk-detached": "has a disk detached" },
-  ...{ "disk-deleted": "has a disk deleted", "disk-failed": "cannot use its disk on @" },
+  created: "is created on @",
+  placed: "is placed on @",
+  moved: "moves to @",
+  deleted: "is deleted",
+  pending: "waits for its start on @",
+  starting: "starts on @",
+  running: "runs on @",
+  stopping: "stops",
+  stopped: "has stopped",
+  failed: "has failed",
+  paused: "is paused",
+  "paused-asked": "is to pause",
+  "start-asked": "is to start",
+  "stop-asked": "is to stop",
+  "delete-asked": "is to be deleted",
+  "disk-added": "gets a disk",
+  "disk-grown": "gets a larger disk",
+  "disk-given-up": "gives up its disk",
+  "copy-placed": "gets a second copy",
+  "copy-in-sync": "has its second copy in sync",
+  stays: "stays on @",
+  "copy-excluded": "runs without its second copy",
+  "ended-twice": "may have run twice",
+  "disk-attached": "has a disk attached",
+  "disk-detached": "has a disk detached",
+  "disk-deleted": "has a disk deleted",
+  "disk-failed": "cannot use its disk on @",
   killed: "is killed",
 };
 const ofOthers: Readonly<Record<string, string>> = {
-  ...{ failed: "has failed", returned: "is back", draining: "is being drained", active: "takes VMs again" },
-  ...{ registered: "becomes a worker", joined: "joins the cluster", promoted: "votes", violation: "is violated" },
-  ...{ acknowledged: "was violated, which is acknowledged" },
-  ...{ "asserted-off": "is said to be off", planned: "is to be founded by @", opened: "is open" },
+  failed: "has failed",
+  returned: "is back",
+  draining: "is being drained",
+  active: "takes VMs again",
+  registered: "becomes a worker",
+  joined: "joins the cluster",
+  promoted: "votes",
+  violation: "is violated",
+  acknowledged: "was violated, which is acknowledged",
+  "asserted-off": "is said to be off",
+  planned: "is to be founded by @",
+  opened: "is open",
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy", "maintenance-failed"];
 /** Their texts repeat what the sentence says. */
@@ -65,8 +91,11 @@ export function eventRows(
     const { index, place, kind, what, nodeId, timeMs, by, text } = event;
     const isReport = by === "@local" && ["starting", "running", "stopped", "failed", "paused"].includes(what);
     const row = {
-      ...{ id: `${index}.${place}`, text: eventSentence(event, nameOf), isBad: bad.includes(what) },
-      ...{ node: nodeId || undefined, by: isReport ? undefined : by || undefined },
+      id: `${index}.${place}`,
+      text: eventSentence(event, nameOf),
+      isBad: bad.includes(what),
+      node: nodeId || undefined,
+      by: isReport ? undefined : by || undefined,
       // An election has the time of an earlier entry.
       timeMs: kind === "leader" || timeMs === 0 ? undefined : timeMs,
     };

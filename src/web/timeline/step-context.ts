@@ -62,7 +62,11 @@ export function lineStep(
     ["group", "digests", "incarnation"].includes(key) ? undefined : typeof value === "string" ? nameOf(value) : value;
   const text = JSON.stringify(line, shown);
   return {
-    ...{ id: stepId(line), node: line.node, isBad, isUnchecked: !isChecked && !isBad, isSkipped },
+    id: stepId(line),
+    node: line.node,
+    isBad,
+    isUnchecked: !isChecked && !isBad,
+    isSkipped,
     where: `${nameOf(line.node)}, line ${line.seq} of its trace`,
     why: [...why, ["What the check says", verdict]],
     line: text.length > longestLine ? { event: line.event, seq: line.seq, bytes: text.length } : JSON.parse(text),

@@ -141,7 +141,9 @@ class Teller {
     const runs = this.#runs.kindAt(worker) !== undefined;
     const doubt = runs ? `. ${shortName(this.#vm)} may still run there` : "";
     const row = this.#add(expiry, {
-      ...{ id: `${stepId(expiry)}:silent`, node: worker, isBad: true },
+      id: `${stepId(expiry)}:silent`,
+      node: worker,
+      isBad: true,
       text: say`${bold(this.#context.nameOf(worker))} falls silent${doubt}`,
       timeMs: endMs === undefined ? undefined : endMs - silentMs,
     });
@@ -215,7 +217,11 @@ class Teller {
     const isCreation = decision.is === "change" && decision.change.fromDesired === "absent";
     return this.#add(line, {
       ...lineStep(line, this.#context, why, "Allowed. All nodes that have applied this entry agree on it."),
-      ...{ id: `${index}:${decision.is}`, text, node: leader, stored: stored ?? [], entry: index },
+      id: `${index}:${decision.is}`,
+      text,
+      node: leader,
+      stored: stored ?? [],
+      entry: index,
       timeMs: event?.timeMs,
       // Workers report in the name of the administrators of their machines.
       by: (isReport && !isCreation && event?.by === "@local" ? "" : event?.by) || undefined,
@@ -258,7 +264,8 @@ function deciders({ index, leader, stored }: Decision, nameOf: (node: string) =>
 
 function expiryReason(line: Expiry, nameOf: (node: string) => string): string {
   const { failoverAfterMs, leaseMs, killBudgetMs, driftPermille, asserted } = line;
-  const [leader, worker] = [nameOf(line.node), nameOf(line.worker)];
+  const leader = nameOf(line.node);
+  const worker = nameOf(line.worker);
   if (asserted) return `An operator has asserted that the machine of ${worker} is off: ${asserted}`;
   const factor = (1000 + driftPermille) / 1000;
   const sum = `${seconds(leaseMs)} × ${factor} + ${seconds(killBudgetMs)} = ${seconds(leaseMs * factor + killBudgetMs)}`;

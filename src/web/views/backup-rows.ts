@@ -36,7 +36,10 @@ function scheduleRow(schedule: ScheduleView): ScheduleRow {
   const at = formatDayTimes(minutes);
   const state = all || vms.length > 0 ? "the cluster state" : "The cluster state";
   return {
-    ...{ name, nextRunMs, times: `${at.replaceAll(",", ", ")} ${zone}`, keeps: keepText(keep) },
+    name,
+    nextRunMs,
+    times: `${at.replaceAll(",", ", ")} ${zone}`,
+    keeps: keepText(keep),
     covers: listed([...(all ? ["All VMs"] : vms), ...(cluster ? [state] : [])]),
     target: `${to}${endpoint === "" ? "" : ` at ${endpoint}`}${local ? ", on each worker" : ""}${encrypt ? ", encrypted" : ""}`,
     form: Object.fromEntries(Object.entries(scheduleWords(schedule)).map(([flag, word]) => [flag, String(word)])),
@@ -81,7 +84,11 @@ export function restoreRow({ id, name, state, text, schedule, worker, by, begunM
         ? (["restored", "good"] as const)
         : (["failed", "bad"] as const);
   return {
-    ...{ id, name, begunMs, state: { word, tone, reason: text }, notes: notes.map((note) => asSentence(note)) },
+    id,
+    name,
+    begunMs,
+    state: { word, tone, reason: text },
+    notes: notes.map((note) => asSentence(note)),
     origin: `from ${schedule} on ${worker}, by ${authorText(by)}`,
   };
 }

@@ -22,7 +22,10 @@ export function checkState(state: ClusterState): CheckState {
   const violation = violationIn(state);
   const nameOf = namesIn(state);
   const common = {
-    ...{ nameOf, events: state.events, violation, isWhole: false },
+    nameOf,
+    events: state.events,
+    violation,
+    isWhole: false,
     skipped: check?.skipped ?? [],
     checked: check === undefined ? null : new Map(check.nodes.map(({ node, seq }) => [node, seq])),
   };

@@ -91,8 +91,10 @@ export function troubledShards(state: ClusterState) {
     .map((shard) => shardHealth(shard, nodes))
     .filter(({ health }) => health !== "healthy")
     .map((known) => ({
-      ...{ group: known.shard.group, isDown: known.health !== "degraded" },
-      ...{ text: shardSentence(known, nodes), advice: shardAdvice(known, nodes) ?? "" },
+      group: known.shard.group,
+      isDown: known.health !== "degraded",
+      text: shardSentence(known, nodes),
+      advice: shardAdvice(known, nodes) ?? "",
     }));
 }
 

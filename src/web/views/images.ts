@@ -22,7 +22,9 @@ export function imagesData(
       return { name, choice, kind, size: formatBytes(bytes), holders: listed(holderNames), vms };
     }),
     catalogue: rows.map(({ name, image, url, memoryMib, diskMib }) => ({
-      ...{ name, source: new URL(url).host, isThere: images.some((one) => one.name === image) },
+      name,
+      source: new URL(url).host,
+      isThere: images.some((one) => one.name === image),
       needs: `${formatMebibytes(memoryMib)} memory, ${formatMebibytes(diskMib)} disk`,
     })),
   };

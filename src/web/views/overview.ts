@@ -46,7 +46,8 @@ export function troubled({ workloads }: ClusterState): readonly Workload[] {
 function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
   const { vm } = state.workloads;
   if (vm.all.length === 0) return { headline: "No VM yet", lead: roomText(state) };
-  const [running, stopped] = [vm.countOf("running"), vm.counts.stopped];
+  const running = vm.countOf("running");
+  const stopped = vm.counts.stopped;
   const headline = headlineOf(state);
   const others =
     running === 0 || / runs?$/.test(headline) ? "" : `${digits(running)} ${running === 1 ? "runs" : "run"}.`;
@@ -62,7 +63,8 @@ function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
 }
 
 function headlineOf({ workloads: { vm }, workers, silentSinceMs }: ClusterState): string {
-  const [wanted, running] = [vm.all.length - vm.counts.stopped, vm.countOf("running")];
+  const wanted = vm.all.length - vm.counts.stopped;
+  const running = vm.countOf("running");
   const part = (count: number, one: string, many: string): string =>
     `${digits(count)} of ${counted(wanted, "VM")} ${count === 1 ? one : many}`;
   const silent = workers.filter(({ nodeId }) => silentSinceMs.has(nodeId) && vm.loadOf(nodeId).reserving.length > 0);
@@ -112,7 +114,9 @@ function riskText(state: ClusterState): string {
 
 function shardNeeds(state: ClusterState): readonly Need[] {
   return troubledShards(state).map(({ isDown, text, advice }) => ({
-    ...{ tone: isDown ? "bad" : "wait", text: say`${text.replace(/^group/, "Group")}`, advice: asSentence(advice) },
+    tone: isDown ? "bad" : "wait",
+    text: say`${text.replace(/^group/, "Group")}`,
+    advice: asSentence(advice),
     link: { label: "What happened", href: "/timeline" },
   }));
 }
@@ -146,7 +150,9 @@ function nodeNeeds(state: ClusterState): readonly Need[] {
   const draining = state.workers
     .filter(({ staying }) => staying.length > 0)
     .map(({ name, staying }): Need => ({
-      ...{ tone: "wait", text: say`The drain of ${bold(name)} waits`, advice: asSentence(staying[0]?.reason ?? "") },
+      tone: "wait",
+      text: say`The drain of ${bold(name)} waits`,
+      advice: asSentence(staying[0]?.reason ?? ""),
       link: { label: "Workers", href: "/workers" },
     }));
   return limited([...silent, ...draining], silent.length + draining.length, "/workers");

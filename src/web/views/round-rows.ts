@@ -30,7 +30,8 @@ export function roundData(status: MaintenanceStatus): RoundData {
   const isRunning = state === "running";
   const steps = [...(run === "" ? [] : [`runs the command ${run}`]), ...(reboot ? ["reboots"] : [])];
   return {
-    ...{ isRunning, state: state === "none" ? null : roundState(status) },
+    isRunning,
+    state: state === "none" ? null : roundState(status),
     what: state === "none" ? "" : `Each machine ${steps.join(" and then ")}`,
     machines: machines.map((machine) => {
       return {

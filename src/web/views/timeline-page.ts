@@ -25,7 +25,8 @@ export interface Reading<Item> {
 const mostSuggestions = 50;
 
 export function levelOf(state: ClusterState, query: URLSearchParams): Level {
-  const [level, about] = [query.get("level"), query.get("about") ?? ""];
+  const level = query.get("level");
+  const about = query.get("about") ?? "";
   if (!mayTrace(state) || level === "events") return "events";
   return level === "messages" ? level : about === "" ? "events" : "decisions";
 }
@@ -35,7 +36,12 @@ function common(state: ClusterState, { verdict }: CheckState, about: string, lev
     .filter(({ kind, what }) => kind === "vm" && what !== "deleted")
     .map(({ subject }) => subject);
   return {
-    ...{ is: "timeline" as const, level, about, verdict, lead: "", notes: [] },
+    is: "timeline" as const,
+    level,
+    about,
+    verdict,
+    lead: "",
+    notes: [],
     refusal: mayTrace(state) ? "" : "You are viewer in this cluster. To read traces, you need the role operator.",
     suggestions: [...new Set(recent.reverse())].slice(0, mostSuggestions),
   };
@@ -91,7 +97,8 @@ export function messagesPage(
   landmarks: readonly Landmark[],
 ): TimelinePage {
   const timeline = messageRows(read.items, check, landmarks);
-  const [first, last] = [timeline.rows[0], timeline.rows.at(-1)];
+  const first = timeline.rows[0];
+  const last = timeline.rows.at(-1);
   const anchor = timeline.rows.find(({ id }) => id === read.anchor);
   const href = (at: string): string => timelineHref({ about, level: "messages", at });
   return {

@@ -135,7 +135,10 @@ function fieldOf(flag: string, isFile: boolean): FormField {
   const [, help = "", usual = ""] = /^(.*?)(?: \[default: (.*)\])?$/s.exec(description) ?? [];
   const initial = typeof known.default === "string" || typeof known.default === "number" ? String(known.default) : "";
   return {
-    ...{ flag, label: labelOf(flag), initial, placeholder: usual.includes(" ") ? "" : usual },
+    flag,
+    label: labelOf(flag),
+    initial,
+    placeholder: usual.includes(" ") ? "" : usual,
     is: (type as string) === "boolean" ? "switch" : isFile ? "long" : multiple ? "list" : "text",
     help: isFile ? "" : help.replace("Can be repeated.", "Separate several with spaces.").replace(/ in MiB\b/, ""),
     ...(options && { options: choicesOf(initial === "" ? ["", ...options] : options) }),

@@ -26,7 +26,11 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
       disk: formatMebibytes(freeDiskMib),
     };
     return {
-      ...{ name, isSilent, state: stateOf(worker, isSilent), role: roleOf(state, nodeId), labels: labels.join(", ") },
+      name,
+      isSilent,
+      state: stateOf(worker, isSilent),
+      role: roleOf(state, nodeId),
+      labels: labels.join(", "),
       use: use
         ? `the machine uses ${formatBytes(use.memoryBytes - use.freeMemoryBytes)} of ${formatBytes(use.memoryBytes)}`
         : "",
@@ -73,7 +77,9 @@ function blocksOf(worker: WorkerView, loads: readonly Load[], isSilent: boolean)
     .filter((one) => one.memoryMib > 0);
   const largest = candidates.sort((a, b) => b.memoryMib - a.memoryMib).slice(0, mostBlocks);
   const blocks = largest.map(({ view, row, group }) => ({
-    ...{ label: view.name, href: hrefOf(row.kind, view.name), share: view.memoryMib / memoryMib },
+    label: view.name,
+    href: hrefOf(row.kind, view.name),
+    share: view.memoryMib / memoryMib,
     title: `${view.name}: ${row.memory}${group === "running" ? "" : `, ${row.state.word}`}`,
     waits: isSilent || group === "waiting",
   }));

@@ -21,8 +21,13 @@ const latestSteps = 12;
 const mostWorkers = 5;
 
 const titles: Readonly<Record<string, string>> = {
-  ...{ cpus: "CPUs", label: "Labels", publish: "Ports", "ssh-key": "SSH keys" },
-  ...{ command: "Program", env: "Environment", cwd: "Directory" },
+  cpus: "CPUs",
+  label: "Labels",
+  publish: "Ports",
+  "ssh-key": "SSH keys",
+  command: "Program",
+  env: "Environment",
+  cwd: "Directory",
 };
 /** Other parts of the page show them. */
 const elsewhere: readonly SettingName[] = ["description", "disk", "volume", "replicas"];
@@ -49,7 +54,11 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
   const disks = disksOf(details.disks === undefined ? present : { ...present, disks: details.disks });
   const isQemu = row.kind === "vm" && view.driver === "qemu";
   return {
-    ...{ is: "workload", row, group, uuid: view.uuid, desired: view.desired },
+    is: "workload",
+    row,
+    group,
+    uuid: view.uuid,
+    desired: view.desired,
     sinceMs: events.findLast(({ what }) => what === view.observed)?.timeMs ?? null,
     description: details.description ?? "",
     advice: asSentence(

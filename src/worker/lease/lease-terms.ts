@@ -37,7 +37,9 @@ export class TermsKeeper {
   #proposed = { version: 0, leaseMs: Infinity };
 
   constructor(configured: LeaseTerms, daemon: string, nowMs: number) {
-    [this.#configured, this.#daemon, this.#startedMs] = [configured, daemon, nowMs];
+    this.#configured = configured;
+    this.#daemon = daemon;
+    this.#startedMs = nowMs;
   }
 
   /** Returns the durations for a daemon that keeps running. */

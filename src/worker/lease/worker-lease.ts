@@ -200,7 +200,8 @@ export class WorkerLease {
 
   #acquire(question: LeaseQuestion, isCurrent: boolean, { state, running }: WorkerView): readonly LeaseEffect[] {
     if (question !== this.#acquiring) return [];
-    const [{ self }, terms] = [this.#options, this.#keeper.terms.usual(state)];
+    const { self } = this.#options;
+    const terms = this.#keeper.terms.usual(state);
     const { epoch } = question;
     if (!isCurrent || (state.leases.get(self)?.epoch ?? 0) !== epoch || running > 0) {
       this.#acquiring = null;
@@ -239,7 +240,8 @@ export class WorkerLease {
     const isLonger = leaseMs > this.#sentLeaseMs;
     if (!isLonger && isHeld && nowMs - this.#grantedMs < renewEveryMs) return [];
     if (!isLonger && nowMs - this.#sentMs < (isHeld ? retryEveryMs : retryWithoutLeaseEveryMs)) return [];
-    [this.#sentMs, this.#sentLeaseMs] = [nowMs, leaseMs];
+    this.#sentMs = nowMs;
+    this.#sentLeaseMs = leaseMs;
     this.#keeper.terms.noteRenewal(leaseMs, nowMs);
     const duration = leaseMs === this.#options.terms.leaseMs ? {} : { leaseMs };
     this.#renewing = { epoch, sentMs: nowMs, ...(version === undefined ? {} : { version }), ...duration };

@@ -50,7 +50,11 @@ function* report(worker: Worker, read: VmRecord, found: readonly string[]): Step
   const { uuid, generation, spec } = vm;
   const { self: node } = worker.options;
   yield* submitReport(worker, {
-    ...{ kind: "address-report", name: spec.name, uuid, node, generation },
+    kind: "address-report",
+    name: spec.name,
+    uuid,
+    node,
+    generation,
     addresses: found,
   });
 }

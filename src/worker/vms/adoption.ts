@@ -65,7 +65,8 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       return;
     case "foreign":
       return log(worker, "warn", "a process has the pid of a VM, but is another program; it is not changed", {
-        ...{ uuid, reasons: found.reasons },
+        uuid,
+        reasons: found.reasons,
       });
     case "ended": {
       const { exit, wasUp, generation, endedWithMachine } = found;
@@ -106,7 +107,10 @@ function* reportOrphan(worker: Worker, uuid: string): Steps {
     if (isFree === true) return void addProcess(worker, { uuid, name, generation, launchedMs, isFree });
     worker.effects.push({ kind: "release", uuid });
     return log(worker, "warn", "orphan: a VM without a record runs here; it is not changed", {
-      ...{ name, uuid, pid, generation },
+      name,
+      uuid,
+      pid,
+      generation,
     });
   }
   if (found.kind === "ended") traceEnd(worker, { name: "unknown", uuid }, found.exit);

@@ -43,7 +43,8 @@ export function checkDeadline(worker: Worker, vm: LiveMigratingVm): LeavingVm {
     leaving = {
       move,
       sinceMs: nowMs,
-      ...{ isMirroring: false, isAsked: false },
+      isMirroring: false,
+      isAsked: false,
       suspendedMs: isSuspended ? nowMs : null,
     };
     worker.leaving.set(vm.uuid, leaving);
@@ -77,7 +78,8 @@ export function* submitStep(worker: Worker, vm: LiveMigratingVm, command: Comman
   const reply = yield* request(worker, { kind: "submit", command });
   if (reply.ok) return;
   log(worker, "info", "a step of a live migration was refused", {
-    ...{ vm: vm.spec.name, step: command.kind },
+    vm: vm.spec.name,
+    step: command.kind,
     reason: reply.message,
   });
 }

@@ -47,7 +47,8 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
     refuse(isOpen(worker, vm) ? error.message : `the move of ${titleOf(question.name)} is over`);
     return yield* endFailedSending(worker, vm, running, error.message, involvesTarget ? targetsTurnMs : 0);
   }
-  [running.isSuspended, running.isSending] = [true, false];
+  running.isSuspended = true;
+  running.isSending = false;
   const { uuid, generation, spec, migration } = vm;
   trace(worker, { event: "SuspendVm", vm: spec.name, uuid, generation, move: migration.sinceIndex });
   leaving.suspendedMs = worker.nowMs;

@@ -70,7 +70,8 @@ function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
 function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<ResultOf<"fetch-memory">> {
   const { uuid, owner: from, spec, migration } = vm;
   const question = { name: spec.name, uuid, move: migration.sinceIndex };
-  const [to, diskMib] = [nextCopyNode(vm), migration.disk === undefined || movesToCopy(vm) ? 0 : spec.diskMib];
+  const to = nextCopyNode(vm);
+  const diskMib = migration.disk === undefined || movesToCopy(vm) ? 0 : spec.diskMib;
   const hasEnded = (): boolean => worker.processes.get(uuid) !== running;
   // A source whose lease has expired has ended the guest.
   const isOver = (): boolean => !isOpen(worker, vm) || hasEnded() || isExpired(worker.machine, from);

@@ -14,8 +14,10 @@ import type { PlannedCommand, Steps, Worker } from "./worker.ts";
 export function checkRestarts(worker: Worker, own: readonly VmRecord[]): void {
   plan(worker, worker.restarts, own, restartDelayMs, restartOf, (vm, delayMs) =>
     log(worker, "info", "a VM that ended is started again", {
-      ...{ vm: vm.spec.name, uuid: vm.uuid },
-      ...{ attempt: (vm.attempts ?? 0) + 1, delayMs },
+      vm: vm.spec.name,
+      uuid: vm.uuid,
+      attempt: (vm.attempts ?? 0) + 1,
+      delayMs,
     }),
   );
   plan(worker, worker.steady, own, steadyAfterMs, steadyReportOf);

@@ -122,7 +122,8 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
       if (isLinked) yield* watchAndUnlink(worker, vm, running, copy);
       else if (copy === undefined || mustMove(worker, vm, copy, behindSinceMs)) yield* place(worker, vm, copy);
       else yield* link(worker, vm, running, copy);
-      [pauseMs, behindSinceMs] = [pause.firstMs, worker.nowMs];
+      pauseMs = pause.firstMs;
+      behindSinceMs = worker.nowMs;
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       if (!running.mayBeLinked && leavesAlone(worker, running)) break;

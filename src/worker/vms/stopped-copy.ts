@@ -35,7 +35,8 @@ function lackOf(worker: Worker, uuid: string): Lack | undefined {
 
 function* keepCopy(worker: Worker, uuid: string): Steps {
   worker.stoppedCopies.add(uuid);
-  let [pauseMs, lacksSinceMs] = [pause.firstMs, worker.nowMs];
+  let pauseMs = pause.firstMs;
+  let lacksSinceMs = worker.nowMs;
   for (let lack = lackOf(worker, uuid); lack !== undefined; lack = lackOf(worker, uuid)) {
     const { vm, copy } = lack;
     const isOver = (): boolean => lackOf(worker, uuid)?.copy.sinceIndex !== copy.sinceIndex;
@@ -44,7 +45,8 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
       if (mustMove(worker, vm, copy, lacksSinceMs)) yield* place(worker, vm, copy);
       else if (wasAway) throw new RequestFailed("its worker has no lease");
       else yield* fill(worker, lack, isOver);
-      [pauseMs, lacksSinceMs] = [pause.firstMs, worker.nowMs];
+      pauseMs = pause.firstMs;
+      lacksSinceMs = worker.nowMs;
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.machine, copy.node) !== wasAway);

@@ -35,7 +35,10 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const linked = linkedSince === undefined ? {} : { linkedSince };
   const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
   const running = yield* startProcess(worker, vm, line, generation, false, linked);
-  if (linkedSince !== undefined) [running.mayBeLinked, worker.isDue] = [true, true];
+  if (linkedSince !== undefined) {
+    running.mayBeLinked = true;
+    worker.isDue = true;
+  }
   return running;
 }
 
@@ -71,8 +74,13 @@ function* startProcess(
   worker.launching.add(launching);
   try {
     const { launchedMs } = yield* request(worker, {
-      ...{ kind: "launch", uuid, spec, generation },
-      ...{ leaseUntilMs, waits, ...linked },
+      kind: "launch",
+      uuid,
+      spec,
+      generation,
+      leaseUntilMs,
+      waits,
+      ...linked,
     });
     return addProcess(worker, { ...launching, generation, launchedMs }, waits !== false);
   } catch (error) {

@@ -25,8 +25,14 @@ export function* reportVm(
   const output = hasOutput ? { output: yield* request(worker, { kind: "read-output", uuid }) } : {};
   const { self: node } = worker.options;
   yield* submitReport(worker, {
-    ...{ kind: "vm-report", name, uuid, node, generation },
-    ...{ observed, exit, failure },
+    kind: "vm-report",
+    name,
+    uuid,
+    node,
+    generation,
+    observed,
+    exit,
+    failure,
     ...output,
   });
 }
@@ -49,8 +55,15 @@ export function* reportInterruption(worker: Worker, { uuid, generation, spec }: 
   const { exit } = ownEnd(worker.ended.get(uuid)?.exit);
   trace(worker, { event: "ReportVm", vm: name, uuid, generation, observed: "interrupted", ...leaseOf(worker) });
   yield* submitReport(worker, {
-    ...{ kind: "vm-report", name, uuid, node: worker.options.self, generation },
-    ...{ observed: "failed", exit, failure: reason, interrupted: true },
+    kind: "vm-report",
+    name,
+    uuid,
+    node: worker.options.self,
+    generation,
+    observed: "failed",
+    exit,
+    failure: reason,
+    interrupted: true,
   });
 }
 
@@ -74,8 +87,10 @@ export function* submitReport(worker: Worker, command: VmReport | HealthReport |
   if (reply.ok) return;
   const said = saidIn(command);
   log(worker, "info", "a report was refused", {
-    ...{ vm: command.name, said },
-    ...{ code: reply.code, reason: reply.message },
+    vm: command.name,
+    said,
+    code: reply.code,
+    reason: reply.message,
   });
   yield* backOffIfRepeated(worker, command);
 }

@@ -65,7 +65,7 @@ function start(worker: Worker, work: Work): void {
 
 /** Continues all works after an event. */
 export function advanceWorks(worker: Worker): void {
-  for (const work of [...worker.works]) if (advance(worker, work) && work.vm !== null) worker.isDue = true;
+  for (const work of Array.from(worker.works)) if (advance(worker, work) && work.vm !== null) worker.isDue = true;
 }
 
 /** Continues a work. Returns true if it has ended. */

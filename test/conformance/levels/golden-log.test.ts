@@ -73,7 +73,8 @@ test.each([
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
     const golden = readLines<ThirdLevelLog>(file);
-    const [former, logs] = [logsOf(level - 1), logsOf(level)];
+    const former = logsOf(level - 1);
+    const logs = logsOf(level);
     expect(golden.length).toBe(logs.length);
     for (const [place, log] of logs.entries()) {
       const then = golden[place]!;
@@ -164,7 +165,8 @@ function rowsThatDiffer(then: readonly RowLine[], now: readonly RowLine[]): read
 
 /** Returns both values as text. Long ones begin shortly before the first difference. */
 function fromDifference(then: unknown, now: unknown): readonly [string, string] {
-  const [one, other] = [JSON.stringify(then) ?? "none", JSON.stringify(now) ?? "none"];
+  const one = JSON.stringify(then) ?? "none";
+  const other = JSON.stringify(now) ?? "none";
   let same = 0;
   while (same < one.length && one[same] === other[same]) same += 1;
   const start = Math.max(0, same - 300);

@@ -15,7 +15,8 @@ test("opens with the room of its reserve, and has a reserve again when there is 
     rmSync(disk, { recursive: true });
   });
   skip(!isMounted, "only root may mount a tmpfs");
-  const [directory, filler] = [join(disk, "n1"), join(disk, "filler")];
+  const directory = join(disk, "n1");
+  const filler = join(disk, "filler");
   const hasReserveAfterStart = async (): Promise<boolean> => {
     await (await openSqliteStorage({ directory })).close();
     return existsSync(join(directory, "reserve"));

@@ -41,10 +41,7 @@ function write(path: string, text: string): void {
 const hash = (): string => new Inputs(root).hash(file);
 
 test("what a test file reaches by imports, as a thread, as a process or as data changes its hash, and nothing else", () => {
-  const unreached = [
-    ...["src/one/unused.ts", "src/two/unused.ts"],
-    ...["test/a/other.test.ts", "test/unread/some.txt"],
-  ];
+  const unreached = ["src/one/unused.ts", "src/two/unused.ts", "test/a/other.test.ts", "test/unread/some.txt"];
   const before = hash();
   for (const [path, text] of Object.entries(contents)) {
     write(path, `${text} `);
@@ -72,7 +69,8 @@ test("new data and another version of a package change the hash, another version
 });
 
 test("a file comes from the cache only with the inputs with which it has passed, and never if it has random cases", () => {
-  const [other, random] = ["test/a/other.test.ts", "test/a/random.test.ts"];
+  const other = "test/a/other.test.ts";
+  const random = "test/a/random.test.ts";
   write(random, 'import "./draw.ts";');
   write("test/a/draw.ts", "Math.random()");
   const open = (): ProofCache => new ProofCache(root, [file, other, random], join(root, "node_modules/cache"));
@@ -92,7 +90,8 @@ test("a file comes from the cache only with the inputs with which it has passed,
 
 test("a file with fixed seeds comes from the cache, but only with the seeds with which it has passed", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
-  const [fixed, drawn] = ["test/a/fixed.test.ts", "test/a/drawn.test.ts"];
+  const fixed = "test/a/fixed.test.ts";
+  const drawn = "test/a/drawn.test.ts";
   write(fixed, "process.env.BLIXARD_DISK_SEEDS ?? 2");
   write(drawn, "process.env.BLIXARD_SEED ?? Date.now()");
   const open = (): ProofCache => new ProofCache(root, [fixed, drawn], join(root, "node_modules/cache"));

@@ -39,7 +39,8 @@ test("after a raise within a log the digest equals that of the release, also aft
   const golden = readLines<SecondLevelLog>(secondLevelLog);
   let raised = 0;
   for (const [place, log] of logs.entries()) {
-    const [applying, restarting] = [secondLevelPlayer(), secondLevelPlayer()];
+    const applying = secondLevelPlayer();
+    const restarting = secondLevelPlayer();
     for (const step of raisedInMiddle(log, 2)) {
       const outcome = applying.play(step);
       if (step.step !== "log") restarting.play({ step: "restart" });
@@ -60,9 +61,11 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
   // These are about second copies, which level 2 does not have.
   for (const name of ["port-kept", "without-image", "without-removed-image", "too-small"]) names.delete(name);
   for (const log of logs) {
-    const [one, another] = [secondLevelPlayer(), secondLevelPlayer(other)];
+    const one = secondLevelPlayer();
+    const another = secondLevelPlayer(other);
     for (const step of atLevel(log, 2)) {
-      const [outcome, same] = [one.play(step), another.play(step)];
+      const outcome = one.play(step);
+      const same = another.play(step);
       expect([same.digest, same.rows]).toEqual([outcome.digest, outcome.rows]);
       for (const [name] of JSON.stringify(outcome.rows ?? []).matchAll(/(?<=\[\\+")[a-z-]+(?=\\+")/g))
         names.delete(name);
@@ -104,7 +107,8 @@ test("at level 2 VMs and events are shown as at level 1, with some more facts", 
     };
   };
   for (const log of logs) {
-    const [first, second] = [secondLevelPlayer(), secondLevelPlayer()];
+    const first = secondLevelPlayer();
+    const second = secondLevelPlayer();
     const steps = atLevel(log, 2);
     for (const step of log.slice(log.length - steps.length)) first.play(step);
     for (const step of steps) second.play(step);
@@ -163,10 +167,8 @@ async function machineWithOtherTexts(): Promise<Machine> {
   vi.doMock(`${folder}/texts/refusal-wording.ts`, () => ({ refusalWordings: reworded(refusalWordings) }));
   vi.doMock(`${folder}/texts/placement-wording.ts`, () => ({ placementWordings: reworded(placementWordings) }));
   vi.doMock(`${folder}/texts/event-wording.ts`, () => ({ eventWordings: reworded(eventWordings) }));
-  const [applying, group, state] = [
-    await import(`${folder}/apply.ts`),
-    await import(`${folder}/state/group-events.ts`),
-    await import(`${folder}/state/state.ts`),
-  ];
+  const applying = await import(`${folder}/apply.ts`);
+  const group = await import(`${folder}/state/group-events.ts`);
+  const state = await import(`${folder}/state/state.ts`);
   return { ...applying, ...group, ...state } as Machine;
 }

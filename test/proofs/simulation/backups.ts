@@ -8,7 +8,9 @@ import { recordProblem, type World } from "../../../src/sim/world/world.ts";
 import { CopyOperator } from "./second-copies.ts";
 import type { Steps } from "./bound-vms.ts";
 
-const [name, vms, latest] = ["nightly" as Name, ["db", "web", "mail"] as Name[], 2];
+const name = "nightly" as Name;
+const vms = ["db", "web", "mail"] as Name[];
+const latest = 2;
 const settings = {
   all: true,
   cluster: false,

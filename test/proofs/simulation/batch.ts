@@ -38,13 +38,11 @@ const { values } = parseArgs({
   },
 });
 
-const [hours, seed, jobs, minutes, verifyEvery] = [
-  numberOf("hours", 1),
-  numberOf("seed", 0),
-  numberOf("jobs", 1),
-  numberOf("minutes", 0),
-  numberOf("verify-every", 1),
-];
+const hours = numberOf("hours", 1);
+const seed = numberOf("seed", 0);
+const jobs = numberOf("jobs", 1);
+const minutes = numberOf("minutes", 0);
+const verifyEvery = numberOf("verify-every", 1);
 
 function numberOf(name: "hours" | "seed" | "jobs" | "minutes" | "verify-every", least: number): number {
   const value = Number(values[name]);

@@ -17,7 +17,8 @@ import { awayMs, BondOperator, boundSeconds, boundVms, type Steps } from "./boun
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 import { backupOf, recover, restore } from "./recovery.ts";
 
-const [name, uuid] = ["db" as Name, "uuid-of-db"];
+const name = "db" as Name;
+const uuid = "uuid-of-db";
 
 interface Stage extends SimulationParts {
   readonly ops: BondOperator;
@@ -252,7 +253,7 @@ test.each(["its daemon is dead", "its worker is cut off"])(
       const steps = owner.trace.lines.map(({ event }) => event);
       expect(
         steps.slice(steps.indexOf("EndSurvivor")).filter((event) => /Survivor|VmEnded|AskLease/.test(event)),
-      ).toEqual([...["EndSurvivor", "VmEnded", "AskLease"]]);
+      ).toEqual(["EndSurvivor", "VmEnded", "AskLease"]);
     });
     expect(result.problems).toEqual([]);
     expect(verdictText(await verifyResult(result))).toMatch(

@@ -69,7 +69,8 @@ export class BondOperator {
 type Episode = (operator: BondOperator, name: Name, owner: SimulatedNode) => Steps;
 
 const setFailover = (name: Name, failover: "never" | "lease"): Command => ({
-  ...{ kind: "vm-set", name },
+  kind: "vm-set",
+  name,
   settings: { failover },
 });
 
@@ -147,7 +148,9 @@ const episodes: readonly Episode[] = [
 /** The script of a run in which the seed selects what happens to two bound VMs, until `untilMs` after its beginning. */
 export function boundVms(parts: SimulationParts, untilMs = 40_000): void {
   const { chance, scheduler } = parts.world;
-  const [operator, lots, endMs] = [new BondOperator(parts), chance.stream("bonds"), scheduler.nowMs + untilMs];
+  const operator = new BondOperator(parts);
+  const lots = chance.stream("bonds");
+  const endMs = scheduler.nowMs + untilMs;
   function* steps(): Steps {
     yield* operator.create("db", 64);
     yield* operator.create("web", 0);

@@ -83,7 +83,9 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     },
     "no priority": { kind: "vm-set", name, settings: { priority: null, preempt: null } },
     "machine, health check and disks": {
-      ...{ kind: "vm-set", name, settings: { ...otherMachine, health } },
+      kind: "vm-set",
+      name,
+      settings: { ...otherMachine, health },
       volumes: [
         { name: "root", diskMib: 96 },
         { name: "more", diskMib: 8 },
@@ -104,8 +106,13 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   "volume-forget": ({ target }) => ({ "": { kind: "volume-forget", uuid, node: target.id } }),
   "worker-register": ({ owner: { id: node, member } }) => ({
     smaller: {
-      ...{ kind: "worker-register", node, name: member.name as Name },
-      ...{ cpus: 12, memoryMib: 300, diskMib: 4_096, drivers: ["process", "qemu"] },
+      kind: "worker-register",
+      node,
+      name: member.name as Name,
+      cpus: 12,
+      memoryMib: 300,
+      diskMib: 4_096,
+      drivers: ["process", "qemu"],
     },
   }),
   "worker-admin": ({ owner, target }) => ({
@@ -124,8 +131,12 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   }),
   "image-add": ({ owner }) => ({
     "new version": {
-      ...{ kind: "image-add", name: image, digest: "c".repeat(64), manifest: { disk: blob, boot, memoryMib: 512 } },
-      ...{ node: owner.id, isNewVersion: true },
+      kind: "image-add",
+      name: image,
+      digest: "c".repeat(64),
+      manifest: { disk: blob, boot, memoryMib: 512 },
+      node: owner.id,
+      isNewVersion: true,
     },
   }),
   "image-remove": () => ({ "": { kind: "image-remove", name: image, force: true } }),

@@ -17,7 +17,8 @@ const isForStart = (effect: VmEffect) => exclusionIn(effect)?.reason === "the VM
 function changingCopy(change: (command: Command | undefined) => object | false): Mistake {
   return {
     apply: () => (state, entry) => {
-      const [copy, changed] = [secondCopyOf(state, uuid), change(commandOf(entry))];
+      const copy = secondCopyOf(state, uuid);
+      const changed = change(commandOf(entry));
       if (copy !== undefined && changed) (state as Store).copies.set(copyKey(uuid, copy.node), { ...copy, ...changed });
       return apply(state, entry);
     },

@@ -57,7 +57,8 @@ function returningWorkers(order: readonly ["n4" | "n5", "n4" | "n5"]) {
     at(16_000, () => byName(order[0]).start());
     at(22_000, () => {
       const { machine } = present(byName("n1").replica, "n1 runs");
-      [waits, advice] = [volumeWait(machine, vm()), volumeAdvice(machine, vm())];
+      waits = volumeWait(machine, vm());
+      advice = volumeAdvice(machine, vm());
     });
     at(23_000, () => byName(order[1]).start());
   };

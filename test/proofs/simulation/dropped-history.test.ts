@@ -53,7 +53,8 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
   });
 
   test("a correct run is accepted if history is dropped after each line", () => {
-    const [plain, dropping] = [checkerFrom(undefined), checkerFrom(undefined)];
+    const plain = checkerFrom(undefined);
+    const dropping = checkerFrom(undefined);
     for (const [at, line] of lines.entries()) {
       whole.push(plain.frontier);
       reduced.push(dropping.frontier);

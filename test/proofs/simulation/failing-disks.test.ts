@@ -22,7 +22,8 @@ test.each(Object.entries(troubles))("a VM leaves each disk that fails while %s d
   function* steps(ops: CopyOperator): Steps {
     yield* ops.createWithCopy();
     for (const delayMs of delaysMs) {
-      const [owner, keeper] = [ops.ownerOf(name)!, ops.keeper!];
+      const owner = ops.ownerOf(name)!;
+      const keeper = ops.keeper!;
       yield 250;
       owner.host.volumes.fail(uuid, delayMs % 2 === 0 ? "failed" : "full");
       yield delayMs;

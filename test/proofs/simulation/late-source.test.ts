@@ -79,7 +79,8 @@ test("a VM that is moved while it boots is reported as running by the worker tha
       host.end(vmUuid, "lease-expired");
     },
     injectFault(stage) {
-      const [vm, process] = [stage.record(), stage.source.host.processes.get(vmUuid)];
+      const vm = stage.record();
+      const process = stage.source.host.processes.get(vmUuid);
       if (vm === undefined || process === undefined || suspended?.begins(stage, vm) !== true) return false;
       stage.source.host.reportReady(process);
       return true;

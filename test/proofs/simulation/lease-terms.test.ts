@@ -32,8 +32,15 @@ function play(seed: number, steps: (ops: BondOperator, parts: SimulationParts) =
   };
   const planted = { name: "terms", caughtBy: [], ...mistake };
   const result = simulate({
-    ...{ nodes: 3, clients: 0, leases: true, seed, seconds: 600, faults: [] },
-    ...{ planted, script, isOver: () => isOver },
+    nodes: 3,
+    clients: 0,
+    leases: true,
+    seed,
+    seconds: 600,
+    faults: [],
+    planted,
+    script,
+    isOver: () => isOver,
   });
   return { isOver, result };
 }
@@ -61,7 +68,8 @@ function* cutOffWhileShortened(ops: BondOperator, { world }: SimulationParts): S
 
 test("a VM runs on while its lease becomes longer and shorter, and then fails over in the short time", async () => {
   const { isOver, result } = play(1, function* (ops, { world }) {
-    const [owner, { generation }] = [ops.ownerOf(name)!, ops.vm(name)!];
+    const owner = ops.ownerOf(name)!;
+    const { generation } = ops.vm(name)!;
     for (const [afterMs, leaseMs] of [
       [45_000, 30_000],
       [6_000, 4_000],
@@ -90,7 +98,8 @@ test("no VM runs twice if its worker is cut off while the lease is shortened", {
 test("a planted mistake is found: the lease is shortened at once", { timeout: 900_000 }, () => {
   const atOnce: Mistake = {
     apply: () => (state, entry) => {
-      const [command, { leases }] = [commandOf(entry), state as Store];
+      const command = commandOf(entry);
+      const { leases } = state as Store;
       if (command?.kind === "failover-set" && command.afterMs === 6_000)
         for (const node of leases.keys())
           leases.set(node, { ...leases.get(node)!, leaseMs: 4_000, killBudgetMs: 1_000 });

@@ -35,7 +35,9 @@ export function listingRace(seed: number, ms: number): Race {
   const history: HistoryOperation[] = [];
   const chance = world.chance.stream("race");
   const endMs = scheduler.nowMs + ms;
-  let [running, starved, values] = [0, 0, 0];
+  let running = 0;
+  let starved = 0;
+  let values = 0;
 
   function repeat(name: string, step: (client: KeyClient) => Task<void>): void {
     const client = new KeyClient(world, name);
@@ -49,7 +51,8 @@ export function listingRace(seed: number, ms: number): Race {
   }
 
   repeat("all", function* (client) {
-    const [value, invokedAt] = [`${++values}`, scheduler.nowMs];
+    const value = `${++values}`;
+    const invokedAt = scheduler.nowMs;
     yield* client.send(client.newRequest(together.map((key) => ({ kind: "kv-put", key, value }))));
     history.push(writtenTogether(client.name, value, invokedAt, scheduler.nowMs, history));
   });
@@ -72,7 +75,8 @@ export function listingRace(seed: number, ms: number): Race {
     });
   for (const name of ["e", "f", "g"])
     repeat(name, function* (client) {
-      const [after, limit] = [chance.happens(0.2) ? chance.pick(mixed) : "", chance.pick([1_000, 1_000, 5, 1])];
+      const after = chance.happens(0.2) ? chance.pick(mixed) : "";
+      const limit = chance.pick([1_000, 1_000, 5, 1]);
       if ((yield* client.list("/some", after, limit)) === null) starved += 1;
     });
   const goesOn = (): boolean => running > 0 && scheduler.nowMs < endMs + 10_000;

@@ -8,8 +8,14 @@ test("VMs keep their addresses and ports while they change, move and fail over",
   const seen = new Set<string>();
   for (let seed = 1; seed <= 3; seed += 1) {
     const result = simulate({
-      ...{ seed, nodes: 3 + (seed % 3), seconds: 20, faults: "swarm", leases: true },
-      ...{ thinkMs: 100, vmShare: 0.9, networkShare: 0.5 },
+      seed,
+      nodes: 3 + (seed % 3),
+      seconds: 20,
+      faults: "swarm",
+      leases: true,
+      thinkMs: 100,
+      vmShare: 0.9,
+      networkShare: 0.5,
     });
     await expectValidResult(result);
     const owners = new Map<string, string>();

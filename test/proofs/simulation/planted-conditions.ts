@@ -294,7 +294,11 @@ const leases: Partial<Conditions> = {
 const upgrade: Partial<Conditions> = { upgrade: true, nodes: 3, faults: ["crash"], vmShare: 0.4 };
 
 const bonds: Partial<Conditions> = {
-  ...{ leases: true, nodes: 3, seconds: boundSeconds, faults: [], clients: 0 },
+  leases: true,
+  nodes: 3,
+  seconds: boundSeconds,
+  faults: [],
+  clients: 0,
   script: "boundVms",
 };
 

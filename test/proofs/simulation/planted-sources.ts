@@ -123,8 +123,14 @@ export async function bundled<Module>(entry: string, mistake?: SourceMistake): P
   const outfile = join(directory, "simulator.mjs");
   try {
     await build({
-      ...{ entryPoints: [join(root, entry)], outfile, bundle: true },
-      ...{ platform: "node", format: "esm", packages: "external", target: "node20", logLevel: "error" },
+      entryPoints: [join(root, entry)],
+      outfile,
+      bundle: true,
+      platform: "node",
+      format: "esm",
+      packages: "external",
+      target: "node20",
+      logLevel: "error",
       plugins: [
         {
           name: "mistake",

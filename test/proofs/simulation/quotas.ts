@@ -35,7 +35,9 @@ function commandOf(lots: Chance, number: number): Command {
 
 function greedyOperator(parts: SimulationParts): void {
   const { chance, scheduler } = parts.world;
-  const [operator, lots, endMs] = [new BondOperator(parts), chance.stream("quotas"), scheduler.nowMs + seconds * 1_000];
+  const operator = new BondOperator(parts);
+  const lots = chance.stream("quotas");
+  const endMs = scheduler.nowMs + seconds * 1_000;
   function* steps(): Steps {
     for (let number = 1; scheduler.nowMs < endMs; yield 60) operator.give(commandOf(lots, number++));
   }

@@ -11,7 +11,9 @@ import { simulateWithSql } from "../../../src/sim/sql-disks.ts";
 const options: SimulationOptions = { seed: 77, nodes: 5, seconds: 10, faults: "swarm" };
 
 test("line by line; another seed gives another", { timeout: 300_000 }, () => {
-  const [first, second, other] = [simulate(options), simulate(options), simulate({ ...options, seed: 78 })];
+  const first = simulate(options);
+  const second = simulate(options);
+  const other = simulate({ ...options, seed: 78 });
   expect(second.traceHash).toBe(first.traceHash);
   expect(second.lines).toEqual(first.lines);
   expect(other.traceHash).not.toBe(first.traceHash);

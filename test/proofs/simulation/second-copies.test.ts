@@ -96,7 +96,8 @@ test.each(Object.entries(moveMistakes))(
 
 test.each(["its copy", "a third worker"])("a VM migrates live to %s, and its copy is always in sync", async (to) => {
   const result = play(function* (ops) {
-    const [owner, keeper] = [ops.ownerOf(name)!, ops.keeper!];
+    const owner = ops.ownerOf(name)!;
+    const keeper = ops.keeper!;
     const third = [...ops.world.nodes.values()].find((node) => node !== owner && node !== keeper)!;
     const memory = owner.host.processes.get(uuid)?.memory;
     ops.give({ kind: "vm-carry", name, disk: true, ...(to === "its copy" ? {} : { to: third.id }) });
@@ -115,7 +116,8 @@ test.each(["its copy", "a third worker"])("a VM migrates live to %s, and its cop
 test.each(["runs", "is stopped"])("a copy whose machine stays away is placed anew while the VM %s", (how) => {
   function* steps(ops: CopyOperator): Steps {
     if (how !== "runs") yield* stop(ops);
-    const [owner, first] = [ops.ownerOf(name)!, ops.keeper!];
+    const owner = ops.ownerOf(name)!;
+    const first = ops.keeper!;
     first.crash("lost");
     first.host.losePower();
     yield replaceAfterMs - 60_000;
@@ -162,7 +164,8 @@ test("a copy that has no other place does not hold up a drain", () => {
 
 test("a copy stays in sync through a stop and a start, and then takes over", async () => {
   const result = play(function* (ops) {
-    const [owner, before] = [ops.ownerOf(name)!, copyInSync(ops.machine!, { uuid })!];
+    const owner = ops.ownerOf(name)!;
+    const before = copyInSync(ops.machine!, { uuid })!;
     yield* stop(ops);
     ops.give({ kind: "vm-start", name });
     yield 3_000;
@@ -178,7 +181,8 @@ test("a copy stays in sync through a stop and a start, and then takes over", asy
 
 test("a VM moves to its copy in sync, and nothing is copied", async () => {
   const result = play(function* (ops) {
-    const [owner, keeper] = [ops.ownerOf(name), ops.keeper];
+    const owner = ops.ownerOf(name);
+    const keeper = ops.keeper;
     ops.give({ kind: "vm-migrate", name });
     while (ops.ownerOf(name) === owner) yield 20;
     expect(yield* ops.untilInSync()).toBe(true);

@@ -13,7 +13,8 @@ import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { VmEffect } from "../../../src/worker/vms/event.ts";
 
-export const [name, uuid] = ["db" as Name, "uuid-of-db"];
+export const name = "db" as Name;
+export const uuid = "uuid-of-db";
 
 export class CopyOperator extends BondOperator {
   readonly world: World;
@@ -21,7 +22,8 @@ export class CopyOperator extends BondOperator {
 
   constructor(parts: SimulationParts) {
     super(parts);
-    [this.world, this.#parts] = [parts.world, parts];
+    this.world = parts.world;
+    this.#parts = parts;
   }
 
   get machine(): MachineState | undefined {
@@ -135,7 +137,8 @@ const episodes: readonly Episode[] = [
 function* liveMove(operator: CopyOperator, _node: SimulatedNode, ms: number): Steps {
   const { nodes, chance, scheduler } = operator.world;
   const lots = chance.stream(`move at ${scheduler.nowMs}`);
-  const [owner, keeper] = [operator.ownerOf(name), operator.keeper];
+  const owner = operator.ownerOf(name);
+  const keeper = operator.keeper;
   const third = [...nodes.values()].find((node) => node !== owner && node !== keeper);
   const to = (lots.happens(0.7) ? keeper : third)?.id;
   operator.give({ kind: "vm-carry", name, disk: true, ...(to === undefined ? {} : { to }) });
@@ -171,7 +174,9 @@ export interface CopyCounts {
 function secondCopies(parts: SimulationParts, counts: CopyCounts, plan: CopyPlan): CopyOperator {
   const { untilMs, deathShare, movesLive = false } = plan;
   const { chance, scheduler } = parts.world;
-  const [operator, lots, endMs] = [new CopyOperator(parts), chance.stream("copies"), scheduler.nowMs + untilMs];
+  const operator = new CopyOperator(parts);
+  const lots = chance.stream("copies");
+  const endMs = scheduler.nowMs + untilMs;
   function* steps(): Steps {
     yield* operator.createWithCopy();
     while (scheduler.nowMs < endMs) {

@@ -13,11 +13,17 @@ if (!Number.isSafeInteger(wanted) || !Number.isSafeInteger(firstSeed) || wanted 
   throw new Error("usage: npm run simulate:shards -- BATCHES [FIRST_SEED]");
 
 const { simulateShards } = await bundled<typeof Simulator>("src/sim/simulate-shards.ts");
-const [nodes, clients, seconds, pace] = [4, 100, 30, 2];
-let [total, faults, seed] = [noShardStats(), 0, firstSeed];
+const nodes = 4;
+const clients = 100;
+const seconds = 30;
+const pace = 2;
+let total = noShardStats();
+let faults = 0;
+let seed = firstSeed;
 for (; batchesIn(total) < wanted && process.exitCode === undefined; seed += 1) {
   const run = simulateShards({ seed, nodes, seconds, clients, pace, faults: "swarm", hasTraces: false });
-  [total, faults] = [addedShardStats(total, run.shards), faults + run.stats.faults];
+  total = addedShardStats(total, run.shards);
+  faults = faults + run.stats.faults;
   console.log(`${run.problems.length === 0 ? "ok  " : "FAIL"} seed ${seed}  ${batchesIn(total)} batches so far`);
   if (run.problems.length === 0) continue;
   console.log(run.problems.join("\n"));

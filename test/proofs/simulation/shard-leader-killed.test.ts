@@ -18,7 +18,8 @@ const keyIn = (ofTwo: number, ofThree: number, name = "k"): string =>
     (key) => shardOf(key, { count: 2, depth: 1 }) === ofTwo && shardOf(key, { count: 3, depth: 1 }) === ofThree,
   )!;
 
-const [a, b] = [keyIn(1, 3), keyIn(2, 2)];
+const a = keyIn(1, 3);
+const b = keyIn(2, 2);
 const put = (key: string, value = "new"): KvOperation => ({ kind: "kv-put", key, value });
 
 /** Nine nodes, so that `meta` and each of the two shards have voters of their own. */

@@ -11,7 +11,8 @@ export const mistakeRun: ShardOptions = { seed: 1, nodes: 4, seconds: 4, clients
 /** A run that makes no progress goes on for a long time, which is cheap only with few clients. */
 const idle = { seconds: 2, clients: 1 };
 
-const [batch, share] = ["machine/decisions/batch.ts", "machine/decisions/share.ts"];
+const batch = "machine/decisions/batch.ts";
+const share = "machine/decisions/share.ts";
 
 export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   "sessions are not copied": {
@@ -257,7 +258,10 @@ export const pagesAsRead: SourceMistake = {
 };
 
 const inListing = (right: string, wrong: string, ...caughtBy: readonly string[]): SourceMistake => ({
-  ...{ file: "shell/shards/whole-listing.ts", right, wrong, caughtBy },
+  file: "shell/shards/whole-listing.ts",
+  right,
+  wrong,
+  caughtBy,
 });
 
 /** `listing-race.ts` finds these. */

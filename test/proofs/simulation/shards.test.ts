@@ -17,16 +17,24 @@ test(
     const simulator = await bundled<typeof Simulator>("src/sim/simulate-shards.ts");
     // Each new leader of `meta` waits anew for the votes, so under all faults a batch is rarely aborted.
     const losses = simulator.simulateShards({
-      ...{ seed: 5, nodes: 4, seconds: 3, clients: 8, thinkMs: 5, pace: 0.1, hasTraces: false },
+      seed: 5,
+      nodes: 4,
+      seconds: 3,
+      clients: 8,
+      thinkMs: 5,
+      pace: 0.1,
+      hasTraces: false,
       faults: ["lose-disk", "late"],
     });
     expect(losses.problems).toEqual([]);
-    let [total, crashes] = [losses.shards, 0];
+    let total = losses.shards;
+    let crashes = 0;
     for (let seed = 1; batchesIn(total) < 2_000 || Object.values(total).includes(0); seed += 1) {
       expect(seed, `every kind of event happens: ${JSON.stringify(total)}`).toBeLessThan(20);
       const run = simulator.simulateShards({ seed, nodes: 4, seconds: 15, faults: shardFaultKinds, hasTraces: false });
       expect(run.problems, `seed ${seed}`).toEqual([]);
-      [total, crashes] = [addedShardStats(total, run.shards), crashes + run.stats.crashes];
+      total = addedShardStats(total, run.shards);
+      crashes = crashes + run.stats.crashes;
     }
     expect(total.committed).toBeGreaterThan(1_000);
     expect(Math.min(total.splits, total.metaLeaders, crashes)).toBeGreaterThan(10);

@@ -112,7 +112,8 @@ test.each(seeds(1).flatMap((seed) => ["removed", "lost", "lost by the node only"
     const shift = how === "removed" ? 0 : count;
     const later = lines.slice(at).map(({ round, line }) => ({ round, line: { ...line, seq: line.seq - shift } }));
     const changed = new Map(run).set(node, [...lines.slice(0, at - (how.endsWith("only") ? 0 : count)), ...later]);
-    const [from, to] = [lines[at - count]!.round, lines[at]!.round + 2];
+    const from = lines[at - count]!.round;
+    const to = lines[at]!.round + 2;
     const followed = await follow(changed, (id, round) =>
       id === node && round >= from && round < to ? "silent" : "answers",
     );

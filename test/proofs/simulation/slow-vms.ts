@@ -12,7 +12,8 @@ const seconds = 25;
 /** Gives commands in quick succession, among them new names, and kills the daemon of the owner in between. */
 function impatientOperator(parts: SimulationParts): void {
   const { world } = parts;
-  const [operator, lots] = [new BondOperator(parts), world.chance.stream("impatient")];
+  const operator = new BondOperator(parts);
+  const lots = world.chance.stream("impatient");
   const present = () => getVmByUuid(leaderOf(world)!.replica!.machine, "uuid-of-db");
   function* steps(): Steps {
     yield* operator.create("db", 64);

@@ -10,7 +10,8 @@ import type { Files, Line } from "../../conformance/sample-files.ts";
 import { BondOperator, type Steps } from "./bound-vms.ts";
 import { recover } from "./recovery.ts";
 
-const [name, uuid] = ["web" as Name, "uuid-of-web"];
+const name = "web" as Name;
+const uuid = "uuid-of-web";
 const small = { driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image: "default" as Name } as const;
 
 const is = (observed: string) => (vm: VmRecord) => vm.observed === observed && vm.observedGeneration === vm.generation;

@@ -49,7 +49,8 @@ async function loaded(storage: SqliteStorage, of = "g"): Promise<readonly Row[] 
 }
 
 describe("rows of the database are gathered", () => {
-  const [mebibyte, fileBytes] = [1024 * 1024, 4 * 1024 * 1024];
+  const mebibyte = 1024 * 1024;
+  const fileBytes = 4 * 1024 * 1024;
   const rows = (mebibytes: number, count: number) => ({ bytes: mebibytes * mebibyte, count });
 
   it("when there are many, and half as many as in the file", () => {
@@ -213,7 +214,9 @@ it("a snapshot needs memory only for a few pages while it is sent, and its rows 
   ];
   await storage.write([{ group: "g", rows: model.put(changes), applied: appliedAt(2) }]);
   const reader = await storage.openSnapshot("g");
-  const [begin, rows, memory] = [reader.mark(), new Array<Row>(), new Set<unknown>()];
+  const begin = reader.mark();
+  const rows = new Array<Row>();
+  const memory = new Set<unknown>();
   let pages = 0;
   const readAll = async (most = Infinity): Promise<void> => {
     for (let page = await reader.nextPacked(1e6); page !== null; page = await reader.nextPacked(1e6)) {
@@ -240,7 +243,7 @@ it("a snapshot contains all its rows, whatever their order", async () => {
   const rows = rowsOf(1, "any");
   await storage.stageSnapshot("g", "t", rows.slice(5_000, 7_000), true);
   await storage.stageSnapshot("g", "t", rows.slice(0, 5_000), false);
-  await storage.stageSnapshot("g", "t", [...rows.slice(7_000)].reverse(), false);
+  await storage.stageSnapshot("g", "t", rows.slice(7_000).reverse(), false);
   await storage.write([{ group: "g", replace: true, stagedSnapshot: "t", applied: appliedAt(20) }]);
   expect(await loaded(storage)).toEqual(rows);
   await storage.close();

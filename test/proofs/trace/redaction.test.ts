@@ -46,13 +46,24 @@ test("all names and texts of users are removed", () => {
     { ...stamp, event: "StopVm", vm: "secret", uuid: "u-2", generation: 1 },
     {
       ...stamp,
-      ...{ event: "ClientRequest", term: 1, role: "Leader", lastLogIndex: 1, commitIndex: 0 },
+      event: "ClientRequest",
+      term: 1,
+      role: "Leader",
+      lastLogIndex: 1,
+      commitIndex: 0,
       entries: [{ kind: "vm", term: 1, count: 1, command: { ...command, by: "secret" } }],
     },
     {
       ...stamp,
-      ...{ event: "ExpireLease", worker: "n3", epoch: 4, silentMs: 1, failoverAfterMs: 2, leaseMs: 1 },
-      ...{ killBudgetMs: 0, driftPermille: 1, asserted: "Ms Miller pulled the plug" },
+      event: "ExpireLease",
+      worker: "n3",
+      epoch: 4,
+      silentMs: 1,
+      failoverAfterMs: 2,
+      leaseMs: 1,
+      killBudgetMs: 0,
+      driftPermille: 1,
+      asserted: "Ms Miller pulled the plug",
     },
   ] as unknown as TraceLine[];
   for (const line of lines) expect(lineProblem(line)).toBeNull();
@@ -86,7 +97,8 @@ test("a correct run with preemptions is still accepted after its redaction", asy
 test("the addresses of VMs are replaced, and the lines are still accepted", async () => {
   const sample = fileURLToPath(new URL("../../../traces/accepted/networks", import.meta.url));
   const { nodes, lines } = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
-  const [redact, all] = [redaction(), [...lines]];
+  const redact = redaction();
+  const all = [...lines];
   const redacted = all.map((one) => ({ ...one, line: redact(one.line) }));
   const text = (some: typeof all): string => JSON.stringify(some.map(({ line }) => line));
   expect([all, redacted].map((some) => /"10\.100\./.test(text(some)))).toEqual([true, false]);

@@ -73,7 +73,8 @@ test.each([
   ["OneHome", "shards"],
   ["MembersAgree", "shards"],
 ])("%s is exercised by %s, and not by a run in which nodes only join and read", async (law, name) => {
-  const [exercising, other] = [await reportOf(sample(name)), await reportOf(sample("reads"))];
+  const exercising = await reportOf(sample(name));
+  const other = await reportOf(sample("reads"));
   expect(exercising.exercised[law]).toBeGreaterThan(0);
   expect(exercising.unexercised.laws).not.toContain(law);
   expect(other.exercised[law]).toBe(0);
@@ -89,7 +90,8 @@ test("the actions that never came up are those of the schema that no line has", 
 });
 
 test("the counts of several runs add up, and depend neither on threads nor on generated code", async () => {
-  const [one, other] = [await reportOf(sample("shards")), await reportOf(sample("networks"))];
+  const one = await reportOf(sample("shards"));
+  const other = await reportOf(sample("networks"));
   const sums = Object.entries(one.exercised).map(([law, count]) => [law, count + other.exercised[law]!]);
   expect((await reportOf(sample("shards"), sample("networks"))).exercised).toEqual(Object.fromEntries(sums));
   expect((await reportOf(sample("shards"), "--jobs", "2")).exercised).toEqual(one.exercised);

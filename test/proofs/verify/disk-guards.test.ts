@@ -12,7 +12,8 @@ import type { Steps } from "../simulation/bound-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/second-copies.ts";
 import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
 
-const [web, webId] = ["web" as Name, "uuid-of-web"];
+const web = "web" as Name;
+const webId = "uuid-of-web";
 
 /** The disk of `web` moves from n1 to n2, and live to n3. Its first copy is deleted. */
 function* moves(operator: CopyOperator, { byName }: SimulationParts): Steps {

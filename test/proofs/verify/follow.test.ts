@@ -142,7 +142,8 @@ test.each([
   let update: (() => void) | undefined = copyOfAge("n3", 200);
   const stop = new AbortController();
   const { verdict } = await following(() => false, {
-    ...{ settlingMs, signal: stop.signal },
+    settlingMs,
+    signal: stop.signal,
     onState: ({ steps: checked, waitingFor }) => {
       if (checked === steps) stop.abort();
       if (checked === 0 || (settlingMs === 0 && waitingFor.join() !== "n3")) return;

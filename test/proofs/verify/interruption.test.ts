@@ -14,7 +14,11 @@ test.each([1, 2])("after an interruption the verdicts so far remain, with %i thr
   const stop = new AbortController();
   const paths = ["reads", "tasks"].map((name) => join(traces, "accepted", name));
   const verified = await verifyRuns({
-    ...{ paths, specDirectory: ownSpecDirectory(), jobs, keepGoing: true, signal: stop.signal },
+    paths,
+    specDirectory: ownSpecDirectory(),
+    jobs,
+    keepGoing: true,
+    signal: stop.signal,
     // More lines than the first run has.
     onProgress: ({ lines }) => void (lines > 400 && stop.abort(new Error("enough"))),
   });

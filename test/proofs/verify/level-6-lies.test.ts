@@ -37,7 +37,8 @@ test.each([
 
 test("a worker that has heard of the end of its lease may not hold it, also if it held it before", async () => {
   const files = unpacked("long-lease-ignored-runs-twice");
-  const [heard, held] = [lastLine(files, "n2", "HandleAppendEntriesRequest"), lastLine(files, "n2", "HoldLease")];
+  const heard = lastLine(files, "n2", "HandleAppendEntriesRequest");
+  const held = lastLine(files, "n2", "HoldLease");
   [heard.clock, held.clock] = [held.clock, heard.clock];
   files.get("n2")!.sort((one, other) => one.clock - other.clock);
   expect(await lawBrokenBy(files)).toBe("AtMostOneOwnerRunning");

@@ -179,7 +179,8 @@ test("a step whose cause a silent member may have gets no verdict, and the check
   const directory = rejected("batch-committed-without-a-lock");
   const members = merged(load(directory)).filter((line) => line.seq === 1);
   const copies = members.map(({ node, name }) => ({
-    ...{ node, name: String(name) },
+    node,
+    name: String(name),
     state: name === "n3" ? ("silent" as const) : ("complete" as const),
   }));
   const source = { roundMs: 1, fetch: async () => copies };
@@ -204,7 +205,8 @@ test.each(["n1", "n2", "n3"])("if the trace of %s is lost, nobody is accused", a
 
 test("a lost node excuses a missing lock only if it was a member when the batch began", async () => {
   const files = load(rejected("batch-committed-without-a-lock"));
-  const [member, former] = [lines[0]!.node, "00000000-0000-4000-8000-000000000000"];
+  const member = lines[0]!.node;
+  const former = "00000000-0000-4000-8000-000000000000";
   const claim = merged(files).find((line) => line.event === "ClaimShard" && line["shard"] === 2)!;
   // A line names the members of `meta` before the batch.
   const resumed = merged(files).findLast((line) => line.event === "Resume" && line["group"] === "meta")!;

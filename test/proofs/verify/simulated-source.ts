@@ -49,7 +49,8 @@ export async function follow(
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const lastRound = Math.max(...[...run.values()].map((lines) => lines.at(-1)?.round ?? 0));
   const copied = new Map([...run.keys()].map((node) => [node, { lines: 0, file: "" }]));
-  const [stop, states] = [new AbortController(), [] as FollowState[]];
+  const stop = new AbortController();
+  const states = [] as FollowState[];
   let round = 0;
   const copy = (node: string): MemberCopy["state"] => {
     if (presence(node, round) !== "answers") return "silent";
@@ -78,8 +79,12 @@ export async function follow(
     }));
   };
   const followed = await followTraces({
-    ...{ paths: [directory], source: { roundMs: 0, fetch }, specDirectory, signal: stop.signal },
-    ...{ patienceMs: 0, ...more },
+    paths: [directory],
+    source: { roundMs: 0, fetch },
+    specDirectory,
+    signal: stop.signal,
+    patienceMs: 0,
+    ...more,
     onState: (state) => {
       states.push(state);
       if (round > lastRound + 50 && state.lines === states.at(-10)?.lines) stop.abort();
@@ -93,7 +98,8 @@ export function withCheckpoints(from?: Checkpoint) {
   const written: (Checkpoint & SkippingCheckpoint)[] = [];
   let continuation = new Continuation(from);
   const options: Partial<FollowOptions> = {
-    ...{ continuation, checkpointEveryMs: 0 },
+    continuation,
+    checkpointEveryMs: 0,
     onCheckpoint: (skipped) => {
       written.push({ ...continuation.next!, skipped, number: written.length + 1, hash: String(written.length) });
       continuation.wrote(written.at(-1)!);

@@ -79,7 +79,10 @@ test("a long run stays within its budget while it is checked", async () => {
   };
   writeNextLines();
   const { verdict } = await followTraces({
-    ...{ paths: [join(root, "traces")], specDirectory, continuation, signal: stop.signal },
+    paths: [join(root, "traces")],
+    specDirectory,
+    continuation,
+    signal: stop.signal,
     checkpointEveryMs: 600_000 / 1000,
     onCheckpoint: () => {
       const checkpoint = writeCheckpoint(checkpoints, continuation.next!);

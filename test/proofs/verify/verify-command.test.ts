@@ -134,7 +134,8 @@ test.each([
     ])
       expect(await said(copy, ...args)).toBe(await said(run, ...args));
     const exported = async (path: string, of: string): Promise<string> => {
-      const [file, directory] = [join(scratch, `${which}-${of}.jsonl`), join(scratch, `${which}-${of}-tla`)];
+      const file = join(scratch, `${which}-${of}.jsonl`);
+      const directory = join(scratch, `${which}-${of}-tla`);
       rmSync(file, { force: true });
       rmSync(directory, { recursive: true, force: true });
       expect(await blixard("trace", "export", "--audit", file, path)).toMatchObject({ exit: 0 });

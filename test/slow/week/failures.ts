@@ -130,7 +130,8 @@ async function die(site: Site): Promise<void> {
 }
 
 async function replace(site: Site): Promise<void> {
-  const [dead, fresh] = [site.absent!, site.machine("n4")];
+  const dead = site.absent!;
+  const fresh = site.machine("n4");
   const assertion = `worker drain ${dead.name} --dead --assert burnt --confirm ${dead.name}`;
   await until("the machine counts as off", () => site.give(assertion));
   await site.switchOn(fresh);
@@ -145,7 +146,8 @@ async function replace(site: Site): Promise<void> {
 }
 
 async function visit(site: Site): Promise<void> {
-  const [voter, learner] = [site.machine("n5"), site.machine("n6")];
+  const voter = site.machine("n5");
+  const learner = site.machine("n6");
   await Promise.all([site.switchOn(voter), site.switchOn(learner)]);
   for (const machine of [voter, learner]) await join(site, machine, " --learner");
   await site.give(`cluster remove ${learner.name} --yes`);

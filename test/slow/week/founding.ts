@@ -101,7 +101,9 @@ export async function expectNetwork(site: Site): Promise<void> {
 
 export const founding: readonly Step[] = [
   {
-    ...{ name: "three machines become a cluster, and get VMs with every feature", boots: ["db", "pc"], settings: true },
+    name: "three machines become a cluster, and get VMs with every feature",
+    boots: ["db", "pc"],
+    settings: true,
     run: (site) => formCluster(site).then(() => createWorkloads(site)),
   },
   { name: "every list shows them", run: readEverything },

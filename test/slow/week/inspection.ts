@@ -85,7 +85,8 @@ export class Inspection {
 
   async #statuses(): Promise<Record<Vm, Json>> {
     const site = this.#site;
-    const [db, pc] = [await this.#status("db"), await this.#status("pc")];
+    const db = await this.#status("db");
+    const pc = await this.#status("pc");
     const api = await site.give("service status api --consistent");
     expect(api).toMatchObject({ state: "running", ownerName: expect.toBeOneOf(site.present.map(({ name }) => name)) });
     return { db, pc };

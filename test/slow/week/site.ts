@@ -37,7 +37,8 @@ export class Site {
 
   constructor(directory: string) {
     this.directory = directory;
-    const [desk, deskHost] = [`${this.#prefix}-desk`, "192.0.2.9"];
+    const desk = `${this.#prefix}-desk`;
+    const deskHost = "192.0.2.9";
     this.machines = names.map(
       (name, at) => new SmallMachine(name, `192.0.2.${at + 1}`, `${this.#prefix}-${name}`, directory, deskHost),
     );

@@ -160,7 +160,8 @@ async function moveCold(site: Site): Promise<void> {
 
 /** The VM moves to its second copy and back, and then past it. */
 async function moveLive(site: Site): Promise<void> {
-  const [{ ownerName: from }, to] = [await site.give("vm status db --consistent"), await thirdWorker(site, "db")];
+  const { ownerName: from } = await site.give("vm status db --consistent");
+  const to = await thirdWorker(site, "db");
   expect((await site.give("vm migrate db --live --wait")).vm.ownerName).not.toBeOneOf([from, to]);
   expect(await site.give("vm migrate db --live --wait")).toMatchObject({ vm: { ownerName: from } });
   expect(await site.give(`vm migrate db --to ${to} --live --wait`)).toMatchObject({ vm: { ownerName: to } });

@@ -45,7 +45,8 @@ describe.skipIf(missing !== null)(`the disk of a guest${missing === null ? "" : 
   }
 
   beforeAll(() => {
-    [root, fixture] = [mkdtempSync(join(tmpdir(), "blixard-direct-")), new Fixture("qemu")];
+    root = mkdtempSync(join(tmpdir(), "blixard-direct-"));
+    fixture = new Fixture("qemu");
     execFileSync("mount", ["-t", "tmpfs", "tmpfs", root]);
   });
 

@@ -38,7 +38,10 @@ const guestProgram = `
   http.createServer((_, response) => response.end()).listen(80, () => console.log());`;
 
 describe.skipIf(reason !== null)("the network process", () => {
-  let [parent, directory, port, resetPort] = ["", "", 0, 0];
+  let parent = "";
+  let directory = "";
+  let port = 0;
+  let resetPort = 0;
   let plan: NetworkPlan;
   let network: JoinedNetwork;
   let dismissGuard = (): void => undefined;

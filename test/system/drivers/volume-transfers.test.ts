@@ -47,7 +47,13 @@ const runsOf = (node: string): RunDirectories => openRunDirectories({ dataDir: j
 const diskOn = (node: string): string => runsOf(node).volumeOf(runsOf(node).of(uuid));
 const vm = (): VmRecord => getVm(run.log.state, db)!;
 const vmReport = (observed: "running" | "stopped"): Command => ({
-  ...{ kind: "vm-report", name: db, uuid, node: "n1", generation: vm().generation, observed, failure: null },
+  kind: "vm-report",
+  name: db,
+  uuid,
+  node: "n1",
+  generation: vm().generation,
+  observed,
+  failure: null,
   exit: observed === "stopped" ? { how: "host-stop", code: 0, signal: null } : null,
 });
 

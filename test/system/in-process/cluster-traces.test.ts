@@ -14,7 +14,10 @@ test("the daemon shows its check, names the traces, and records a violation in t
   const directory = mkdtempSync(join(tmpdir(), "blixard-cluster-traces-"));
   const state = JSON.stringify({ kind: "following", steps: 7, behindMs: 1 });
   const daemon = await startDaemon({
-    ...{ name: "n1", listen: "127.0.0.1:0", dataDir: join(directory, "n1"), logLevel: "error" },
+    name: "n1",
+    listen: "127.0.0.1:0",
+    dataDir: join(directory, "n1"),
+    logLevel: "error",
     traceCheck: [process.execPath, "-e", `console.log('${state}'); setInterval(() => {}, 1000)`, "--"],
   });
   const client = connectClient(daemon.address, { timeoutMs: 30_000 });

@@ -56,7 +56,12 @@ async function refusal(...argv: readonly string[]): Promise<string> {
 const tokenFor = (name: string, role: string): Promise<string> => admin("user", "add", name, "--role", role);
 
 const loginAs = (context: string, token: string): readonly string[] => [
-  ...["login", daemon.address, "--token", token, "--context", context],
+  "login",
+  daemon.address,
+  "--token",
+  token,
+  "--context",
+  context,
 ];
 
 async function login(name: string, role: string): Promise<void> {
@@ -80,7 +85,8 @@ test("a user logs in with a token, and works with the context", async () => {
 test("a token works once, for the cluster that made it", async () => {
   const token = await tokenFor("ben", "viewer");
   const [name, , pin] = token.split(".");
-  const [foreign, wrong] = [token.slice(0, -43) + "A".repeat(43), [name, "A".repeat(32), pin].join(".")];
+  const foreign = token.slice(0, -43) + "A".repeat(43);
+  const wrong = [name, "A".repeat(32), pin].join(".");
   expect(await refusal(...loginAs("ben", foreign))).toContain(
     "is not in the cluster that made the token; nothing was sent",
   );
@@ -226,7 +232,8 @@ test("a context learns of another certificate authority", async () => {
 });
 
 test("a rotation of the authority says that earlier tokens stop working, and so they do", async () => {
-  const [joinToken, userToken] = [await admin("cluster", "token", "n9"), await tokenFor("kira", "viewer")];
+  const joinToken = await admin("cluster", "token", "n9");
+  const userToken = await tokenFor("kira", "viewer");
   const { stderr } = await blixard("cluster", "rotate-ca", "--addr", daemon.address);
   expect(stderr).toContain("tokens for nodes and users that were not used yet stop working");
   await vi.waitFor(async () => {

@@ -17,7 +17,8 @@ import type { Row, Storage } from "../../../src/storage/storage.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "../../unit/machine/group-logs.ts";
 import { MachineLog } from "../../unit/machine/machine-log.ts";
 
-const [a, b] = [keyIn(1, 2), keyIn(2, 2)];
+const a = keyIn(1, 2);
+const b = keyIn(2, 2);
 const nowMs = 5_000_000;
 const voters = ["n1", "n2", "n3"].map((id) => ({ id, name: id, address: "127.0.0.1:1" }));
 const configuration = { voters, learners: [] };
@@ -130,7 +131,8 @@ test("the files of a shard that the node has left are taken only if that is acce
 test("a group that was given up does not count, also if only another directory knows that", async () => {
   const groups = twoShards();
   const { meta } = groups;
-  const [lost, behind] = [groups.idOf(2), present(groups, 1)];
+  const lost = groups.idOf(2);
+  const behind = present(groups, 1);
   const remains = { [lost]: { ...snapshotOf(groups.shards[1]!), term: 9 } };
   meta.accept({ kind: "shard-recover", shard: 2, group: lost, founder: "n2", isEmpty: false });
 

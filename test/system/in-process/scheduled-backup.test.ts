@@ -94,7 +94,10 @@ function targetIn(kind: string, schedule: string) {
   const run = (more: Partial<BackupJob> = {}, progress = quiet) =>
     runJob(session, { ...job, runMs: (runMs += 1), ...more }, progress);
   return {
-    ...{ folder, job, run, store: () => storeFor(to, s3) },
+    folder,
+    job,
+    run,
+    store: () => storeFor(to, s3),
     backUp: async (more: Partial<BackupJob> = {}) => basename((await run(more)).good!.file),
     files: () => fs.readdirSync(folder).sort(),
     async expectDisk(name: string): Promise<void> {
@@ -268,7 +271,9 @@ describe("in a bucket with rules", () => {
 
   test("an archived file stays with its base, and leads to a full backup only if it is needed", async () => {
     const { bucket, backUp } = await start();
-    const [base, archived, latest] = [await backUp(), await backUp(), await backUp()];
+    const base = await backUp();
+    const archived = await backUp();
+    const latest = await backUp();
     bucket.archived.add(archived.key);
     const full = await backUp();
     expect(full).toEqual({

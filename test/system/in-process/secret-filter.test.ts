@@ -47,7 +47,9 @@ beforeAll(async () => {
   // It is for a VM that does not exist, so no worker asks the endpoint.
   const schedule = { vms: ["none"], minutes: [0], zone: "UTC", to: "s3://none", region: "none" };
   await local.cluster.setSchedule({
-    ...{ request: { client: "schedule", sequence: 1 }, name: "db", key: { accessKey: secret, secretKey: secret } },
+    request: { client: "schedule", sequence: 1 },
+    name: "db",
+    key: { accessKey: secret, secretKey: secret },
     schedule: { ...schedule, endpoint: `http://${daemon.address}` },
   });
   viewer = connectClient(daemon.address, { timeoutMs: 30_000, security: (await readContext("viewer")).security });

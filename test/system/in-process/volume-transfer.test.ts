@@ -23,7 +23,8 @@ let target: string;
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-disk-copy-"));
-  [source, target] = [join(root, "source.raw"), join(root, "target.raw")];
+  source = join(root, "source.raw");
+  target = join(root, "target.raw");
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 

@@ -18,7 +18,9 @@ const exclusive = {
   nics: [{}, { bridge: "br0", mac: "52:54:00:aa:bb:cc", addresses: ["10.0.0.5/24"] }],
   publish: [{ protocol: "tcp", address: "127.0.0.1", port: 8081, guestPort: 80 }],
   health: { probe: { kind: "http", port: 80, path: "/" }, intervalMs: 1_000, timeoutMs: 1_000, threshold: 3 },
-  ...{ labels: ["app=db"], place: { strategy: "bin-pack", apart: ["app=db"] }, devices: ["0000:01:00.0"] },
+  labels: ["app=db"],
+  place: { strategy: "bin-pack", apart: ["app=db"] },
+  devices: ["0000:01:00.0"],
   cloudInit: { hostname: "shop", userData: "#!/bin/sh", networkConfig: "{}", metaData: '{"instance-id":"i-1","a":1}' },
 } as unknown as VmSpec;
 const creation = (spec: VmSpec): Command => ({ kind: "vm-create", spec, uuid: uuidFor(spec.name), start: false });

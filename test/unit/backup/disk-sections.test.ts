@@ -6,7 +6,8 @@ import { sectionsOf } from "../../../src/backup/disk-sections.ts";
 import { spec } from "../machine/machine-log.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-const [pieces, bytes] = [603, 603 * 2 ** 20];
+const pieces = 603;
+const bytes = 603 * 2 ** 20;
 const settings = spec("db", { diskMib: pieces });
 const base = { id: "a", uuid: "u", spec: settings, files: [{ part: "disk", bytes }] } as const;
 const held = { uuid: "u", spec: JSON.stringify(settings), bytes, since: "a", changed: Buffer.alloc(76) };

@@ -96,7 +96,8 @@ test("a change of any byte is refused by name", async () => {
 });
 
 test("a file that is cut anywhere is refused by name", async () => {
-  const [small, large] = [await written([randomBytes(100)]), await written([randomBytes(2 * chunkBytes)])];
+  const small = await written([randomBytes(100)]);
+  const large = await written([randomBytes(2 * chunkBytes)]);
   const cuts = [
     ...Array.from(small, (_, length) => small.subarray(0, length)),
     ...[0, 1, 2].map((chunks) => large.subarray(0, startOf(large) + chunks * recordBytes)),
@@ -108,12 +109,14 @@ test("a file that is cut anywhere is refused by name", async () => {
 
 test("exchanged chunks are refused by name, and so are those with new numbers or of another file", async () => {
   const content = randomBytes(2 * chunkBytes);
-  const [stored, other] = [await written([content]), await written([content])];
+  const stored = await written([content]);
+  const other = await written([content]);
   const start = startOf(stored);
   const chunk = (file: Buffer, at: number) => file.subarray(start + at * recordBytes, start + (at + 1) * recordBytes);
   const fileOf = (...chunks: Buffer[]) =>
     Buffer.concat([stored.subarray(0, start), ...chunks, stored.subarray(-endBytes)]);
-  const [first, second] = [chunk(stored, 0), chunk(stored, 1)];
+  const first = chunk(stored, 0);
+  const second = chunk(stored, 1);
   expect(content.equals((await read(fileOf(first, second))) as Buffer)).toBe(true);
   expect(await read(fileOf(second, first))).toMatch("its chunks were exchanged: chunk 1 is in the place of chunk 0");
   expect(await read(fileOf(first.subarray(0, 6), second.subarray(6), second))).toMatch("chunk 0 was changed");

@@ -104,7 +104,8 @@ test("a certificate is trusted if the system trusts its authority", async (conte
   skipWithout(context, "openssl");
   const directory = mkdtempSync(join(tmpdir(), "blixard-s3-"));
   onTestFinished(() => (rmSync(directory, { recursive: true }), void vi.unstubAllEnvs()));
-  const [key, cert] = [join(directory, "key.pem"), join(directory, "cert.pem")];
+  const key = join(directory, "key.pem");
+  const cert = join(directory, "cert.pem");
   const flags = "req -x509 -newkey ed25519 -nodes -subj /CN=s3 -days 1 -addext subjectAltName=IP:127.0.0.1";
   execFileSync("openssl", [...flags.split(" "), "-keyout", key, "-out", cert], { stdio: "ignore" });
   const access = await new StrictS3().start({ key: readFileSync(key), cert: readFileSync(cert) });

@@ -64,8 +64,14 @@ beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), "blixard-archive-"));
   archives = join(root, "archives");
   mkdirSync(archives);
-  [isRunning, startsDuringRead, refusal, created, isOlder, sent] = [false, false, null, [], false, 0];
-  [isElsewhere, breaksAt] = [false, Number.POSITIVE_INFINITY];
+  isRunning = false;
+  startsDuringRead = false;
+  refusal = null;
+  created = [];
+  isOlder = false;
+  sent = 0;
+  isElsewhere = false;
+  breaksAt = Number.POSITIVE_INFINITY;
   const options = {
     self: "n1",
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
@@ -146,7 +152,8 @@ test.for([
   ["the command sends it, if the worker is older", false, true, 2],
   ["the command sends it to another worker, if that is older", true, true, 2],
 ] as const)("a clone has the content of the disk, and its holes: %s", async ([, goesElsewhere, isOfOlder, pieces]) => {
-  [isElsewhere, isOlder] = [goesElsewhere, isOfOlder];
+  isElsewhere = goesElsewhere;
+  isOlder = isOfOlder;
   const content = writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
   expect((await run("clone", "db", "copy")).exit).toBe(0);
   const clone = diskOf(created[0]?.uuid ?? "");
@@ -159,7 +166,8 @@ test.for([
 test("if the worker of the original dies while another one fetches the disk, nothing is left of the clone", async () => {
   writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
   // The first request gets the size, the second the content, and the third confirms that the disk is still held.
-  [isElsewhere, breaksAt] = [true, 2];
+  isElsewhere = true;
+  breaksAt = 2;
   const { exit, stderr } = await run("clone", "db", "copy");
   expect(exit).toBe(7);
   expect(stderr).toContain("the copy of the disk was interrupted: the source died");
@@ -174,7 +182,8 @@ test("a clone of the copy that a former worker keeps has its content, although t
 });
 
 test("an incremental backup contains what has changed, and needs the one before", async () => {
-  const [first, second] = [randomBytes(mib), randomBytes(mib)];
+  const first = randomBytes(mib);
+  const second = randomBytes(mib);
   writeDisk(first, second, null, null, null);
   const full = await backUp("--incremental");
   expect(full.base).toBeNull();
@@ -247,7 +256,8 @@ test("a backup never builds on the file that it replaces", async () => {
 
 test("a backup that another one needs is not replaced", async () => {
   writeDisk(randomBytes(mib), null, null, null, null);
-  const [full, changes] = [join(archives, "full.vmbackup"), join(archives, "changes.vmbackup")];
+  const full = join(archives, "full.vmbackup");
+  const changes = join(archives, "changes.vmbackup");
   expect((await run("backup", "db", full)).exit).toBe(0);
   const content = writeDisk(randomBytes(mib), null, null, null, randomBytes(mib));
   expect((await run("backup", "db", changes, "--incremental")).exit).toBe(0);

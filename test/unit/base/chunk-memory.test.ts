@@ -19,7 +19,8 @@ test("memory that several users share is not used again, nor is that of others",
   const shared = takeMemory(mib);
   keepMemory(shared);
   returnMemory(shared);
-  const [small, foreign] = [takeMemory(100), Buffer.alloc(mib)];
+  const small = takeMemory(100);
+  const foreign = Buffer.alloc(mib);
   for (const other of [small, foreign]) returnMemory(other);
   expect([shared.buffer, small.buffer, foreign.buffer]).not.toContain(takeMemory(mib).buffer);
 });

@@ -17,7 +17,8 @@ function partWith(all: readonly Uint8Array[]): Buffer {
 }
 
 test.prop([states, fc.nat(255)], { seed, numRuns: 50 })("a torn write leaves the old state or the new", (all, kept) => {
-  const [before, after] = [partWith(all.slice(0, -1)), partWith(all)];
+  const before = partWith(all.slice(0, -1));
+  const after = partWith(all);
   const { offset } = encodeTpmRecord({ sequence: all.length - 1, state: Buffer.alloc(1) });
   const torn = Buffer.from(before);
   for (let sector = 0; sector < 8; sector++)

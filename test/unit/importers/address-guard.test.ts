@@ -14,17 +14,48 @@ const refusalOf = (host: string, resolved: readonly string[] = []) =>
   addressRefusal(new URL(`http://${host}/disk.img`), resolved);
 
 test.each([
-  ...["127.0.0.1", "127.255.255.254", "127.1", "2130706433", "0x7f.0.0.1", "0177.0.0.1", "127.0.0.1."],
-  ...["0.0.0.0", "0", "169.254.0.1", "169.254.255.255", "localhost", "LOCALHOST.", "images.localhost"],
-  ...["[::1]", "[0:0:0:0:0:0:0:1]", "[::]", "[fe80::1]", "[febf::1]", "[::ffff:127.0.0.1]", "[::ffff:a9fe:1]"],
-  ...["[::127.0.0.1]", "[64:ff9b::169.254.0.1]", "[::ffff:0:7f00:1]", "[::ffff:0.0.0.0]"],
+  "127.0.0.1",
+  "127.255.255.254",
+  "127.1",
+  "2130706433",
+  "0x7f.0.0.1",
+  "0177.0.0.1",
+  "127.0.0.1.",
+  "0.0.0.0",
+  "0",
+  "169.254.0.1",
+  "169.254.255.255",
+  "localhost",
+  "LOCALHOST.",
+  "images.localhost",
+  "[::1]",
+  "[0:0:0:0:0:0:0:1]",
+  "[::]",
+  "[fe80::1]",
+  "[febf::1]",
+  "[::ffff:127.0.0.1]",
+  "[::ffff:a9fe:1]",
+  "[::127.0.0.1]",
+  "[64:ff9b::169.254.0.1]",
+  "[::ffff:0:7f00:1]",
+  "[::ffff:0.0.0.0]",
 ])("%s is refused", (host) => {
   expect(refusalOf(host)).toMatchObject(forbidden);
 });
 
 test.each([
-  ...["192.0.2.1", "10.0.0.5", "126.255.255.255", "128.0.0.0", "169.253.255.255", "169.255.0.0"],
-  ...["[2001:db8::1]", "[fd00::1]", "[::ffff:192.0.2.1]", "[2001:db8::7f00:1]", "127.example.org", "notlocalhost"],
+  "192.0.2.1",
+  "10.0.0.5",
+  "126.255.255.255",
+  "128.0.0.0",
+  "169.253.255.255",
+  "169.255.0.0",
+  "[2001:db8::1]",
+  "[fd00::1]",
+  "[::ffff:192.0.2.1]",
+  "[2001:db8::7f00:1]",
+  "127.example.org",
+  "notlocalhost",
 ])("%s is allowed", (host) => {
   expect(refusalOf(host)).toBeNull();
 });
@@ -81,7 +112,8 @@ describe("a download", () => {
   }
 
   test("asks the guard again after a redirect", async () => {
-    const [mirror, other] = [await startServer(), await startServer()];
+    const mirror = await startServer();
+    const other = await startServer();
     const url = mirror.redirect("/list", other.serve("/list", "text"));
     await expect(downloadText(new URL(url), never, addressGuard([url]))).rejects.toMatchObject(forbidden);
     expect([mirror.requests, other.requests]).toEqual([["/list"], []]);

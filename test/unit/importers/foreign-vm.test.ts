@@ -37,8 +37,12 @@ const omittedLines = ({ omitted }: ForeignVm): readonly number[] => omitted.map(
 test("a VM of libvirt comes with CPUs, memory, firmware, disks and networks, and all else is listed", async () => {
   const vm = await read("shop.xml");
   expect(vm).toMatchObject({
-    ...{ name: "Shop_DB", description: "Shop\nOrders & customers", cpus: 2, memoryMib: 4_096, firmware: "uefi" },
-    ...{ restartsOnFailure: true },
+    name: "Shop_DB",
+    description: "Shop\nOrders & customers",
+    cpus: 2,
+    memoryMib: 4_096,
+    firmware: "uefi",
+    restartsOnFailure: true,
     disks: [
       { device: "sdb", source: "/srv/vms/system.img", isRaw: true },
       { device: "vdb", source: "data.qcow2", isRaw: false, serial: "orders" },
@@ -56,7 +60,11 @@ test("a VM of libvirt comes with CPUs, memory, firmware, disks and networks, and
 test("a VM of Proxmox VE comes with its present settings, not with those of snapshots", async () => {
   const vm = await read("104.conf");
   expect(vm).toMatchObject({
-    ...{ name: "shop", description: "Shop: orders\ncalled by anna", cpus: 4, memoryMib: 2_048, firmware: "bios" },
+    name: "shop",
+    description: "Shop: orders\ncalled by anna",
+    cpus: 4,
+    memoryMib: 2_048,
+    firmware: "bios",
     disks: [
       { device: "scsi0", source: "local-lvm:vm-104-disk-0", isRaw: true },
       { device: "sata1", source: "backup:104/vm-104-disk-1.qcow2", isRaw: false },
@@ -167,7 +175,8 @@ describe("the disks of a VM", () => {
     expect(() => findDisks(vm, description, options)).toThrow(
       "not found: scsi0 (local-lvm:vm-104-disk-0), sata1 (backup:104/vm-104-disk-1.qcow2)",
     );
-    const [beside, inOther] = [write("vm-104-disk-0.raw", "x"), write("disks/vm-104-disk-1.qcow2", "x")];
+    const beside = write("vm-104-disk-0.raw", "x");
+    const inOther = write("disks/vm-104-disk-1.qcow2", "x");
     const paths = (chosen: Partial<ForeignOptions>): readonly string[] =>
       findDisks(vm, description, { ...options, ...chosen }).map(({ path }) => path);
     expect(paths({ directory: other })).toEqual([beside, inOther]);
@@ -186,7 +195,11 @@ describe("the disks of a VM", () => {
     const networks = new Map([["br-lan", "br0"]]);
     const { spec, omitted } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, { networks });
     expect(spec).toMatchObject({
-      ...{ name: "shop-db", diskMib: 17, image: "default", boot, restart: { when: "on-failure" } },
+      name: "shop-db",
+      diskMib: 17,
+      image: "default",
+      boot,
+      restart: { when: "on-failure" },
       disks: [
         { name: "root", offsetMib: 4, diskMib: 10 },
         { name: "orders", offsetMib: 14, diskMib: 3 },
@@ -235,6 +248,10 @@ describe("--bridge", () => {
 
 test("a name becomes one that a VM can have", () => {
   expect(["Web_01.example", "-a-", "Ünï", "a".repeat(70), "日本"].map(nameFrom)).toEqual([
-    ...["web-01-example", "a", "n", "a".repeat(63), ""],
+    "web-01-example",
+    "a",
+    "n",
+    "a".repeat(63),
+    "",
   ]);
 });

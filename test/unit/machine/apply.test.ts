@@ -164,7 +164,8 @@ test("keys in order are the sorted keys of a set", () => {
   const step = fc.tuple(fc.constantFrom(true, false, "fold" as const), name);
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), fc.string({ maxLength: 2 }), (steps, start) => {
-      const [model, keys] = [new Set<string>(), new SortedKeys()];
+      const model = new Set<string>();
+      const keys = new SortedKeys();
       for (const [isAdd, key] of steps) {
         if (isAdd === "fold") {
           keys.fold(key);

@@ -16,7 +16,8 @@ interface Put {
 
 /** Returns the write as it arrives, surrounded by other bytes. */
 function draft({ client, sequence, acknowledged, key, value }: Put) {
-  const [keyBytes, valueBytes] = [Buffer.from(key), Buffer.from(value)];
+  const keyBytes = Buffer.from(key);
+  const valueBytes = Buffer.from(value);
   const bytes = Buffer.concat([
     Buffer.from("before"),
     keyBytes,
@@ -24,7 +25,8 @@ function draft({ client, sequence, acknowledged, key, value }: Put) {
     valueBytes,
     Buffer.from("behind"),
   ]);
-  const [keyAt, valueAt] = [6, 6 + keyBytes.length + 7];
+  const keyAt = 6;
+  const valueAt = 6 + keyBytes.length + 7;
   return draftPut(Buffer.from(client), {
     sequence,
     acknowledged,

@@ -90,8 +90,10 @@ describe("an envelope", () => {
       acknowledged: 1,
       command: { kind: "kv-put", key: "/a", value },
     });
-    const [first, second] = [of("x".repeat(300_000)), of("y".repeat(300_000))];
-    const [one, other] = [encodeEnvelope(first), encodeEnvelope(second)];
+    const first = of("x".repeat(300_000));
+    const second = of("y".repeat(300_000));
+    const one = encodeEnvelope(first);
+    const other = encodeEnvelope(second);
     expect([decodeEnvelope(one), decodeEnvelope(other)]).toEqual([first, second]);
   });
 

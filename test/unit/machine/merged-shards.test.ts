@@ -12,7 +12,8 @@ import { recoveryGap } from "../../../src/replica/recovery-state.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "./group-logs.ts";
 import { MachineLog } from "./machine-log.ts";
 
-const [a, b] = [keyIn(1, 2), keyIn(2, 2)];
+const a = keyIn(1, 2);
+const b = keyIn(2, 2);
 
 function merge(groups: GroupLogs, shards: readonly GroupState[] = groups.shards.map(snapshotOf)) {
   const meta = snapshotOf(groups.meta);
@@ -101,7 +102,9 @@ test("a refused batch stays refused, with its reason", () => {
 test("a session that wrote to all groups gets each reply again, and goes on", () => {
   const groups = new GroupLogs();
   const requests = Array.from({ length: 40 }, (_, at) => ({
-    ...{ client: "c", sequence: at + 1, acknowledged: at < 30 ? 1 : 5 },
+    client: "c",
+    sequence: at + 1,
+    acknowledged: at < 30 ? 1 : 5,
     command: put(at % 3 === 0 ? a : b, String(at)),
   }));
   const replies = requests.map((request, at) => (at === 7 || at === 20 ? groups.split() : null, groups.send(request)));

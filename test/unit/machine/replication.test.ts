@@ -286,7 +286,8 @@ test("a restart at any point changes neither state, digest, rows and actions, no
 test("the same log gives the same replies, rows and digest", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const [one, other] = [opened(), opened()];
+      const one = opened();
+      const other = opened();
       for (const each of steps) expect(play(other, each)).toEqual(play(one, each));
       expect(digest(one.state)).toBe(digest(other.state));
     }),

@@ -39,7 +39,8 @@ export class ShardedLogs {
   found(): Command {
     const { meta, logs } = this;
     const shard = logs.length;
-    const [parent, layout] = [logs[parentOf(shard)]!, { count: shard, depth: 1 }];
+    const parent = logs[parentOf(shard)]!;
+    const layout = { count: shard, depth: 1 };
     meta.accept({ kind: "shards-set", count: shard });
     meta.accept(this.plan(shard));
     const { group } = meta.accept<ShardFound>({ kind: "shard-found", shard, node: "n1" });

@@ -89,8 +89,12 @@ class Site {
           return machine();
         },
       },
-      ...{ config: {}, identity: { clusterId: "c", epoch: 1 }, requests: { execute }, log: console },
-      ...{ clock: () => this.#nowMs, wallClock: () => 0 },
+      config: {},
+      identity: { clusterId: "c", epoch: 1 },
+      requests: { execute },
+      log: console,
+      clock: () => this.#nowMs,
+      wallClock: () => 0,
       dialNode: () => ({ cluster: { nodeStatus }, close: () => undefined }),
     } as unknown as NotifierParts);
   }

@@ -16,7 +16,8 @@ test("another spelling, a default and a kept value are no change", async () => {
 
 test("a change keeps the id, and leaves the worker open, which a failover may change during the apply", async () => {
   expect(await plan({ cpus: 2 })).toMatchObject({
-    ...{ changed: ["cpus"], replacing: [] },
+    changed: ["cpus"],
+    replacing: [],
     planned: { id: "uuid", worker: unknownValue, cpus: 2, disk: "1GiB" },
   });
 });

@@ -50,8 +50,13 @@ async function withRow(row: string): Promise<Attributes> {
   };
   const outfile = join(directory, "attributes.mjs");
   await build({
-    ...{ entryPoints: [join(root, "src/provider/vm-attributes.ts")], outfile, plugins: [plugin] },
-    ...{ bundle: true, packages: "external", platform: "node", format: "esm" },
+    entryPoints: [join(root, "src/provider/vm-attributes.ts")],
+    outfile,
+    plugins: [plugin],
+    bundle: true,
+    packages: "external",
+    platform: "node",
+    format: "esm",
   });
   return import(outfile);
 }
@@ -75,8 +80,12 @@ test("a new row in the table of settings is an attribute that is checked, sent a
 test("attributes for cloud-init have the content that the flags read from files", async () => {
   const key = "ssh-ed25519 AAAAC3Nz anna";
   const { request } = await wantedIn({
-    ...{ name: "web", ssh_key: [`${key}\r\n`], password: "/etc/passwd", user_data: "#!/bin/sh\r\ntrue\r\n" },
-    ...{ meta_data: "zone: a", network_config: "" },
+    name: "web",
+    ssh_key: [`${key}\r\n`],
+    password: "/etc/passwd",
+    user_data: "#!/bin/sh\r\ntrue\r\n",
+    meta_data: "zone: a",
+    network_config: "",
   });
   const { passwordHash = "", ...others } = request.cloudInit ?? {};
   expect(compareSync("/etc/passwd", passwordHash)).toBe(true);

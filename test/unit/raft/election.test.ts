@@ -125,7 +125,8 @@ describe("campaigns", () => {
       currentTerm: 1,
       entries: logOf({ voters: voters("a", "b", "c").voters, learners: voters("d", "e").voters }),
     });
-    const [first, second] = [a.wait(700), a.wait(700)];
+    const first = a.wait(700);
+    const second = a.wait(700);
     expect(a.raft.role).toBe("PreCandidate");
     expect([first, second].map((messages) => sent(messages, "PreVoteRequest").map(({ to }) => to))).toEqual([
       ["b", "c"],

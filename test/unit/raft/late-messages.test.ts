@@ -138,7 +138,8 @@ describe("a follower", () => {
       b.receive({ kind: "ReadIndexResponse", from: "a", term: 1, question, granted: true, round: 1, index: 1 });
       return question;
     };
-    const [before, after] = [follower(), follower()];
+    const before = follower();
+    const after = follower();
     const earlier = [ask(before), ask(before), ask(before)];
     after.nowMs += 1;
     expect(ask(after)).toBeGreaterThan(Math.max(...earlier));

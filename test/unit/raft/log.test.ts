@@ -67,7 +67,9 @@ test("after any operations the log equals the list of its entries", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(200), (steps, room) => {
       const log = new RaftLog(3, 2, []);
-      let [model, start, startTerm]: [Entry[], number, number] = [[], 3, 2];
+      let model: Entry[] = [];
+      let start: number = 3;
+      let startTerm: number = 2;
       for (const { kind, at, sizes, newer } of steps) {
         if (kind === "append") {
           const term = log.lastTerm + (newer ? 1 : 0);

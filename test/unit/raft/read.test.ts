@@ -234,7 +234,7 @@ describe("a follower", () => {
   });
 
   test("without a vote refuses its reads if it hears no leader", () => {
-    const learner = { voters: [...three.voters.slice(1)], learners: [...three.voters.slice(0, 1)] };
+    const learner = { voters: three.voters.slice(1), learners: three.voters.slice(0, 1) };
     const a = new TestMember("a", { currentTerm: 2, entries: logOf(learner, 2) });
     a.receive({
       kind: "AppendEntriesRequest",

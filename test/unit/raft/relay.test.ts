@@ -66,7 +66,12 @@ describe("a leader", () => {
     const effects = a.wait(16);
     expect([asked(effects), direct(effects)]).toEqual([[], ["l2 1"]]);
     const refused = a.receive({
-      ...{ kind: "AppendEntriesResponse", from: "l2", term: 2, success: false, matchIndex: 2, round: 0 },
+      kind: "AppendEntriesResponse",
+      from: "l2",
+      term: 2,
+      success: false,
+      matchIndex: 2,
+      round: 0,
     });
     expect(direct(refused)).toEqual(["l2 2"]);
   });
@@ -103,15 +108,28 @@ const follower = (id: string, known: Configuration = configuration): TestMember 
   const log = [configurationEntry(1, 1, known), entry(2, 1), entry(3, 2), entry(4, 2)];
   const b = new TestMember(id, { currentTerm: 2, entries: log });
   b.receive({
-    ...{ kind: "AppendEntriesRequest", from: "a", term: 2, prevLogIndex: 4, prevLogTerm: 2 },
-    ...{ entries: [], leaderCommit: 2, round: 0 },
+    kind: "AppendEntriesRequest",
+    from: "a",
+    term: 2,
+    prevLogIndex: 4,
+    prevLogTerm: 2,
+    entries: [],
+    leaderCommit: 2,
+    round: 0,
   });
   return b;
 };
 
 const request: Omit<RelayRequest, "group" | "to"> = {
-  ...{ kind: "RelayRequest", from: "a", term: 2, learner: "l1" },
-  ...{ prevLogIndex: 2, lastLogIndex: 4, lastLogTerm: 2, leaderCommit: 3, round: 7 },
+  kind: "RelayRequest",
+  from: "a",
+  term: 2,
+  learner: "l1",
+  prevLogIndex: 2,
+  lastLogIndex: 4,
+  lastLogTerm: 2,
+  leaderCommit: 3,
+  round: 7,
 };
 
 describe("a voter", () => {
@@ -119,15 +137,19 @@ describe("a voter", () => {
     const [message, ...others] = sent(follower("b").receive(request), "AppendEntriesRequest");
     expect(others).toEqual([]);
     expect(message).toMatchObject({
-      ...{ group, from: "a", to: "l1", relay: "b", term: 2, prevLogIndex: 2, prevLogTerm: 1 },
-      ...{
-        entries: [
-          { index: 3, term: 2 },
-          { index: 4, term: 2 },
-        ],
-        leaderCommit: 3,
-        round: 7,
-      },
+      group,
+      from: "a",
+      to: "l1",
+      relay: "b",
+      term: 2,
+      prevLogIndex: 2,
+      prevLogTerm: 1,
+      entries: [
+        { index: 3, term: 2 },
+        { index: 4, term: 2 },
+      ],
+      leaderCommit: 3,
+      round: 7,
     });
   });
 
@@ -150,8 +172,15 @@ describe("a voter", () => {
 
 describe("a learner", () => {
   const relayed = (relay: string): Omit<AppendEntriesRequest, "group" | "to"> => ({
-    ...{ kind: "AppendEntriesRequest", from: "a", relay, term: 2, prevLogIndex: 4, prevLogTerm: 2 },
-    ...{ entries: [entry(5, 2)], leaderCommit: 4, round: 0 },
+    kind: "AppendEntriesRequest",
+    from: "a",
+    relay,
+    term: 2,
+    prevLogIndex: 4,
+    prevLogTerm: 2,
+    entries: [entry(5, 2)],
+    leaderCommit: 4,
+    round: 0,
   });
 
   test("accepts entries that a voter relays, and answers the leader", () => {

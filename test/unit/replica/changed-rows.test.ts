@@ -12,7 +12,9 @@ class NamedRow extends StoredRow {
 
   constructor(table: string, key: string, text: string) {
     super();
-    [this.table, this.key, this.text] = [table, key, text];
+    this.table = table;
+    this.key = key;
+    this.text = text;
   }
 
   get value(): string {

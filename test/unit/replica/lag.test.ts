@@ -11,7 +11,12 @@ let raft: RaftState;
 beforeEach(() => {
   lag = new Lag();
   raft = {
-    ...{ self: "b", leader: "a", role: "Follower", currentTerm: 2, nowMs: 0, progress: new Map() },
+    self: "b",
+    leader: "a",
+    role: "Follower",
+    currentTerm: 2,
+    nowMs: 0,
+    progress: new Map(),
     options: { heartbeatMs: 100, learnersPerTick: 16 },
     configurations: [{ index: 1, configuration: { voters, learners: [] } }],
     log: { termAt: (index: number) => (index < 5 ? 1 : 2) },

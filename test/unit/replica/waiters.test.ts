@@ -12,7 +12,9 @@ test("behaves like a map from indexes to ids", () => {
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const waiters = new Waiters();
       const model = new Map<number, number>();
-      let [end, applied, id] = [0, 0, 0];
+      let end = 0;
+      let applied = 0;
+      let id = 0;
       for (const each of steps) {
         if (each.kind === "add") {
           const proposals = Array.from({ length: each.count }, () => ({ id: ++id }));

@@ -64,7 +64,9 @@ test(`a pause of any length is made up for by one run (seed ${seed})`, () => {
   const times = fc.uniqueArray(minute, { minLength: 1, maxLength: 3 });
   const pause = fc.oneof(fc.nat(3 * dayMs), fc.integer({ min: 0, max: 400 * dayMs }));
   const property = fc.property(changes, times, pause, ([name, day], minutes, pauseMs) => {
-    const [zone, sinceMs, nowMs] = [new TimeZone(name), at(day), at(day) + pauseMs];
+    const zone = new TimeZone(name);
+    const sinceMs = at(day);
+    const nowMs = at(day) + pauseMs;
     const first = nextRunMs(minutes, zone, sinceMs);
     const runs = runsAt(minutes, zone, sinceMs, [nowMs, nowMs, nowMs - minuteMs]);
     expect(runs).toMatchObject(first > nowMs ? [] : [{ hasMissed: nextRunMs(minutes, zone, first) <= nowMs }]);

@@ -8,7 +8,9 @@ import { dayMs, TimeZone } from "../../../src/schedule/time-zone.ts";
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const zone = new TimeZone("Europe/Berlin");
 const file = (name: string, base: string | null = null): KnownFile => ({
-  ...{ name, base, isOwn: true },
+  name,
+  base,
+  isOwn: true,
   takenMs: Date.parse(name),
 });
 
@@ -58,7 +60,9 @@ const folders = fc
   })
   .map((drawn) =>
     drawn.map(([hours, back, owner], place): KnownFile => ({
-      ...{ name: `f${place}`, takenMs: Date.parse("2026-01-01") + hours * 3_600_000, isOwn: owner > 0 },
+      name: `f${place}`,
+      takenMs: Date.parse("2026-01-01") + hours * 3_600_000,
+      isOwn: owner > 0,
       base: back === null ? null : `f${place - back}`,
     })),
   );

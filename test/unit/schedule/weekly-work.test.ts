@@ -43,10 +43,8 @@ test("large VMs that began in the same night get their full backups in different
 });
 
 test("only a large chain that was verified this week, up to a reported file, is left unread", () => {
-  const [chain, last] = [
-    { file: "f", bytes: 2 ** 30 },
-    { file: "f", takenMs: startMs, bytes: 1, verifiedMs: startMs },
-  ];
+  const chain = { file: "f", bytes: 2 ** 30 };
+  const last = { file: "f", takenMs: startMs, bytes: 1, verifiedMs: startMs };
   const { verifiedMs: _, ...unverified } = last;
   expect(readsWholeChain("u", chain, last, startMs)).toBe(false);
   expect([

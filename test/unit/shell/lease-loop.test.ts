@@ -22,7 +22,10 @@ let keeper: LeaseLoop;
 /** Starts a worker with default times, a running VM and a lease. */
 beforeEach(async () => {
   vi.useFakeTimers();
-  [time, leader, sent, ended] = [0, "b", [], 0];
+  time = 0;
+  leader = "b";
+  sent = [];
+  ended = 0;
   answer = () => Promise.resolve(granted);
   const log = MachineLog.started();
   log.accept(worker("a"));

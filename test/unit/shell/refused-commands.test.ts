@@ -46,7 +46,8 @@ class Refuser {
     const configurations = [{ index: 0, configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }];
     const raft = { role: "Leader", self: "n1", currentTerm: 1, commitIndex: 1, nowMs: 0, configurations };
     return {
-      ...{ id, clock: this.clock },
+      id,
+      clock: this.clock,
       replica: { machine: state, appliedIndex: 1, raft: { ...raft, progress: new Map(), log: { termAt: () => 1 } } },
       requests: { submit: ({ command }: { command: { kind: string } }) => this.refuse(command.kind) },
     } as unknown as Group;
@@ -62,7 +63,8 @@ class Refuser {
 }
 
 test("the plan of a shard", () => {
-  const [refuser, meta] = [new Refuser(), MachineLog.started(5)];
+  const refuser = new Refuser();
+  const meta = MachineLog.started(5);
   meta.accept({ kind: "shards-set", count: 2, voters: 3 });
   const planning = new ShardPlanning(refuser.leaderOf("meta", meta), log, () => "id");
   refuser.run(() => planning.maintain());
@@ -70,7 +72,8 @@ test("the plan of a shard", () => {
 });
 
 test("the upkeep of a shard", () => {
-  const [refuser, all] = [new Refuser(), new ShardedLogs().split(2)];
+  const refuser = new Refuser();
+  const all = new ShardedLogs().split(2);
   all.meta.accept({ kind: "tree-limit", limitMib: 77 });
   const shard = refuser.leaderOf("shard-1-9999", all.logs[1]!);
   const meta = { replica: { machine: all.meta.state, raft: { role: "Follower" } } };
@@ -82,11 +85,14 @@ test("the upkeep of a shard", () => {
 });
 
 test("the steps of a batch", () => {
-  const [refuser, all] = [new Refuser(), new ShardedLogs().split(2)];
+  const refuser = new Refuser();
+  const all = new ShardedLogs().split(2);
   const operations = [put(keyIn(1, 2)), put(keyIn(1, 1))];
   all.meta.accept({ kind: "batch-begin", asked: { client: "c", sequence: 1 }, operations });
   const driver = new BatchDriver({
-    ...{ machine: () => all.meta.state, isLeader: () => true, clock: refuser.clock },
+    machine: () => all.meta.state,
+    isLeader: () => true,
+    clock: refuser.clock,
     submit: (group, { kind }) => refuser.refuse(`${group} ${kind}`),
     nextChange: () => refuser.later(undefined),
   });

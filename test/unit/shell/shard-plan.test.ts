@@ -38,7 +38,7 @@ class Planned {
   settle(count?: number, voters = 3): readonly string[] {
     const { log } = this;
     if (count !== undefined) log.accept({ kind: "shards-set", count, voters });
-    for (let [command, steps] = [this.next(), 0]; command !== null; command = this.next()) {
+    for (let command = this.next(), steps = 0; command !== null; command = this.next()) {
       expect(steps++, "the planning ends").toBeLessThan(200);
       log.accept(command);
       for (const { shard, founder, changedIndex: since } of listShards(log.state)) {

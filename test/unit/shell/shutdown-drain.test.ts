@@ -13,22 +13,34 @@ import { name } from "../machine/machine-log.ts";
 import { DrainedCluster } from "../worker/drained-cluster.ts";
 
 let cluster: DrainedCluster;
-let [nowMs, sessions, hasQuorum, arrives] = [0, 0, true, true];
+let nowMs = 0;
+let sessions = 0;
+let hasQuorum = true;
+let arrives = true;
 
 beforeEach(() => {
-  [cluster, nowMs, hasQuorum, arrives] = [new DrainedCluster(), 0, true, true];
+  cluster = new DrainedCluster();
+  nowMs = 0;
+  hasQuorum = true;
+  arrives = true;
   cluster.run("web");
 });
 
 function daemon(self: string): ShutdownDrain {
   const ignore = (): void => {};
   const ports = {
-    ...{ self, machine: () => cluster.state, clock: () => nowMs },
+    self,
+    machine: () => cluster.state,
+    clock: () => nowMs,
     requests: { submit: (envelope: Envelope) => Promise.resolve(cluster.log.send(envelope).reply) },
   };
   const departures = new DepartureLoop({
-    ...{ ...ports, sessionId: `s${++sessions}`, mayRun: () => hasQuorum, guestOf: () => undefined },
-    ...{ isReachable: () => true, log: { debug: ignore, info: ignore, warn: ignore, error: ignore } },
+    ...ports,
+    sessionId: `s${++sessions}`,
+    mayRun: () => hasQuorum,
+    guestOf: () => undefined,
+    isReachable: () => true,
+    log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
   });
   const sleep = (ms: number) => {
     nowMs += ms;
@@ -65,15 +77,22 @@ test("no VM moves to a machine that stops, too, and a move that has begun is abo
 
 test("a scheduled backup ends, so that its VM leaves live, and it waits for the new worker", async () => {
   cluster.beginBackup();
-  const [backups, submitted] = [[] as { outcome: object | null; kill(): void }[], [] as Envelope[]];
+  const backups = [] as { outcome: object | null; kill(): void }[];
+  const submitted = [] as Envelope[];
   const begin = () => {
     const backup = { outcome: null as object | null, kill: () => void (backup.outcome = { failure: "killed" }) };
     backups.push(backup);
     return backup;
   };
   const loop = new BackupLoop({
-    ...{ self: "n1", sessionId: "backups", identity: { epoch: 1 }, mayRun: () => true, begin, clock: () => nowMs },
-    ...{ replica: { machine: cluster.state, raft: { role: "Follower" } }, log: { info: () => {}, debug: () => {} } },
+    self: "n1",
+    sessionId: "backups",
+    identity: { epoch: 1 },
+    mayRun: () => true,
+    begin,
+    clock: () => nowMs,
+    replica: { machine: cluster.state, raft: { role: "Follower" } },
+    log: { info: () => {}, debug: () => {} },
     requests: { submit: (envelope: Envelope) => void submitted.push(envelope) },
   } as unknown as BackupPorts);
   loop.maintain();

@@ -8,7 +8,8 @@ import { type CheckpointContent, latestCheckpoint, writeCheckpoint } from "../..
 test("a checkpoint of another member becomes the latest one, unless it is damaged", async () => {
   const root = mkdtempSync(join(tmpdir(), "blixard-checkpoints-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const [from, to] = [new CheckpointStore(join(root, "from")), new CheckpointStore(join(root, "to"))];
+  const from = new CheckpointStore(join(root, "from"));
+  const to = new CheckpointStore(join(root, "to"));
   const write = ({ directory }: CheckpointStore, previous: string) =>
     writeCheckpoint(directory, { previous } as CheckpointContent);
   for (const previous of ["a", "b", "c"]) write(to, previous);

@@ -52,7 +52,8 @@ test("bytes that cannot be compressed, and the longest repetition", () => {
 });
 
 test("several streams in one file, also empty ones, and a header with a name, a comment and a checksum", () => {
-  const [one, other] = [gzipSync("one"), gzipSync("other")];
+  const one = gzipSync("one");
+  const other = gzipSync("other");
   expect(gunzip(Buffer.concat([one, gzipSync(""), other]), 1).toString()).toBe("oneother");
   const header = Buffer.from(one.subarray(0, 10));
   header[3] = 2 + 4 + 8 + 16;

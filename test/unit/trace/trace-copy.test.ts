@@ -13,11 +13,15 @@ import { TraceCopy } from "../../../src/trace/trace-copy.ts";
 import { traceFileName } from "../../../src/trace/trace-file-name.ts";
 import { traceFilesIn, tracePieces } from "../../../src/trace/trace-pieces.ts";
 
-let [root, node, copies] = ["", "", ""];
+let root = "";
+let node = "";
+let copies = "";
 let seq = 0;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-copy-"));
-  [node, copies, seq] = [join(root, "node"), join(root, "copy"), 0];
+  node = join(root, "node");
+  copies = join(root, "copy");
+  seq = 0;
   mkdirSync(node);
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
@@ -92,7 +96,8 @@ test("the copy knows which lines the node has removed", () => {
 
 test("pieces that do not follow, other names and a second writer are refused", () => {
   write(1);
-  const [one, other] = [new TraceCopy(copies, "n1", 0), new TraceCopy(copies, "n1", 0)];
+  const one = new TraceCopy(copies, "n1", 0);
+  const other = new TraceCopy(copies, "n1", 0);
   const [piece] = tracePieces(node, one.resume());
   expect(() => one.add({ ...piece!, file: "../elsewhere.jsonl" })).toThrow("do not follow");
   expect(() => one.add({ ...piece!, offset: 5 })).toThrow("do not follow");

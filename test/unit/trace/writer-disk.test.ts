@@ -155,7 +155,8 @@ test("after kill -9 between any two steps of a compression every line exists onc
 
 test("a full disk during a compression leaves the file unchanged, and no other one", () => {
   const [file] = writeClosed();
-  const [before, names] = [seqs(directory), readdirSync(directory)];
+  const before = seqs(directory);
+  const names = readdirSync(directory);
   disk.code = "ENOSPC";
   disk.room = 50;
   expect(() => compressFile(file!)).toThrow("ENOSPC");

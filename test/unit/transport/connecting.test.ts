@@ -39,7 +39,8 @@ async function machineThatIsOff(): Promise<string> {
 }
 
 test("a slow daemon gets the request although the next address was tried as well", async () => {
-  const [first, second] = [await startSlowDaemon(), await startSlowDaemon()];
+  const first = await startSlowDaemon();
+  const second = await startSlowDaemon();
   const answer = clientOf(first.address, { others: [second.address, refusing] }).kv.get({ key: "k" });
   await until(() => expect(second.connections).toHaveLength(1));
   first.resume(await daemonNamed("first"));
@@ -60,7 +61,8 @@ test("a call stays with a daemon that falls silent while no other one answers", 
     release = relay.hold();
     return { item: { value: "first" } };
   };
-  const [first, second] = [await startSlowDaemon(), await startSlowDaemon()];
+  const first = await startSlowDaemon();
+  const second = await startSlowDaemon();
   const relay = await startRelay((await startServer(handlersOf({ kv: { get } }))).address);
   first.resume(relay.address);
   const client = clientOf(first.address, { others: [second.address] });

@@ -104,7 +104,9 @@ describe("handshakes", () => {
   });
 
   test("a connection that has closed while it waited does not take the place of another", () => {
-    const [first, closed, last] = [new Socket(), new Socket(), new Socket()];
+    const first = new Socket();
+    const closed = new Socket();
+    const last = new Socket();
     const begun: Socket[] = [];
     const queue = new HandshakeQueue({ ...defaultLimits, handshakes: 1 }, (socket) => begun.push(socket));
     for (const socket of [first, closed, last]) queue.add(socket, true);
@@ -167,7 +169,9 @@ test("a stranger may have one call at a time, small requests and a short connect
 test("the memory for unfinished requests is limited over all connections", async () => {
   const { address, expectProgress } = await serve({ unfinishedBytes: 25_000 });
   const { path } = kvMethods.put;
-  const [first, second, third] = [rawClient(address), rawClient(address), rawClient(address)];
+  const first = rawClient(address);
+  const second = rawClient(address);
+  const third = rawClient(address);
   first.send(opened(path, 1), piece(1, 1_000_000, 15_000));
   await expectProgress();
   second.send(opened(path, 1), piece(1, 1_000_000, 15_000));

@@ -6,7 +6,8 @@ import { type NodeOptions, type NodeOfTest, errorOf, startNode, until } from "./
 const program = { least: 1, most: 2, version: "0.3.0 (8c1f2ab)", level: 1, sinceMs: 1_700_000_000_000, held: 0 };
 
 async function pair(one: NodeOptions, other: NodeOptions): Promise<readonly [NodeOfTest, NodeOfTest]> {
-  const [a, b] = [await startNode("a", one), await startNode("b", other)];
+  const a = await startNode("a", one);
+  const b = await startNode("b", other);
   for (const node of [a, b]) node.peers.setMembers([a.member, b.member]);
   await until(() => expect([a.peers.connected("b"), b.peers.connected("a")]).toEqual([true, true]));
   return [a, b];
@@ -43,7 +44,8 @@ test("when the level is raised, the stream of a peer with an older program is cl
 test("a refused node does not connect more often because the other node connects, too", async () => {
   let refusals = 0;
   const refusalOf = (): string => `refused ${(refusals += 1)} times`;
-  const [a, b] = [await startNode("a", { program, refusalOf }), await startNode("b")];
+  const a = await startNode("a", { program, refusalOf });
+  const b = await startNode("b");
   // Only a refuses: b accepts each connection, and loses it at once.
   for (const node of [a, b]) node.peers.setMembers([a.member, b.member]);
   await until(() => expect(b.changes.length).toBeGreaterThan(10));

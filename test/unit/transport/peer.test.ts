@@ -135,7 +135,8 @@ test("a peer of another epoch gets neither messages nor snapshots, whichever sid
     [1, 7],
     [7, 1],
   ] as const) {
-    const [a, b] = [await startNode("a", { epoch: dialled }), await startNode("b", { epoch: dialler })];
+    const a = await startNode("a", { epoch: dialled });
+    const b = await startNode("b", { epoch: dialler });
     b.peers.setMembers([a.member]);
     await until(() => expect(a.events[0]).toMatchObject({ kind: "refused-peer", peer: "b", reason }));
     await until(() => expect(b.events[0]).toMatchObject({ kind: "refused-by-peer", peer: "a", reason }));

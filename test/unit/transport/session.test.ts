@@ -160,7 +160,8 @@ test("if the first daemon is not running, the client uses the second", async () 
 });
 
 test("a slow daemon opens the session although the next one was tried as well", async () => {
-  const [first, second] = [await startSlowDaemon(), await startSlowDaemon()];
+  const first = await startSlowDaemon();
+  const second = await startSlowDaemon();
   const answer = session([first.address, second.address]).get("k");
   await until(() => expect(second.connections).toHaveLength(1));
   first.resume((await startDaemon(echo)).address);

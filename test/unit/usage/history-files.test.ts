@@ -56,7 +56,8 @@ test("a damaged file is replaced, and a deleted one is written again", async () 
 });
 
 test("a history is deleted only when its receiver has stored it", async () => {
-  const [from, to] = [newFiles(), newFiles()];
+  const from = newFiles();
+  const to = newFiles();
   await from.files.use("a", add(1));
   await from.files.save();
   await to.files.use("a", add(2));

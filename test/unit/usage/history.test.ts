@@ -3,14 +3,23 @@ import { expect, test } from "vitest";
 import { History, type Mark, mostMarks } from "../../../src/usage/history.ts";
 import { rangeNames, ranges, type Sample, valuesOf } from "../../../src/usage/series.ts";
 
-const [second, hour, week] = [1_000, 3_600_000, 7 * 86_400_000];
+const second = 1_000;
+const hour = 3_600_000;
+const week = 7 * 86_400_000;
 const start = Date.UTC(2030, 0, 1);
 const sample = (fromMs: number, lengthMs: number, value: number | null): Sample => ({
-  ...{ fromMs: start + fromMs, untilMs: start + fromMs + lengthMs },
+  fromMs: start + fromMs,
+  untilMs: start + fromMs + lengthMs,
   values: valuesOf((name) => (name === "sent" ? value : 1)),
 });
 const markAt = (index: number, isComplete = false): Mark => ({
-  ...{ index, timeMs: start + index, kind: "move", vm: "web", from: "n1", to: "n2", isComplete },
+  index,
+  timeMs: start + index,
+  kind: "move",
+  vm: "web",
+  from: "n1",
+  to: "n2",
+  isComplete,
 });
 const sent = (history: History, range: keyof typeof ranges, nowMs: number) =>
   history.points(range, start + nowMs).map((point) => [point.timeMs - start, point.sent]);
@@ -87,7 +96,8 @@ property.prop([lives, fc.nat(60)], { seed: 1 })(
     const samples = life.map(([seconds, value]) =>
       sample((nowMs += seconds * second) - seconds * second, seconds * second, value),
     );
-    const [former, present] = [historyOf(...samples.slice(0, movedAt)), historyOf(...samples.slice(movedAt))];
+    const former = historyOf(...samples.slice(0, movedAt));
+    const present = historyOf(...samples.slice(movedAt));
     for (const _ of [1, 2]) present.merge(History.decode(former.encode())!);
     for (const range of rangeNames)
       expect(sent(present, range, nowMs - 1)).toEqual(
@@ -97,7 +107,8 @@ property.prop([lives, fc.nat(60)], { seed: 1 })(
 );
 
 test("a mark becomes complete with the samples of the former worker, and keeps its kind", () => {
-  const [former, present] = [new History(), new History()];
+  const former = new History();
+  const present = new History();
   former.addMark(markAt(7, true));
   present.addMark({ ...markAt(7), kind: "failover" });
   present.merge(former);

@@ -13,7 +13,8 @@ test("a sample has the rates between two readings", () => {
   const meter = new Meter();
   expect(take(meter, 0, { a: 500, b: 0 }, 3)).toBeNull();
   expect(take(meter, 10, { a: 600, b: 50 }, 8)).toEqual({
-    ...{ fromMs: 1e6, untilMs: 1e6 + 10_000 },
+    fromMs: 1e6,
+    untilMs: 1e6 + 10_000,
     values: { cpuPercent: 25, memoryBytes: 7, diskRead: 15, diskWritten: 30, received: null, sent: null },
   });
   expect(meter.totals).toEqual({ cpuPercent: 5, diskRead: 150, diskWritten: 300 });

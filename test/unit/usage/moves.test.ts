@@ -29,12 +29,14 @@ test("a move is a failover from the failure of its worker until that has a new l
 
 test("a move belongs to its VM after renames, and not to a later VM of its name", () => {
   const events = [
-    ...[moved(1, "a"), moved(2, "b"), renamed(3, "a", "x"), renamed(4, "b", "a"), moved(5, "c")],
-    ...[
-      event(6, "vm", "deleted", "c"),
-      event(7, "vm", "created", "c"),
-      event(8, "service", "moved", "c", "b", "from a"),
-    ],
+    moved(1, "a"),
+    moved(2, "b"),
+    renamed(3, "a", "x"),
+    renamed(4, "b", "a"),
+    moved(5, "c"),
+    event(6, "vm", "deleted", "c"),
+    event(7, "vm", "created", "c"),
+    event(8, "service", "moved", "c", "b", "from a"),
   ];
   expect(new MoveFinder().find(events, leaseFrom(0)).map(({ nameNow }) => nameNow)).toEqual(["x", "a", null]);
 });

@@ -184,7 +184,8 @@ export function* planned(files: Files): Generator<PlannedDamage> {
 }
 
 function swapped(lines: readonly Line[], at: number, hidden: boolean): readonly Line[] {
-  const [first, second] = [lines[at]!, lines[at + 1]!];
+  const first = lines[at]!;
+  const second = lines[at + 1]!;
   if (!hidden) return lines.with(at, second).with(at + 1, first);
   return lines.with(at, { ...second, clock: first.clock }).with(at + 1, { ...first, clock: second.clock });
 }

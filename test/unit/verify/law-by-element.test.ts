@@ -96,7 +96,8 @@ function walk(
       );
     }
     const after = specification.state(next);
-    const [found, wanted] = [one!.breach(state, after), other!.breach(state, after)];
+    const found = one!.breach(state, after);
+    const wanted = other!.breach(state, after);
     expect({ law: found?.law, error: found?.error?.message }, `${law}, seed ${seed}, step ${step}`).toEqual({
       law: wanted?.law,
       error: wanted?.error?.message,

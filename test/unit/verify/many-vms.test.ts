@@ -24,7 +24,8 @@ test.each(["networks", "vm-settings", "vm-priority", "second-copy", "bound-vm"])
   "no line about a VM of the run %s visits the other VMs",
   async (name) => {
     const stretch = await sample(name);
-    const [few, many] = [workWith(stretch, 100), workWith(stretch, 500)];
+    const few = workWith(stretch, 100);
+    const many = workWith(stretch, 500);
     expect(stretch.lines.filter(changesVm).length).toBeGreaterThan(5);
     // A visit of all VMs needs at least one access for each.
     const more = stretch.lines.map(({ event }, at) => ({ event, work: many[at]! - few[at]! }));

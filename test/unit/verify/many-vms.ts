@@ -59,8 +59,16 @@ export async function stretchOf(directory: string, specDirectory = ownSpecDirect
 /** A running VM with an address. It reserves nothing, so that the offers of the workers stay right. */
 function otherVm(number: number, owner: string): Record<string, unknown> {
   return {
-    ...{ uuid: `uuid-of-other-${number}`, owner, desired: "running", observed: "running", generation: 1, seen: 1 },
-    ...{ move: { index: 0, to: "", restart: false, live: false }, carried: 0, room: "confirmed", bond: "never" },
+    uuid: `uuid-of-other-${number}`,
+    owner,
+    desired: "running",
+    observed: "running",
+    generation: 1,
+    seen: 1,
+    move: { index: 0, to: "", restart: false, live: false },
+    carried: 0,
+    room: "confirmed",
+    bond: "never",
     size: { cpus: 0, memoryMib: 0, priority: 0, ttlMs: 1 },
     claims: { addresses: [{ network: "other", address: `10.1.${number >> 8}.${number & 255}` }], ports: [] },
   };

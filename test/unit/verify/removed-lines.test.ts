@@ -73,7 +73,10 @@ test("if all nodes have removed lines, the check begins again after them, and th
   const stop = new AbortController();
   const continuation = new Continuation();
   const followed = await followTraces({
-    ...{ paths, specDirectory, continuation, signal: stop.signal },
+    paths,
+    specDirectory,
+    continuation,
+    signal: stop.signal,
     onState: ({ behindMs, steps }) => void (steps > 0 && behindMs < 1 && stop.abort()),
     onCheckpoint: () => continuation.wrote(writeCheckpoint(join(root, "followed"), continuation.next!)),
   });

@@ -21,13 +21,11 @@ const silent: Mechanism = {
   probe: () => Promise.reject(new Error("probe must not be called")),
   prepare: () => Promise.reject(new Error("prepare must not be called")),
   control: () => ({
-    ...{
-      askToStop: async () => {},
-      quit: async () => {},
-      pause: async () => {},
-      resume: async () => {},
-      close: () => {},
-    },
+    askToStop: async () => {},
+    quit: async () => {},
+    pause: async () => {},
+    resume: async () => {},
+    close: () => {},
     status: async () => "running",
   }),
   exitRecord: async () => ({ shutdown: null, signal: null }),

@@ -56,7 +56,8 @@ async function snapshot(name: string, isInUse = false): Promise<void> {
 }
 
 test("a disk is reverted to a snapshot, and its previous content is kept as another snapshot", async () => {
-  const [first, second] = [Buffer.concat([randomBytes(mib), Buffer.alloc(3 * mib)]), randomBytes(4 * mib)];
+  const first = Buffer.concat([randomBytes(mib), Buffer.alloc(3 * mib)]);
+  const second = randomBytes(4 * mib);
   writeFileSync(disk, first);
   await snapshot("one");
   expect((await listSnapshots(dir))[0]).toMatchObject({ name: "one", bytes: 4 * mib });
@@ -116,7 +117,8 @@ const contentOf = (name: string): Buffer => readFileSync(join(dir.path, "snapsho
 
 test("a disk is reverted to a smaller snapshot of another worker, and its previous content is kept", async () => {
   const common = randomBytes(mib);
-  const [first, second] = [Buffer.concat([common, Buffer.alloc(mib)]), Buffer.concat([common, randomBytes(2 * mib)])];
+  const first = Buffer.concat([common, Buffer.alloc(mib)]);
+  const second = Buffer.concat([common, randomBytes(2 * mib)]);
   writeFileSync(disk, second);
   await revertFrom(await elsewhere(first, 1_000), "before-1");
   expect(readFileSync(disk).equals(first)).toBe(true);
@@ -125,7 +127,8 @@ test("a disk is reverted to a smaller snapshot of another worker, and its previo
 });
 
 test("a snapshot that arrives keeps its time, replaces no other, and is stored once", async () => {
-  const [own, foreign] = [randomBytes(mib), randomBytes(mib)];
+  const own = randomBytes(mib);
+  const foreign = randomBytes(mib);
   writeFileSync(disk, own);
   await snapshot("one");
   const source = await elsewhere(foreign, 1_700_000_000.1234);

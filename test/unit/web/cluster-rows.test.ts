@@ -47,7 +47,8 @@ test("a failed round says why, and which machine stays drained", () => {
   ];
   const round = roundData(message(readMaintenanceStatus, { state: "failed", reason: "n2 is not back", machines }));
   expect(round.state).toEqual({
-    ...{ word: "The last round has failed: 1 of 3 machines done", tone: "bad" },
+    word: "The last round has failed: 1 of 3 machines done",
+    tone: "bad",
     reason: "n2 is not back.",
   });
   expect(round.machines.map(({ state, isLeftDrained }) => [state.word, isLeftDrained])).toEqual([

@@ -34,7 +34,8 @@ function sampleOf(name: string): Sample {
   const names = new Map(lines.flatMap((line) => (line.event === "Header" ? [[line.node, line.name] as const] : [])));
   const isBefore = ({ clock }: TraceLine): boolean => rejected === undefined || clock < rejected.clock;
   const context = {
-    ...{ nameOf: (node: string) => names.get(node) ?? node, events: [] },
+    nameOf: (node: string) => names.get(node) ?? node,
+    events: [],
     checked: new Map(lines.filter(isBefore).map(({ node, seq }) => [node, seq])),
     violation: rejected === undefined ? null : { node: rejected.node, seq: rejected.seq, law: event, facts: "" },
   };

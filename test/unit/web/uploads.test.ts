@@ -28,7 +28,8 @@ test("a piece counts once and only at its place, and the file is deleted afterwa
 });
 
 test("another user can neither add to an upload nor cancel it", async () => {
-  const [jobs, others] = [newJobs(), newJobs()];
+  const jobs = newJobs();
+  const others = newJobs();
   const { job, send } = begin(jobs, 6);
   await expect(addPiece(others, job, 0, Buffer.from("x"))).rejects.toMatchObject({ code: "NOT_FOUND" });
   others.dismiss(job);

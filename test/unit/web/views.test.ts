@@ -50,20 +50,26 @@ function stateOf(
   const following = { ...decode(readTraceCheck, nothing), state: "following", lines: 9 };
   const own = {
     ...decode(readNodeStatusResponse, nothing),
-    ...{
-      nodeId: "n1",
-      name: "n1",
-      groups: [{ leaderId: "n1", members }],
-      traceCheck: check && { ...following, ...check },
-    },
+    nodeId: "n1",
+    name: "n1",
+    groups: [{ leaderId: "n1", members }],
+    traceCheck: check && { ...following, ...check },
   } as unknown as NodeStatusResponse;
   const workloads = { vm: new Workloads("vm"), service: new Workloads("service"), task: new Workloads("task") };
   for (const vm of vms) workloads.vm.set(vm);
   const room = { cpus: 8, freeCpus: 4, memoryMib: 8192, freeMemoryMib: 4096, admin: "active", health: "healthy" };
   return {
-    ...{ own, workloads, statuses: new Map([["n1", own]]), silentSinceMs: new Map(), events: [] },
+    own,
+    workloads,
+    statuses: new Map([["n1", own]]),
+    silentSinceMs: new Map(),
+    events: [],
     workers: nodes.map((name) => ({ ...decode(readWorkerView, nothing), ...room, nodeId: name, name })),
-    ...{ isCheckOn: false, isRead: true, lacksLeader: false, lost: null, ...more },
+    isCheckOn: false,
+    isRead: true,
+    lacksLeader: false,
+    lost: null,
+    ...more,
   };
 }
 

@@ -31,7 +31,12 @@ test("the dialog makes the same request as the command", async () => {
   const { flags } = await Parser.parse([...argv, "--preempt"], { flags: settingFlags });
   expect(await requestOf({ ...values, ...lists, preempt: "yes", description: "--cpus 2" })).toEqual({
     ...settingsOf(flags),
-    ...{ name: "a", node: "", start: true, bindsDisk: true, choosesStopTimeout: true, description: "--cpus 2" },
+    name: "a",
+    node: "",
+    start: true,
+    bindsDisk: true,
+    choosesStopTimeout: true,
+    description: "--cpus 2",
   });
 });
 
@@ -54,14 +59,18 @@ test("the field of a flag that names a file has the content, and never a path", 
 test("all attempts of one action send the same hash of a password, and other actions another one", async () => {
   const hashOf = async (id: string) =>
     (await requestOf({ id, "password-file": " pass word" })).cloudInit!.passwordHash!;
-  const [first, again, other] = [await hashOf("1"), await hashOf("1"), await hashOf("2")];
+  const first = await hashOf("1");
+  const again = await hashOf("1");
+  const other = await hashOf("2");
   expect([again === first, other === first, compareSync(" pass word", first)]).toEqual([true, false, true]);
 });
 
 test("in a change, an empty field removes its setting, unless every VM has it or it is a secret", async () => {
   const emptied = { publish: "", offline: "", memory: "", disk: "", "password-file": "", "user-data": "" };
   expect(await changeOf(new Fields({ ...emptied, cpus: "2" }))).toMatchObject({
-    ...{ given: { cpus: 2 }, unset: ["publish", "offline"], fields: {} },
+    given: { cpus: 2 },
+    unset: ["publish", "offline"],
+    fields: {},
   });
 });
 

@@ -19,7 +19,11 @@ let unreachable: string[];
 let guestOf: (vm: VmRecord) => Guest;
 
 beforeEach(() => {
-  [cluster, owners, nowMs, unreachable, guestOf] = [new DrainedCluster(), new Map(), 0, [], () => undefined];
+  cluster = new DrainedCluster();
+  owners = new Map();
+  nowMs = 0;
+  unreachable = [];
+  guestOf = () => undefined;
 });
 
 const drain = (node = "n1") => cluster.log.accept({ kind: "worker-admin", node, admin: "draining", live: true });
@@ -97,7 +101,7 @@ test("a VM that must be near another one follows it", () => {
 
 test("a guest that no worker can continue restarts, and one that is not described yet waits", () => {
   const guest = { version: "7.2.0", accelerator: "tcg", machine: "microvm", model: "max", uefiBytes: 0 } as const;
-  const qemu = { ...{ version: "10.0.0", accelerator: "tcg", uefiBytes: 0, vendor: "v", processor: "p" } };
+  const qemu = { version: "10.0.0", accelerator: "tcg", uefiBytes: 0, vendor: "v", processor: "p" };
   const lists = { machines: ["microvm"], models: ["max"], features: ["sse"] };
   for (const node of ["n2", "n3"]) cluster.register(node, 1_000, { qemu: { ...qemu, ...lists } });
   cluster.run("web");

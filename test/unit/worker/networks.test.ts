@@ -40,7 +40,8 @@ test("a network is on the workers of its VMs, and with a published port on all t
   start("www", "n3", { publish });
   expect(overview()).toEqual(["lan: n2,n3; db", "lan: n1,n3; ", "lan: n1,n2; web,www", ""]);
   expect(networkPlans(log.state, "n2")[0]).toMatchObject({
-    ...{ serviceAddress: "10.100.0.1", workerRange: "10.100.128.0/17" },
+    serviceAddress: "10.100.0.1",
+    workerRange: "10.100.128.0/17",
     self: { host: "192.0.2.2", address: "10.100.255.253" },
     ports: [{ ...publish[0], vm: "www", guestAddress: "10.100.0.4" }],
   });

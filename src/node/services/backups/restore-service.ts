@@ -130,7 +130,8 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
   const readers = readersOf(machine, local);
   const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
   const each = { ...context, deadlineMs: (context.deadlineMs * 0.9) / (local ? 1 : sharedReaders) };
-  const [answers, failures]: [ListBackupFilesResponse[], string[]] = [[], []];
+  const answers: ListBackupFilesResponse[] = [];
+  const failures: string[] = [];
   const ask = async (node: NodeId): Promise<void> => {
     try {
       answers.push(

@@ -107,7 +107,8 @@ function needsStoredAccess({ schedule, key }: SetScheduleRequest): boolean {
 }
 
 function commandOf(parts: ServiceParts, asked: SetScheduleRequest, stored: S3Access | undefined) {
-  const [settings, encryption] = [settingsOf(asked, stored), offerOf(asked)];
+  const settings = settingsOf(asked, stored);
+  const encryption = offerOf(asked);
   if ((encryption ?? settings.parallel ?? settings.bandwidthMib ?? settings.test) !== undefined)
     requireLevel(parts, largeBackupLevel, "schedules of backups can have encryption, limits and tests");
   return { kind: "backup-schedule", id: uuidOf(asked.request), settings, ...(encryption && { encryption }) } as const;
@@ -138,7 +139,12 @@ function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): Sc
   if (problem !== null)
     throw new UserError("INVALID_ARGUMENT", problem, { next: "Give a name such as Europe/Berlin or UTC." });
   return {
-    ...{ all, ...(vms.length > 0 && { vms }), cluster, zone, to, local },
+    all,
+    ...(vms.length > 0 && { vms }),
+    cluster,
+    zone,
+    to,
+    local,
     minutes: [...new Set(minutes)].sort((one, other) => one - other),
     ...(endpoint !== "" && { s3: { endpoint, region, ...accessOf(asked, endpoint, stored) } }),
     keep: Object.fromEntries(Object.entries(keep ?? {}).filter(([, count]) => count !== 0)),
@@ -169,9 +175,22 @@ function scheduleView(
     test = "",
   } = settings;
   return {
-    ...{ name, all, vms, cluster, minutes, zone, to, local, endpoint: s3?.endpoint ?? "", region: s3?.region ?? "" },
+    name,
+    all,
+    vms,
+    cluster,
+    minutes,
+    zone,
+    to,
+    local,
+    endpoint: s3?.endpoint ?? "",
+    region: s3?.region ?? "",
     keep: { latest: 0, days: 0, weeks: 0, months: 0, years: 0, ...keep },
-    ...{ parallel, bandwidthMib, test, encrypt: encryption !== undefined, keyId: encryption?.keyId ?? "" },
+    parallel,
+    bandwidthMib,
+    test,
+    encrypt: encryption !== undefined,
+    keyId: encryption?.keyId ?? "",
     lacksKey: encryption !== undefined && encryption.key === undefined,
     encryptedSinceMs: encryption?.sinceMs ?? 0,
     nextRunMs: nextRunMs(minutes, TimeZone.find(zone) ?? new TimeZone("UTC"), Date.now()),
@@ -183,11 +202,27 @@ function backupView(machine: MachineState, key: string): BackupView {
   const { schedule, vm, uuid, runMs, state, turn, problem, good, effort } = record;
   const present = getVmByUuid(machine, uuid);
   return {
-    ...{ key, schedule, uuid, runMs, state, vm: present?.spec.name ?? vm },
+    key,
+    schedule,
+    uuid,
+    runMs,
+    state,
+    vm: present?.spec.name ?? vm,
     isBlocked: problem !== undefined && workerFor(machine, record, present) === undefined,
-    ...{ turn: turn?.index ?? 0, worker: machine.workers.get(turn?.node ?? "")?.name ?? "" },
-    ...{ problem: problem?.kind ?? "", why: textOf(problem?.text ?? "", levelOf(machine)) },
-    ...{ file: "", takenMs: 0, bytes: 0, verifiedMs: 0, testedMs: 0, ...good },
-    ...{ durationMs: 0, diskReadBytes: 0, targetReadBytes: 0, endedMs: 0, ...effort },
+    turn: turn?.index ?? 0,
+    worker: machine.workers.get(turn?.node ?? "")?.name ?? "",
+    problem: problem?.kind ?? "",
+    why: textOf(problem?.text ?? "", levelOf(machine)),
+    file: "",
+    takenMs: 0,
+    bytes: 0,
+    verifiedMs: 0,
+    testedMs: 0,
+    ...good,
+    durationMs: 0,
+    diskReadBytes: 0,
+    targetReadBytes: 0,
+    endedMs: 0,
+    ...effort,
   };
 }

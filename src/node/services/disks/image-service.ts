@@ -188,15 +188,13 @@ function importedViews(parts: ImageServiceParts): readonly Init<ImageView>[] {
 function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
   const { name, digest, manifest, holders, createdIndex, origin } = image;
   return {
-    ...{
-      name,
-      digest,
-      createdIndex,
-      origin,
-      manifest: JSON.stringify(manifest),
-      bytes: sizeOf(manifest),
-      vms,
-    },
+    name,
+    digest,
+    createdIndex,
+    origin,
+    manifest: JSON.stringify(manifest),
+    bytes: sizeOf(manifest),
+    vms,
     ...holdersOf(
       replica,
       holders.filter((node) => !replica.machine.former.has(node)),

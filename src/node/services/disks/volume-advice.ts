@@ -38,7 +38,8 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
 /** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
 export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): string {
   const { name } = vm.spec;
-  const [worker, level] = [workerName(machine, vm.owner), levelOf(machine)];
+  const worker = workerName(machine, vm.owner);
+  const level = levelOf(machine);
   const command = rescueOf(machine, vm, fault);
   const decision = decideRescue(machine, command, 0);
   const to = `its second copy on ${workerName(machine, command.to ?? "")}`;

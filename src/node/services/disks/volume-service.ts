@@ -64,7 +64,8 @@ async function listVolumes(
   const volumes: Init<VolumeView>[] = [];
   for await (const vms of slicesOf(listVms(machine), 1_000)) {
     for (const { spec, uuid, owner, disk, migration } of vms.filter((vm) => hasVolume(vm.spec))) {
-      const [name, diskMib] = [spec.name, usedMib(spec)];
+      const name = spec.name;
+      const diskMib = usedMib(spec);
       volumes.push(view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk"));
       if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
     }

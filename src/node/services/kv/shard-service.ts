@@ -63,7 +63,9 @@ export function shardingOf(meta: MachineState): Init<Sharding> | null {
     id: record.group ?? "",
     state: record.founder === null ? "open" : record.source === undefined ? "founding" : "recovering",
     founderId: record.founder ?? "",
-    ...{ voterIds: record.voters, learnerIds: record.learners, leavingIds: record.leaving },
+    voterIds: record.voters,
+    learnerIds: record.learners,
+    leavingIds: record.leaving,
     preferredId: record.preferred ?? "",
   }));
   return { count, depth, voters, shards };

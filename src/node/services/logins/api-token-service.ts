@@ -24,7 +24,8 @@ export function apiTokenHandlers(parts: ServiceParts): ApiTokenHandlers {
     createApiToken: (asked, context) => createToken(parts, asked, context),
     async revokeApiToken(asked, context) {
       requireLevel(parts, apiTokenLevel, "users can have API tokens");
-      const [name, id] = [parseName(asked.name, "user name"), parseName(asked.id, "token id")];
+      const name = parseName(asked.name, "user name");
+      const id = parseName(asked.id, "token id");
       const envelope = hashedEnvelope(parts, asked, { kind: "api-token-revoke", name, id }, context);
       const { index } = await parts.requests.execute(envelope, timeoutOf(context));
       return { index };
@@ -46,7 +47,10 @@ async function createToken(
     });
   const token = formatApiToken(name, createSecret());
   const command: Command = {
-    ...{ kind: "api-token-create", name, sha256: hashOfSecret(token), ttlMs },
+    kind: "api-token-create",
+    name,
+    sha256: hashOfSecret(token),
+    ttlMs,
     ...(asked.role === "" ? {} : { role: roleOf(asked.role) }),
     ...(asked.label === "" ? {} : { label: parseName(asked.label, "label") }),
   };

@@ -66,13 +66,15 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
     beginOidcLogin: async (asked) => ({ url: await logins.providerUrl(asked) }),
     finishOidcLogin: (asked, context) => logins.byProvider(asked, context),
     async createLoginTicket({ secret }) {
-      const [login, { sealKey }] = [hashOfSecret(secret), parts.keys];
+      const login = hashOfSecret(secret);
+      const { sealKey } = parts.keys;
       const isValid = sealKey !== null && replica.machine.logins.has(login);
       return { ticket: isValid ? ticketOf(login, replica.raft.self, sealKey) : "" };
     },
     moveLogin: (asked, context) => logins.byTicket(asked, context),
     async logout({ secret }, context) {
-      const [user, login] = [holder(secret), hashOfSecret(secret)];
+      const user = holder(secret);
+      const login = hashOfSecret(secret);
       if (user === undefined || !replica.machine.logins.has(login)) return {};
       const envelope = oneTimeEnvelope({ kind: "web-logout", login }, clientOfUser(user.number, randomUUID()));
       await requests.execute(envelope, timeoutOf(context));

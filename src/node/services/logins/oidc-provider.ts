@@ -36,8 +36,12 @@ export class OidcProvider {
     const offered = configuration.serverMetadata().scopes_supported ?? ["profile", "email"];
     const scopes = ["profile", "email", "groups"].filter((scope) => offered.includes(scope));
     return client.buildAuthorizationUrl(configuration, {
-      ...{ redirect_uri: returnUrl, scope: ["openid", ...scopes].join(" "), state, nonce },
-      ...{ code_challenge: await client.calculatePKCECodeChallenge(verifier), code_challenge_method: "S256" },
+      redirect_uri: returnUrl,
+      scope: ["openid", ...scopes].join(" "),
+      state,
+      nonce,
+      code_challenge: await client.calculatePKCECodeChallenge(verifier),
+      code_challenge_method: "S256",
     }).href;
   }
 
@@ -62,7 +66,8 @@ export class OidcProvider {
 
   /** Strangers can begin logins, so even a failure is kept for some seconds. */
   #configuration(settings: OidcSettings): Promise<Configuration> {
-    const [text, atMs] = [JSON.stringify(settings), performance.now()];
+    const text = JSON.stringify(settings);
+    const atMs = performance.now();
     if (this.#known?.settings === text && atMs < this.#known.atMs + keepMs) return this.#known.found;
     const known = { settings: text, atMs, found: discover(settings) };
     known.found.catch(() => (known.atMs = performance.now() - keepMs + 2_000));

@@ -5,7 +5,8 @@ import { UserError } from "../../../base/errors.ts";
 
 /** 32 MiB of memory. */
 const cost = "15$8$3";
-const [shortest, longest] = [12, 256];
+const shortest = 12;
+const longest = 256;
 /** The hash for users without a password, so that they take as long as others. No password has it. */
 const nobodys = `scrypt$${cost}$${"A".repeat(22)}$${"A".repeat(43)}`;
 
@@ -47,6 +48,7 @@ export function isDeviceMark(mark: string, hash: string | undefined): boolean {
 
 /** Takes the same time wherever the texts differ. */
 export function isSame(one: string, other: string): boolean {
-  const [a, b] = [Buffer.from(one), Buffer.from(other)];
+  const a = Buffer.from(one);
+  const b = Buffer.from(other);
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -40,7 +40,8 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
   const nameOf = (name: string) => parseName(name, "user name");
   return {
     addUser(asked, context) {
-      const [name, role] = [nameOf(asked.name), roleOf(asked.role)];
+      const name = nameOf(asked.name);
+      const role = roleOf(asked.role);
       return issueToken(parts, asked, context, (token) => ({ kind: "user-add", name, role, ...token }));
     },
     createUserToken(asked, context) {
@@ -50,8 +51,12 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     async listUsers({ read }, context) {
       const freshness = await readAs(parts, read, context);
       const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
-        ...{ name, role: user.role, keys },
-        ...{ invited: user.token !== null, hasPassword: user.password !== undefined, issuer: user.oidc?.issuer ?? "" },
+        name,
+        role: user.role,
+        keys,
+        invited: user.token !== null,
+        hasPassword: user.password !== undefined,
+        issuer: user.oidc?.issuer ?? "",
         apiTokens: user.apiTokens?.map(apiTokenInfo),
       }));
       return { freshness, users };
@@ -99,7 +104,8 @@ async function issueToken(
       next: "Run `blixard cluster secure`.",
     });
   const secret = createSecret();
-  const [sha256, ttlMs] = [hashOfSecret(secret), (asked.ttlSeconds || defaultTtlSeconds) * 1000];
+  const sha256 = hashOfSecret(secret);
+  const ttlMs = (asked.ttlSeconds || defaultTtlSeconds) * 1000;
   const command = commandWith({ sha256, ttlMs });
   const { value } = await requests.execute<TokenIssued>(
     hashedEnvelope(parts, asked, command, context),
@@ -147,7 +153,9 @@ function contactsOf({ replica, clusterId }: ServiceParts): Init<ContactsResponse
     clusterId: clusterId(),
     authorities: listAuthorities(machine).map(({ certificate }) => Buffer.from(certificate, "base64")),
     nodes: members(configuration).map(({ id, name, address }) => ({
-      ...{ id, name, address },
+      id,
+      name,
+      address,
       keys: machine.credentials.get(nodeSubject(id))?.keys ?? [],
     })),
   };

@@ -11,7 +11,9 @@ import type { IdentifySecret } from "../../../transport/web-secrets.ts";
 import { hashOfSecret, wallClock } from "../../host/concrete.ts";
 
 export function webCallerOf(state: MachineState, secret: string): ReturnType<IdentifySecret> {
-  const [sha256, nowMs, owner] = [hashOfSecret(secret), wallClock(), userOfApiToken(secret)];
+  const sha256 = hashOfSecret(secret);
+  const nowMs = wallClock();
+  const owner = userOfApiToken(secret);
   const holder = owner === undefined ? holderOf(state, sha256, nowMs) : holderOfApiToken(state, owner, sha256, nowMs);
   if (holder === undefined) return undefined;
   const { name, role, number } = holder;

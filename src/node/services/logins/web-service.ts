@@ -80,7 +80,13 @@ async function statusOf(parts: WebParts, context: CallContext): Promise<Init<mes
   const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(machine);
   const authority = files === null ? machine.web.get(webKey)?.authority : undefined;
   return {
-    ...{ isOn, port, loginSeconds: loginMs / 1000, urls, proxies, files, servers },
+    isOn,
+    port,
+    loginSeconds: loginMs / 1000,
+    urls,
+    proxies,
+    files,
+    servers,
     oidc: oidc === undefined ? null : { ...oidc, clientSecret: "" },
     authority: authority === undefined ? "" : certificateOf(authority).toString(),
     authorityNames: authority?.names ?? [],
@@ -114,7 +120,9 @@ export function changedSettings(before: WebSettings, asked: Omit<messages.SetWeb
   if ((asked.port ?? 0) > 65_535) throw wrong(`there is no port ${asked.port}`, "Give 0 to 65535.");
   if (urls.length > 16 || proxies.length > 16) throw wrong("there are too many URLs or proxies", "Give at most 16.");
   return {
-    ...{ isOn: asked.isOn ?? before.isOn, port: asked.port ?? before.port, loginMs },
+    isOn: asked.isOn ?? before.isOn,
+    port: asked.port ?? before.port,
+    loginMs,
     ...(urls.length > 0 && { urls }),
     ...(proxies.length > 0 && { proxies }),
     ...(files && { files }),

@@ -85,7 +85,8 @@ export function targetViews(machine: MachineState): readonly NotifyTargetView[] 
   const changes = changesAfter(machine, 0);
   return machine.targets.keys().map((name) => {
     const { settings, sentIndex, failure = "" } = machine.targets.get(name) as TargetRecord;
-    const [kind, destination] = [settings.mail === undefined ? "webhook" : "mail", destinationOf(settings)];
+    const kind = settings.mail === undefined ? "webhook" : "mail";
+    const destination = destinationOf(settings);
     const unsent = changes.filter(({ index }) => index > sentIndex).length;
     return { name, kind, destination, everyMs: settings.everyMs, unsent, failure };
   });

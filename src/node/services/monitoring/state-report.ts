@@ -68,7 +68,8 @@ function reportGroup(replica: Replica, report: Report): void {
   report("blixard_raft_is_leader", { group }, raft.role === "Leader" ? 1 : 0);
   report("blixard_raft_term", { group }, raft.currentTerm);
   report("blixard_raft_applied_index", { group }, appliedIndex);
-  const [lagMs, tree] = [lagOf(replica), treeSizeOf(replica.machine)];
+  const lagMs = lagOf(replica);
+  const tree = treeSizeOf(replica.machine);
   if (lagMs !== null) report("blixard_raft_lag_seconds", { group }, lagMs / 1000);
   report("blixard_keys_bytes", { group }, tree.bytes);
   report("blixard_keys_limit_bytes", { group }, tree.limitBytes);
@@ -186,7 +187,8 @@ export function reportRoom(workers: readonly WorkerRoom[], report: Report): void
 
 function reportWorkers({ replica, health }: ReportParts, report: Report): void {
   const workers = listWorkers(replica.machine).map(({ worker: { node, name, admin } }) => ({
-    ...{ name, admin },
+    name,
+    admin,
     ...health(node),
   }));
   for (const { of, count } of countEqual(workers, ({ health, admin }) => ({ health, admin })))

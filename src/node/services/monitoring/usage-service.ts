@@ -73,7 +73,12 @@ async function usageOf(parts: UsageParts, subject: Subject, asked: UsageRequest,
   const { stepMs, points } = ranges[range];
   const untilMs = Date.now();
   const empty = {
-    ...{ name: vm?.spec.name ?? worker, worker, range, stepMs, untilMs, fromMs: untilMs - stepMs * points },
+    name: vm?.spec.name ?? worker,
+    worker,
+    range,
+    stepMs,
+    untilMs,
+    fromMs: untilMs - stepMs * points,
     ...(vm && { cpus: vm.spec.cpus, memoryBytes: vm.spec.memoryMib * 2 ** 20 }),
   } satisfies Init<UsageResponse>;
   try {
@@ -117,7 +122,10 @@ async function localUsage(parts: UsageParts, { vm }: Subject, worker: string, ra
   const measured = sampler.measuredOf(id);
   const latest = measured?.meter.latest ?? null;
   return {
-    ...{ untilMs, points, marks, ...(vm === undefined && sampler.size) },
+    untilMs,
+    points,
+    marks,
+    ...(vm === undefined && sampler.size),
     latest: latest && { timeMs: latest.fromMs, ...latest.values },
     missing: [
       ...absentWorkers(parts, marks),

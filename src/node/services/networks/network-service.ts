@@ -47,7 +47,8 @@ export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandle
 /** Leaves out the fields that the request has not set. */
 function settingsOf(asked: NetworkSettings): object {
   const { range, internal, encrypted, project, bridge, vlan, poolFirst: first, poolLast: last, gateway, dns } = asked;
-  const [pool, servers] = [(first || last) && { first, last }, dns.length > 0 && dns];
+  const pool = (first || last) && { first, last };
+  const servers = dns.length > 0 && dns;
   const fields = { range, internal, encrypted, project, bridge, vlan, pool, gateway, dns: servers };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
 }
@@ -61,7 +62,11 @@ function viewOf(machine: MachineState, network: NetworkRecord): Init<NetworkView
     return problem === null ? [] : [{ name: worker?.name ?? node, reason: textOf(problem, levelOf(machine)) }];
   });
   return {
-    ...{ name, number, vms: machine.networkVms.get(name)?.size ?? 0, addresses: last - first + 1, absent },
+    name,
+    number,
+    vms: machine.networkVms.get(name)?.size ?? 0,
+    addresses: last - first + 1,
+    absent,
     settings: { ...settings, poolFirst: pool?.first ?? "", poolLast: pool?.last ?? "" },
   };
 }

@@ -64,7 +64,8 @@ export async function networkStatus(
   const vms = vmsIn(machine, name);
   const workers = await Promise.all(
     membersOf(machine, network, vms).map(async (member) => ({
-      ...{ ...member, name: machine.workers.get(member.node)?.name ?? member.node },
+      ...member,
+      name: machine.workers.get(member.node)?.name ?? member.node,
       vms: vms.filter(({ owner }) => owner === member.node).length,
       ...(await partOf(parts, member, name, context)),
     })),

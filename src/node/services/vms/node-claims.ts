@@ -108,6 +108,7 @@ function addressesOfNodes({ machine, members: all }: KnownNodes): readonly { nam
 }
 
 function isSameIp(one: string, other: string): boolean {
-  const [left, right] = [parseIp(one), parseIp(other)];
+  const left = parseIp(one);
+  const right = parseIp(other);
   return left !== null && left.family === right?.family && left.value === right.value;
 }

@@ -49,12 +49,15 @@ function limitsOf(asked: readonly ProjectResource[]): Readonly<Record<string, nu
 }
 
 function viewOf(machine: MachineState, name: string): ProjectView {
-  const [limits = {}, usage = noUsage] = [machine.projects.get(name), machine.projectUsage.get(name)];
+  const limits = machine.projects.get(name) ?? {};
+  const usage = machine.projectUsage.get(name) ?? noUsage;
   return {
     name,
     resources: resources.map((resource) => ({
-      ...{ resource, used: usage[resource] },
-      ...{ isLimited: limits[resource] !== undefined, limit: limits[resource] ?? 0 },
+      resource,
+      used: usage[resource],
+      isLimited: limits[resource] !== undefined,
+      limit: limits[resource] ?? 0,
     })),
   };
 }

@@ -64,7 +64,11 @@ export function programSpecOf(kind: WorkloadKind, request: VmCreateRequest, run:
   const { cpus, memoryMib } = request;
   return {
     name: parseWorkload(kind, request.name),
-    ...{ driver: "process", cpus, memoryMib: memoryMib === 0 ? 64 : memoryMib, diskMib: 0, image: "default" as Name },
+    driver: "process",
+    cpus,
+    memoryMib: memoryMib === 0 ? 64 : memoryMib,
+    diskMib: 0,
+    image: "default" as Name,
     run,
     ...optionalFieldsOf(request),
   };

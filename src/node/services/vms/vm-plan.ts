@@ -67,7 +67,8 @@ export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: 
     change: {
       further: all.filter(isFurther),
       ...outcomeOf(parts, vm, named, all),
-      ...{ start: isStarted(vm), isPaused: vm.desired === "paused" },
+      start: isStarted(vm),
+      isPaused: vm.desired === "paused",
     },
   };
 }

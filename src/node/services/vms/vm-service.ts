@@ -97,7 +97,8 @@ export async function* listKind(
   const records = listVms(machine);
   const isAsked = ({ spec }: VmRecord): boolean =>
     kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
-  let [count, textBytes] = [0, 0];
+  let count = 0;
+  let textBytes = 0;
   for await (const slice of slicesOf(records)) {
     const vms: Init<VmView>[] = [];
     for (const vm of slice.filter(isAsked)) {
@@ -214,7 +215,8 @@ async function deleteVm(
   request: VmNameRequest,
   context: CallContext,
 ): Promise<Init<VmResponse>> {
-  const [name, uuid] = [parseWorkload("vm", request.name), request.uuid];
+  const name = parseWorkload("vm", request.name);
+  const uuid = request.uuid;
   if (uuid !== "") requireLevel(parts, deletionLevel, "VMs can be deleted by their uuid");
   return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
 }

@@ -80,8 +80,13 @@ export async function setVm(
   const diskWaitsFor = hasOtherDisks || diskMib > 0 ? await fitDisks(parts, vm, context, only) : "";
   const size = next ?? spec;
   return {
-    ...{ index, changed: value.changed, cpus: size.cpus, memoryMib: size.memoryMib, diskMib: usedMib(spec) },
-    ...{ labels: spec.labels ?? [], restart: spec.restart?.when ?? "never" },
+    index,
+    changed: value.changed,
+    cpus: size.cpus,
+    memoryMib: size.memoryMib,
+    diskMib: usedMib(spec),
+    labels: spec.labels ?? [],
+    restart: spec.restart?.when ?? "never",
     cpusWait: next !== undefined && next.cpus !== spec.cpus,
     memoryWaits: next !== undefined && next.memoryMib !== spec.memoryMib,
     diskWaitsFor,
@@ -168,7 +173,8 @@ function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: V
 
 /** Returns what a change does not achieve by itself, not even at the next start. */
 export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
-  const [was, spec] = [withNextSettings(before).spec, withNextSettings(after).spec];
+  const was = withNextSettings(before).spec;
+  const spec = withNextSettings(after).spec;
   const changed = differingSettings(was, spec);
   const title = titleOf(spec.name);
   const notes: string[] = [];

@@ -92,7 +92,8 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
   const all = chosen.map(({ id, name }): RoundMachine => ({ node: id, name: name as Name }));
   const machines = pendingMachines(machine, { machines: all, done: [] }, raft.leader);
   const problems = runningRound(machine) === undefined ? [] : [textOf(phrase("round-running"), maintenanceLevel)];
-  const [plans, turns] = [[] as WorkloadPlan[], [] as MaintenancePlan["turns"][number][]];
+  const plans: WorkloadPlan[] = [];
+  const turns = [] as MaintenancePlan["turns"][number][];
   for (const [at, { node, name }] of machines.entries()) {
     const worker = machine.workers.get(node);
     const own = isEmptied(worker) ? drainOf(worker) : undefined;

@@ -72,7 +72,9 @@ export function drainView(machine: MachineState, { node, drain }: WorkerRecord):
   const away = awayFrom(machine, node);
   const staying = drain.returnIndex === undefined ? [] : away.filter((vm) => !isReturning(machine, vm));
   return {
-    ...{ by: drain.by, live: drain.fallback !== undefined, away: away.length },
+    by: drain.by,
+    live: drain.fallback !== undefined,
+    away: away.length,
     returning: drain.returnIndex === undefined ? 0 : away.length - staying.length,
     notReturned: staying.slice(0, listedStaying).map(({ spec: { name }, origin }) => ({
       kind: kindOf(name),

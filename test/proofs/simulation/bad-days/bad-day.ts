@@ -58,7 +58,8 @@ export class BadDay {
   /** The cluster has three voters and one learner, which is the last node. */
   constructor({ world, newNode }: SimulationParts, role: Role) {
     const all = [...world.nodes.values()];
-    const [leader, learner] = [leaderOf(world)!, all.at(-1)!];
+    const leader = leaderOf(world)!;
+    const learner = all.at(-1)!;
     const voters = all.filter((node) => node !== leader && node !== learner);
     const nodeFor = (part: Part) =>
       part === "leader" ? leader : part === (role.learner ?? "spare") ? learner : voters.pop()!;

@@ -30,8 +30,22 @@ interface PlaceInRun extends Place {
 
 /** Fields with one of a few words. Such a field is changed to each of the others. */
 const wordFields = new Set([
-  ...["event", "kind", "op", "how", "reason", "code", "state", "room", "bond", "failover"],
-  ...["desired", "observed", "fromDesired", "fromObserved", "toDesired", "toObserved"],
+  "event",
+  "kind",
+  "op",
+  "how",
+  "reason",
+  "code",
+  "state",
+  "room",
+  "bond",
+  "failover",
+  "desired",
+  "observed",
+  "fromDesired",
+  "fromObserved",
+  "toDesired",
+  "toObserved",
 ]);
 
 /** Yields the verdict of each edit. */

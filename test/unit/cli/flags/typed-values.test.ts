@@ -58,7 +58,9 @@ test("a rule for keeping may have blanks", () => {
 
 test("a target is a path of this machine, or is in S3", () => {
   expect(["S3://backups/Site/", "/mnt/a:b", "./~"].map(parseTarget)).toEqual([
-    ...["s3://backups/Site", "/mnt/a:b", `${process.cwd()}/~`],
+    "s3://backups/Site",
+    "/mnt/a:b",
+    `${process.cwd()}/~`,
   ]);
   for (const text of ["nas.example.org:/export", "me@nas:backups", "[fd00::1]:/a", "\\\\nas\\share", "//nas/share"])
     expect(() => parseTarget(text), text).toThrow("names a server");

@@ -29,7 +29,8 @@ afterEach(() => {
 
 test("an update replaces single files, so the directory and the key are there all the time", async () => {
   const inodes = (): readonly number[] => [pathOf("prod"), pathOf("prod", "key.pem")].map((path) => statSync(path).ino);
-  const [before, authority] = [inodes(), readFileSync(pathOf("prod", "ca.pem"), "utf8")];
+  const before = inodes();
+  const authority = readFileSync(pathOf("prod", "ca.pem"), "utf8");
   const context = await readContext("prod");
   await Promise.all([1, 2, 3].map(() => context.update(async () => contacts("127.0.0.1:2"))));
   expect(inodes()).toEqual(before);

@@ -27,7 +27,9 @@ async function twoNodes(during: (step: Step, relay: Relay) => unknown, timeoutMs
   const relay: Relay = await startRelay((await serve("n1", (step) => during(step, relay))).address);
   const others = [(await serve("n2", () => {})).address];
   const daemon = new DaemonSession({
-    ...{ address: relay.address, timeoutMs, notify: () => {} },
+    address: relay.address,
+    timeoutMs,
+    notify: () => {},
     connect: (address, options) => connectClient(address, { ...options, others }),
   });
   onTestFinished(() => daemon.close());

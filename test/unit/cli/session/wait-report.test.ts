@@ -19,7 +19,8 @@ test("at a terminal a wait has one line, which is erased at its end and by other
 });
 
 test("in a log each state has one line, and new figures one in 30 s", async () => {
-  const [lines, clock] = [[] as string[], new FakeClock()];
+  const lines = [] as string[];
+  const clock = new FakeClock();
   const report = new WaitReport((line) => lines.push(line), clock, false);
   for (let seconds = 0; seconds <= 60; seconds += 1) {
     report.show(`sending to n2: ${seconds} % of 1.5 GiB`);

@@ -65,10 +65,7 @@ describe("suggestions for the word at the cursor", () => {
     await complete(["vm", "status", ""], parts);
     await complete(["vm", "status", "--context", "prod", ""], parts);
     await complete(["vm", "status", "--addr=127.0.0.1:6", "--context=prod", ""], parts);
-    expect(asked).toEqual([
-      ...["vm@127.0.0.1:5", "vm@127.0.0.1:6", "vm@null"],
-      ...["vm@null in prod", "vm@127.0.0.1:6 in prod"],
-    ]);
+    expect(asked).toEqual(["vm@127.0.0.1:5", "vm@127.0.0.1:6", "vm@null", "vm@null in prod", "vm@127.0.0.1:6 in prod"]);
   });
 });
 

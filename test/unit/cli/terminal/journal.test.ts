@@ -15,6 +15,11 @@ test("stderr is the journal only if it is the stream that systemd has opened", (
   const { dev, ino } = statSync(path, { bigint: true });
   const streams = [`${dev}:${ino}`, `${dev}:${ino + 1n}`, `${dev + 1n}:${ino}`, "", "8", undefined];
   expect(streams.map((JOURNAL_STREAM) => isJournal({ JOURNAL_STREAM }, descriptor))).toEqual([
-    ...[true, false, false, false, false, false],
+    true,
+    false,
+    false,
+    false,
+    false,
+    false,
   ]);
 });

@@ -14,7 +14,8 @@ test("an answer has a warning only if it is more than a second old, or of unknow
 });
 
 test("the id of a node becomes its name, except in a path and behind another name", () => {
-  const [id, other] = ["8192d131-01d3-456a-8306-2516eca169d5", "07458d67-01d3-456a-8306-2516eca169d5"];
+  const id = "8192d131-01d3-456a-8306-2516eca169d5";
+  const other = "07458d67-01d3-456a-8306-2516eca169d5";
   const kept = `old-n1 (${id}), n1 (${other}), /traces/${id}, ${other}`;
   expect(withNodeNames(`${id}: not ${id}, ${kept}`, new Map([[id, "n1"]]))).toBe(`n1: not n1, ${kept}`);
   expect(withNodeNames(`worker n1 (${id}): it is full`, new Map([[id, "n1"]]))).toBe("worker n1: it is full");

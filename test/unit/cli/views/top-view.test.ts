@@ -7,7 +7,10 @@ const gib = 1024 ** 3;
 const idle: MachineUse = {
   processors: 4,
   busySeconds: 100,
-  ...{ memoryBytes: 8 * gib, freeMemoryBytes: 6 * gib, diskBytes: 100 * gib, freeDiskBytes: 50 * gib },
+  memoryBytes: 8 * gib,
+  freeMemoryBytes: 6 * gib,
+  diskBytes: 100 * gib,
+  freeDiskBytes: 50 * gib,
   vms: [],
 };
 const vm = (name: string, cpuSeconds: number, memoryBytes = gib) => ({ uuid: name, name, cpuSeconds, memoryBytes });

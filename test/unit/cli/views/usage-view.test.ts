@@ -5,8 +5,13 @@ import type { UsageResponse } from "../../../../src/transport/messages.generated
 
 const minute = 60_000;
 const pointAt = (step: number) => ({
-  ...{ timeMs: step * 30_000, cpuPercent: step < 60 ? 2 : 100, memoryBytes: 2 ** 29 },
-  ...{ diskRead: 0, diskWritten: step * 2 ** 20, received: null, sent: null },
+  timeMs: step * 30_000,
+  cpuPercent: step < 60 ? 2 : 100,
+  memoryBytes: 2 ** 29,
+  diskRead: 0,
+  diskWritten: step * 2 ** 20,
+  received: null,
+  sent: null,
 });
 const markAt = (minutes: number, kind: string, vm: string) => ({
   timeMs: minutes * minute,
@@ -16,8 +21,16 @@ const markAt = (minutes: number, kind: string, vm: string) => ({
   to: "n2",
 });
 const usage: UsageResponse = {
-  ...{ name: "web", worker: "n2", range: "hour", fromMs: 0, untilMs: 60 * minute, stepMs: 30_000 },
-  ...{ cpus: 2, memoryBytes: 2 ** 30, latest: pointAt(119), missing: ["n1 is away"] },
+  name: "web",
+  worker: "n2",
+  range: "hour",
+  fromMs: 0,
+  untilMs: 60 * minute,
+  stepMs: 30_000,
+  cpus: 2,
+  memoryBytes: 2 ** 30,
+  latest: pointAt(119),
+  missing: ["n1 is away"],
   points: Array.from({ length: 120 }, (_, step) => pointAt(step)).filter((_, step) => step < 80 || step >= 90),
   marks: [markAt(10, "move", "web"), markAt(44, "failover", "web")],
 };

@@ -35,14 +35,20 @@ describe("the catalogue", () => {
   test("has five systems, each with its user and a checksum list from the same host over HTTPS", () => {
     const rows = readCatalogue();
     expect(rows.map(({ name, image }) => `${name} ${loginUserOf(image)}`)).toEqual([
-      ...["debian:13 debian", "debian:12 debian", "ubuntu:24.04 ubuntu", "alma:9 almalinux", "alpine:3 alpine"],
+      "debian:13 debian",
+      "debian:12 debian",
+      "ubuntu:24.04 ubuntu",
+      "alma:9 almalinux",
+      "alpine:3 alpine",
     ]);
     for (const { url, checksums = "" } of rows) expect(new URL(checksums).origin).toBe(`https://${new URL(url).host}`);
   });
 
   test("is replaced by the file in BLIXARD_IMAGE_CATALOGUE", () => {
     useCatalogue(row);
-    const [name, image, url] = ["shop:1.2", "shop-1-2", "https://images.example/shop.img"];
+    const name = "shop:1.2";
+    const image = "shop-1-2";
+    const url = "https://images.example/shop.img";
     expect(readCatalogue()).toEqual([{ name, image, url, memoryMib: 1_024, diskMib: 20_480, user: "tim" }]);
     expect(["shop-1-2", "debian-13", "web"].map(loginUserOf)).toEqual(["tim", "debian", undefined]);
   });

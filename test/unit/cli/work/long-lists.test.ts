@@ -29,7 +29,10 @@ async function listVms({ after }: VmListRequest) {
 }
 
 const handlers = {
-  ...{ cluster: { nodeStatus: async () => ({}) }, kv: {}, image: {}, task: {} },
+  cluster: { nodeStatus: async () => ({}) },
+  kv: {},
+  image: {},
+  task: {},
   vm: { list: listVms, listVolumes: async ({ after }: VolumeListRequest) => volumePage(volumes, after) },
   service: { list: listVms },
   worker: { setAdmin: async () => ({ worker: { name: "n2", admin: "draining" } }) },

@@ -52,7 +52,11 @@ test("a flag overrides the environment, and the environment overrides the file",
   const inFile = await read(text, "--id", "n2", "--no-open");
   expect(inFile.flags).toMatchObject({ id: "n2", open: false, heartbeat: 40, "isolate-guests": false });
   expect(inFile.sources).toMatchObject({
-    ...{ id: "flag", open: "flag", heartbeat: "file", "isolate-guests": "file", verify: "default" },
+    id: "flag",
+    open: "flag",
+    heartbeat: "file",
+    "isolate-guests": "file",
+    verify: "default",
   });
   vi.stubEnv(variable, "1");
   const inEnvironment = await read(text);

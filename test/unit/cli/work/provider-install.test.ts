@@ -46,7 +46,8 @@ test("the script runs the program that was installed last, and its checksum in l
 });
 
 test("after an upgrade of the package, the script runs the new program while the former one still exists", () => {
-  const [former, command] = [programIn("v1"), join(home, "bin/blixard")];
+  const former = programIn("v1");
+  const command = join(home, "bin/blixard");
   mkdirSync(dirname(command));
   symlinkSync(former, command);
   const file = fileOf(installProvider(former, undefined));
@@ -61,7 +62,8 @@ test.each([".tofurc", ".terraformrc", ".terraform.d/mirror.tfrc", "xdg/opentofu/
     vi.stubEnv("XDG_CONFIG_HOME", join(home, "xdg"));
     const text =
       'disable_checkpoint = true\nprovider_installation {\n  filesystem_mirror { path = "/srv/mirror" }\n}\n';
-    const [file, mirror] = [write(path, text), join(home, "mirror")];
+    const file = write(path, text);
+    const mirror = join(home, "mirror");
     const { notes = [] } = installProvider(programIn("one"), mirror);
     expect(readFileSync(file, "utf8")).toBe(text);
     expect(notes[0]).toContain(file);

@@ -36,12 +36,23 @@ function surveyOf(given: Given = {}): ClusterSurvey {
   const { off = [], learners = [], names = ["n1", "n2", "n3", "n4", "n5"], reports = {}, bytes = 0 } = given;
   const voterIds = ["n3", "n4", "n5"];
   const shard = {
-    ...{ group: "shard-1", id: "shard-1-9", state: "open", founderId: "", preferredId: "" },
-    ...{ voterIds, learnerIds: [], leavingIds: [], ...given.shard },
+    group: "shard-1",
+    id: "shard-1-9",
+    state: "open",
+    founderId: "",
+    preferredId: "",
+    voterIds,
+    learnerIds: [],
+    leavingIds: [],
+    ...given.shard,
   };
   const roleOf = (id: string): string => (learners.includes(id) ? "learner" : "voter");
   const groupOf = (self: string, leaderId: string, ids: readonly string[]): Init<GroupStatus> => ({
-    ...{ leaderId, role: self === leaderId ? "leader" : "follower", term: 2, appliedIndex: 50, commitIndex: 50 },
+    leaderId,
+    role: self === leaderId ? "leader" : "follower",
+    term: 2,
+    appliedIndex: 50,
+    commitIndex: 50,
     members: ids.map((id) => ({
       id,
       name: id,

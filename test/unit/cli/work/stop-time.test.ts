@@ -13,7 +13,12 @@ import { blixard } from "../captured.ts";
 import { FakeClock } from "../fake-clock.ts";
 
 const viewOf = (observed: string, details: object) => ({
-  ...{ name: "db", uuid: "u", ownerId: "n1", ownerName: "n1", desired: "stopped", doing: "" },
+  name: "db",
+  uuid: "u",
+  ownerId: "n1",
+  ownerName: "n1",
+  desired: "stopped",
+  doing: "",
   observed,
   details: JSON.stringify(details),
 });

@@ -10,11 +10,15 @@ const hash = (number: number): string => String(number).padStart(2, "0").repeat(
 const ci = name("ci");
 const addUser = { kind: "user-add", name: ci, role: "operator", sha256: hash(99), ttlMs: 60_000 } as const;
 const create = (number: number, more: object = {}): ApiTokenCommand => ({
-  ...{ kind: "api-token-create", name: ci, sha256: hash(number), ttlMs: 60_000 },
+  kind: "api-token-create",
+  name: ci,
+  sha256: hash(number),
+  ttlMs: 60_000,
   ...more,
 });
 const revoke = (number: number): ApiTokenCommand => ({
-  ...{ kind: "api-token-revoke", name: ci },
+  kind: "api-token-revoke",
+  name: ci,
   id: name(hash(number).slice(0, 12)),
 });
 const roleOf = (log: MachineLog, number: number, user = "ci") =>
@@ -95,7 +99,8 @@ test("a user of a provider of OpenID Connect gets no token, which would keep the
   const roles = [{ group: "ops", role: "admin" }] as const;
   const oidc = { issuer: "https://id.example.org", clientId: "blixard", groupsClaim: "groups", roles };
   log.accept({ kind: "web-set", settings: { isOn: true, port: 8443, loginMs: 60_000, oidc } });
-  const [olga, { issuer }] = [name("olga"), oidc];
+  const olga = name("olga");
+  const { issuer } = oidc;
   log.accept({ kind: "web-oidc-login", issuer, subject: "s", names: [olga], role: "admin", login: hash(50) });
   expect(log.refuse(create(1, { name: olga }))).toMatch(/^WRONG_STATE user olga logs in by OpenID Connect/);
 });

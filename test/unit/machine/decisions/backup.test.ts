@@ -14,7 +14,9 @@ const vms = ["a", "b", "c", "d", "e"];
 const plain = { all: true, cluster: true, minutes: [120], zone: "UTC", to: "/mnt/b", local: false, keep: {} };
 const good = { file: "f", takenMs: 1, bytes: 1 };
 const scheduling = (schedule: string, more: Partial<ScheduleSettings> = {}): Command => ({
-  ...{ kind: "backup-schedule", name: name(schedule), id: `id-${schedule}` },
+  kind: "backup-schedule",
+  name: name(schedule),
+  id: `id-${schedule}`,
   settings: { ...plain, ...more },
 });
 

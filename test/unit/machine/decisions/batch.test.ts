@@ -17,7 +17,9 @@ import { partsOf, shareOf } from "../../../../src/machine/state/shards.ts";
 import { rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { foundedFrom, keyIn, put, ShardedLogs } from "../sharded-logs.ts";
 
-const [a, b, c] = [keyIn(1, 1, 1), keyIn(1, 2), keyIn(1, 1, 3)];
+const a = keyIn(1, 1, 1);
+const b = keyIn(1, 2);
+const c = keyIn(1, 1, 3);
 
 function begin(all: ShardedLogs, operations: readonly KvOperation[], client = `c${all.meta.index}`) {
   const { meta, logs } = all;
@@ -127,7 +129,8 @@ test("a request that one group has answered before a split is not applied again"
 
 test("locked keys do not leave, new batches wait for a split, and the new shard must be told", () => {
   const all = new ShardedLogs().split(2);
-  const [locked, aborted] = [begin(all, [put(b), put(c)]), begin(all, [put(`${b}2`), put(`${c}2`)])];
+  const locked = begin(all, [put(b), put(c)]);
+  const aborted = begin(all, [put(`${b}2`), put(`${c}2`)]);
   locked.decide();
   expect(all.logs[1]!.refuse({ kind: "shard-part", count: 3, depth: 1 })).toContain("locked");
   locked.complete();

@@ -15,8 +15,11 @@ const off = (of = epoch): Command => ({ kind: "lease-off", node: "n1", epoch: of
 const expire = () => log.accept({ kind: "lease-expire", node: "n1", epoch });
 const acquire = () =>
   ({ epoch } = log.accept<{ epoch: number }>({
-    ...{ kind: "lease-acquire", node: "n1", epoch },
-    ...{ leaseMs: 10_000, killBudgetMs: 5_000 },
+    kind: "lease-acquire",
+    node: "n1",
+    epoch,
+    leaseMs: 10_000,
+    killBudgetMs: 5_000,
   }));
 const happened = (what: string) => eventsAfter(log.state, 0, 100).events.filter((event) => event.what === what);
 

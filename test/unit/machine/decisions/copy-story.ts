@@ -4,7 +4,8 @@ import type { Command } from "../../../../src/machine/model/commands.ts";
 import { getVm, listCopies, secondCopyOf } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
-export const [db, uuid] = [name("db"), uuidFor("db")];
+export const db = name("db");
+export const uuid = uuidFor("db");
 
 /** `db` runs on n1, and its second copy is in sync on n2. */
 export class CopyStory {

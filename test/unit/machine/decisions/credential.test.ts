@@ -7,12 +7,19 @@ import { MachineLog, name } from "../machine-log.ts";
 
 const [one, two, three] = ["1", "2", "3"].map((digit) => digit.repeat(64)) as [string, string, string];
 const authority = (pin: string, after: string | null): Command => ({
-  ...{ kind: "authority-add", pin, after },
-  ...{ certificate: "AA==", sealedKey: "AA==" },
+  kind: "authority-add",
+  pin,
+  after,
+  certificate: "AA==",
+  sealedKey: "AA==",
 });
 const use = (node: string, publicKey: string, tokenId = "t"): Command => ({
-  ...{ kind: "token-use", tokenId, sha256: one },
-  ...{ name: name("two"), node, publicKey },
+  kind: "token-use",
+  tokenId,
+  sha256: one,
+  name: name("two"),
+  node,
+  publicKey,
 });
 const keysOf = (log: MachineLog, node: string) => log.state.credentials.get(`node/${node}`)?.keys;
 

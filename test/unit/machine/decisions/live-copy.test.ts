@@ -21,7 +21,8 @@ function cluster(isInSync = true, level = 6) {
   /** Returns the hand-over. */
   const begin = (to?: string) => {
     log.accept({ kind: "vm-carry", name: vm.name, disk: true, ...(to && { to }) });
-    const [move, node] = [log.index, getVm(log.state, "db")!.migration!.to!];
+    const move = log.index;
+    const node = getVm(log.state, "db")!.migration!.to!;
     log.accept({ kind: "volume-copied", ...vm, node, move, failure: null });
     return { kind: "vm-hand-over", ...vm, node, generation: 1, move } as const;
   };

@@ -9,8 +9,14 @@ import { withKeptVariables } from "../../../../src/node/services/vms/new-vm-firm
 import { MachineLog, name, worker } from "../machine-log.ts";
 
 const qemu = {
-  ...{ version: "7.2.0", accelerator: "tcg", machines: ["microvm", "pc-q35-7.2"], uefiBytes: 2_097_152 },
-  ...{ vendor: "v", processor: "p", models: ["qemu64-v1"], features: ["lm"] },
+  version: "7.2.0",
+  accelerator: "tcg",
+  machines: ["microvm", "pc-q35-7.2"],
+  uefiBytes: 2_097_152,
+  vendor: "v",
+  processor: "p",
+  models: ["qemu64-v1"],
+  features: ["lm"],
 };
 
 function cluster(lacks?: readonly string[], level = 6): MachineLog {
@@ -101,6 +107,11 @@ test("from level 6 on, a new VM of an image for UEFI keeps its variables", () =>
 
 test("each setting of the preset for Windows can be replaced", () => {
   expect(withPreset({ "disk-bus": "virtio" } as never, "windows")).toEqual({
-    ...{ firmware: "secure", tpm: true, "disk-bus": "virtio", "nic-model": "e1000e", hyperv: true, clock: "local" },
+    firmware: "secure",
+    tpm: true,
+    "disk-bus": "virtio",
+    "nic-model": "e1000e",
+    hyperv: true,
+    clock: "local",
   });
 });

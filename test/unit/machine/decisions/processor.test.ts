@@ -13,12 +13,19 @@ import { create, MachineLog, name, report, spec, worker } from "../machine-log.t
 
 const olderModels = ["x86-64-v3", "Westmere-v2", "qemu64-v1"];
 const haswell: WorkerQemu = {
-  ...{ version: "7.2.22", accelerator: "kvm", machines: ["microvm", "pc-q35-7.2"], uefiBytes: 2 ** 21 },
-  ...{ vendor: "GenuineIntel", processor: "Xeon E5-2680 v3", features: ["avx2", "lm"] },
+  version: "7.2.22",
+  accelerator: "kvm",
+  machines: ["microvm", "pc-q35-7.2"],
+  uefiBytes: 2 ** 21,
+  vendor: "GenuineIntel",
+  processor: "Xeon E5-2680 v3",
+  features: ["avx2", "lm"],
   models: ["Haswell-v4", ...olderModels],
 };
 const skylake: WorkerQemu = {
-  ...{ ...haswell, processor: "Xeon Gold 6130", features: ["avx2", "avx512f", "lm"] },
+  ...haswell,
+  processor: "Xeon Gold 6130",
+  features: ["avx2", "avx512f", "lm"],
   models: ["Skylake-Server-v4", ...haswell.models],
 };
 const epyc: WorkerQemu = { ...haswell, vendor: "AuthenticAMD", processor: "EPYC", models: ["EPYC-v3", ...olderModels] };
@@ -42,7 +49,8 @@ function processorArgument(model: string, waits = false): string {
 }
 
 test("a VM of QEMU can ask for the processor of its worker", () => {
-  const [older, log] = [MachineLog.started(processorLevel - 1), MachineLog.started(processorLevel)];
+  const older = MachineLog.started(processorLevel - 1);
+  const log = MachineLog.started(processorLevel);
   for (const it of [older, log]) it.accept(worker("n1", { drivers: ["qemu", "process"] }));
   expect(older.refuse(create("db", { driver: "qemu", cpu: "host" }))).toContain("cpu");
   expect(log.refuse(create("db", { cpu: "host" }))).toContain("cannot choose the processor");

@@ -6,7 +6,8 @@ import { emptyState, rowsOf, stateFromRows } from "../../../../src/machine/state
 import { create, MachineLog, name, worker } from "../machine-log.ts";
 
 let log: MachineLog;
-const [web, a] = [name("web"), name("a")];
+const web = name("web");
+const a = name("a");
 const inWeb = (vm: string, more: object = {}) => create(vm, { project: "web", cpus: 1, memoryMib: 64, ...more });
 const limit = (limits: object) => log.accept({ kind: "project-set", name: web, limits });
 const set = (settings: object): Command => ({ kind: "vm-set", name: a, settings });

@@ -9,7 +9,8 @@ import { emptyState, rowsOf, stateFromRows } from "../../../../src/machine/state
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 let log: MachineLog;
-const [db, uuid] = [name("db"), uuidFor("db")];
+const db = name("db");
+const uuid = uuidFor("db");
 const withCopy = { diskMib: 100, driver: "qemu", replicas: 2 } as const;
 const vm = () => getVm(log.state, "db")!;
 const since = (): number => secondCopyOf(log.state, uuid)?.sinceIndex ?? 0;

@@ -98,7 +98,8 @@ test("a service changes its state exactly as the table of transitions allows", (
           if (before === undefined) return;
           log.run(commandOf(log, kind, observed as "running"));
           const after = getVm(log.state, "service/web");
-          const [from, to] = [serviceState(before), after === undefined ? "gone" : serviceState(after)];
+          const from = serviceState(before);
+          const to = after === undefined ? "gone" : serviceState(after);
           if (from === to || to === "gone") continue;
           seen.add(`${from} ${to} ${kind}`);
           expect(serviceSteps[from][to as "running"], `${from} to ${to}`).toContain(kind);

@@ -48,7 +48,8 @@ test("only the latest founding of the latest plan opens", () => {
   const { meta } = all;
   expect(meta.refuse(all.plan(1))).toContain("CONFLICT");
   expect(meta.refuse({ kind: "shard-found", shard: 1, node: "n1" })).toContain("NOT_FOUND");
-  const [first, outdated] = [all.found(), all.plan(1)];
+  const first = all.found();
+  const outdated = all.plan(1);
   meta.accept(all.plan(1, "n3"));
   expect(getShard(meta.state, 1)).toMatchObject({ group: null, leaving: ["n3"] });
   for (const command of [first, outdated, { kind: "shard-found", shard: 1, node: "n1" } as const])
@@ -63,7 +64,9 @@ test("only the latest founding of the latest plan opens", () => {
 test("a parent deletes only the keys of open shards, in portions, and watchers see nothing of it", () => {
   const all = new ShardedLogs().split();
   const parent = all.logs[1]!;
-  const [stays, second, third] = [keyIn(1, 1, 1), keyIn(1, 2), keyIn(1, 1, 3)];
+  const stays = keyIn(1, 1, 1);
+  const second = keyIn(1, 2);
+  const third = keyIn(1, 1, 3);
   for (const key of [stays, second, third])
     parent.accept({ kind: "kv-batch", operations: Array.from({ length: 900 }, (_, at) => put(`${key}${at}`)) });
   expect(parent.refuse({ kind: "shard-drop", count: 2 })).toContain("INVALID_ARGUMENT");

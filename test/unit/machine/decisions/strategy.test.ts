@@ -131,7 +131,8 @@ describe("affinity", () => {
     expect(
       planVm(log.state, spec("mate", { memoryMib: 1, ...by("most-available", { preferNear: ["app=web"] }) })),
     ).toMatchObject({
-      ...{ fits: true, node: "n2" },
+      fits: true,
+      node: "n2",
       workers: [
         { name: "n2", reason: expect.stringContaining("with 1 of the soft wishes open") },
         { name: "n1", verdict: "rejected", reason: "has free only 0 of 1 MiB memory" },

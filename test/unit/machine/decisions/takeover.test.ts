@@ -10,13 +10,21 @@ import { getVm, listWorkers, secondCopyOf } from "../../../../src/machine/state/
 import { workerView } from "../../../../src/node/services/views.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
-const [db, uuid, digest] = [name("db"), uuidFor("db"), "a".repeat(64)];
+const db = name("db");
+const uuid = uuidFor("db");
+const digest = "a".repeat(64);
 const blob = { sha256: "1".repeat(64), bytes: 10 };
 const publish = [{ protocol: "tcp", address: "0.0.0.0", port: 80, guestPort: 80 }] as const;
 const uefi = { firmware: "uefi", machine: "pc-q35-7.2" } as const;
 const qemu = {
-  ...{ version: "7.2.22", accelerator: "kvm", machines: [uefi.machine], uefiBytes: 0 },
-  ...{ vendor: "GenuineIntel", processor: "Xeon", models: ["qemu64-v1"], features: ["lm"] },
+  version: "7.2.22",
+  accelerator: "kvm",
+  machines: [uefi.machine],
+  uefiBytes: 0,
+  vendor: "GenuineIntel",
+  processor: "Xeon",
+  models: ["qemu64-v1"],
+  features: ["lm"],
 };
 const withCopy = { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 } as const;
 const register = (node: string, more: object = {}) =>

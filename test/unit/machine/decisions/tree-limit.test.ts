@@ -86,10 +86,8 @@ property.prop([
   expect(kvCodec.bytesOf(unread)).toBe(kvCodec.bytesOf(record));
   expect(Math.min(mostBytesOf(unread), mostBytesOf(record))).toBeGreaterThanOrEqual(kvCodec.bytesOf(record));
   const row = Buffer.from(`\0/k\0${kvCodec.encode(record)}`);
-  const [lanes, place] = [
-    { low: 0, high: 0 },
-    { keyAt: 1, keyEnd: 3, valueEnd: row.length },
-  ];
+  const lanes = { low: 0, high: 0 };
+  const place = { keyAt: 1, keyEnd: 3, valueEnd: row.length };
   if (kvCodec.hashPacked(lanes, lanes, row, place))
     expect(kvCodec.bytesOfPacked(row, place)).toBe(kvCodec.bytesOf(record));
 });

@@ -131,7 +131,8 @@ test("further disks lie behind the others, stay with the VM, and are counted", (
 });
 
 test("a detached disk stays with the VM until it is deleted, and a new one gets its port", () => {
-  const [db, disk] = [name("db"), "data"];
+  const db = name("db");
+  const disk = "data";
   const add = { kind: "volume-add", name: db, disk: { name: disk, diskMib: 20 } } as const;
   const attach = { kind: "volume-attach", name: db, disk, isAttached: true } as const;
   const remove = { kind: "volume-delete", name: db, disk } as const;

@@ -32,8 +32,12 @@ const made = (node = vm().owner, isMade = true): Command => ({
   made: isMade,
 });
 const copied = (failure: string | null = null, node = "n2"): Command => ({
-  ...{ kind: "volume-copied", name: db, uuid, node },
-  ...{ move: vm().migration?.sinceIndex ?? 1, failure },
+  kind: "volume-copied",
+  name: db,
+  uuid,
+  node,
+  move: vm().migration?.sinceIndex ?? 1,
+  failure,
 });
 const submitPendingMigrations = (): void => pendingMigrations(log.state).forEach((command) => log.run(command));
 const copies = () => listCopies(log.state).map(({ node, isOnly, isForgotten }) => ({ node, isOnly, isForgotten }));
@@ -50,7 +54,10 @@ const loseWorker = (node: string): void => {
 const policy = { failoverAfterMs: 1, driftPermille: 0, degradedAfterMs: 1, failedAfterMs: 1, movesPerMinute: 99 };
 const leaves = () => new LeaseBook(policy).moves(log.state, 0, () => false).map(({ spec }) => spec.name);
 const reassign = (): Command => ({
-  ...{ kind: "vm-reassign", name: db, uuid, from: vm().owner },
+  kind: "vm-reassign",
+  name: db,
+  uuid,
+  from: vm().owner,
   generation: vm().generation,
 });
 
@@ -162,8 +169,11 @@ describe("a disk that is created after the move began", () => {
     begin(100);
     expect(pendingMigrations(log.state)).toEqual([]);
     log.accept({
-      ...{ kind: "volume-copied", ...ofYoung, node: "n2" },
-      ...{ move: young().migration!.sinceIndex, failure: null },
+      kind: "volume-copied",
+      ...ofYoung,
+      node: "n2",
+      move: young().migration!.sinceIndex,
+      failure: null,
     });
     submitPendingMigrations();
     expect(young()).toMatchObject({ owner: "n2", disk: "made", desired: "running" });
@@ -190,8 +200,12 @@ describe("a disk that is created after the move began", () => {
 
 describe("a live migration", () => {
   const handOver = (): Command => ({
-    ...{ kind: "vm-hand-over", name: db, uuid, node: "n2" },
-    ...{ generation: vm().generation, move: vm().migration?.sinceIndex ?? 1 },
+    kind: "vm-hand-over",
+    name: db,
+    uuid,
+    node: "n2",
+    generation: vm().generation,
+    move: vm().migration?.sinceIndex ?? 1,
   });
 
   beforeEach(() => {

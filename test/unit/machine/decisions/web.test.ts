@@ -29,7 +29,8 @@ test("a cluster below the level refuses the commands", () => {
 });
 
 test("the token sets one password, before it expires", () => {
-  const [log, late] = [started(), started()];
+  const log = started();
+  const late = started();
   expect(log.refuse({ ...setPassword, sha256: hash(9) })).toContain("not the latest token");
   log.accept(setPassword);
   expect(holder(MachineLog.restarted(log), 1)).toMatchObject({ name: "anna", role: "viewer" });

@@ -11,7 +11,8 @@ const layout = fc.record({ count: fc.integer({ min: 0, max: 15 }), depth: fc.int
 test("a further shard takes keys only from its parent, and nothing else moves", () => {
   fc.assert(
     fc.property(key, layout, (one, { count, depth }) => {
-      const [before, after] = [shardOf(one, { count, depth }), shardOf(one, { count: count + 1, depth })];
+      const before = shardOf(one, { count, depth });
+      const after = shardOf(one, { count: count + 1, depth });
       if (after !== before) expect([before, after]).toEqual([parentOf(count + 1), count + 1]);
     }),
     { numRuns: 2_000 },

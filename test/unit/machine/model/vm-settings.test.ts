@@ -63,9 +63,20 @@ function file(fileName: string, text: string): string {
 
 /** A value of each setting that is not plain, for its first flag. */
 const samples: Partial<Record<SettingName, string>> = {
-  ...{ image: "second", cpus: "3", memory: "700", disk: "40", volume: "data=8", network: "bridge=br0,vlan=7" },
-  ...{ publish: "udp:8080:80", share: "www=/srv/www", device: "0000:01:00.0", restart: "always" },
-  ...{ health: "console:ready", label: "app=web", placement: "bin-pack", hostname: "shop.example" },
+  image: "second",
+  cpus: "3",
+  memory: "700",
+  disk: "40",
+  volume: "data=8",
+  network: "bridge=br0,vlan=7",
+  publish: "udp:8080:80",
+  share: "www=/srv/www",
+  device: "0000:01:00.0",
+  restart: "always",
+  health: "console:ready",
+  label: "app=web",
+  placement: "bin-pack",
+  hostname: "shop.example",
   "ssh-key": file("key.pub", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 anna\n"),
   "password-file": file("password", "secret\n"),
   "user-data": file("user-data", "#!/bin/sh\necho secret\n"),
@@ -189,9 +200,12 @@ function withoutOffsets(spec: VmSpec): object {
 
 test.each(changeableSettings)("%s is created, compared, changed, shown and exported", async (setting) => {
   const { needs, isSecret, isKept } = vmSettings[setting];
-  const [without, flags] = [await parsed(), await parsed(sampleOf(setting))];
-  const [stage, created] = [new Stage().create(without), new Stage().create(flags)];
-  const [before, status] = [stage.vm.spec, stage.status];
+  const without = await parsed();
+  const flags = await parsed(sampleOf(setting));
+  const stage = new Stage().create(without);
+  const created = new Stage().create(flags);
+  const before = stage.vm.spec;
+  const status = stage.status;
   expect(differingSettings(before, created.vm.spec)).toEqual([setting]);
   expect(created.status).not.toBe(status);
 
@@ -220,8 +234,10 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
 
 test.each(changeableSettings)("%s is in the typed fields of answers", async (setting) => {
   const { needs, isSecret } = vmSettings[setting];
-  const [without, flags] = [await parsed(), await parsed(sampleOf(setting))];
-  const [stage, created] = [new Stage().create(without), new Stage().create(flags)];
+  const without = await parsed();
+  const flags = await parsed(sampleOf(setting));
+  const stage = new Stage().create(without);
+  const created = new Stage().create(flags);
   const before = stage.view.settings;
   expect(created.view).toMatchObject({ nextSettings: null, hiddenSettings: isSecret === true ? [setting] : [] });
   const copy = new Stage().create(created.view.settings).vm.spec;
@@ -264,8 +280,10 @@ test("every field of a specification and every flag of `vm create` belongs to a 
 
 test("the manual has the table", async () => {
   const when: Readonly<Record<Need, string>> = {
-    ...{ nothing: "at once", "next-start": "at its next start" },
-    ...{ "first-boot": "never: cloud-init reads it at the first boot", "new-vm": "never: create a second VM" },
+    nothing: "at once",
+    "next-start": "at its next start",
+    "first-boot": "never: cloud-init reads it at the first boot",
+    "new-vm": "never: create a second VM",
   };
   const rows = settingNames
     .filter((setting) => vmSettings[setting].isOfServices !== true)
@@ -275,7 +293,8 @@ test("the manual has the table", async () => {
       return `| ${setting} | ${flags.join(", ")} | ${when[needs]} |${remark === undefined ? "" : ` ${remark}`} |\n`;
     });
   const path = join(import.meta.dirname, "../../../../docs/reference/vms.md");
-  const [head, manual] = ["| setting | flags | a running VM has it | what to know |\n", readFileSync(path, "utf8")];
+  const head = "| setting | flags | a running VM has it | what to know |\n";
+  const manual = readFileSync(path, "utf8");
   const start = manual.indexOf(head) + head.length;
   expect(manual).toContain(head);
   const rest = manual.slice(start).replace(/^(\|.*\n)*/, "");

@@ -65,7 +65,8 @@ test("nobody can repeat the request of another user, or get its reply", () => {
     return log.send({ client, sequence: 1, acknowledged: 1, command }).reply;
   };
   const version = (client: string, value: string) => (put(client, value) as { value?: unknown }).value;
-  const [first, second] = [clientOfUser(2, "a"), clientOfUser(3, "a")];
+  const first = clientOfUser(2, "a");
+  const second = clientOfUser(3, "a");
   expect([first, second, "a", clientOfLocal(first)].map((client) => version(client, "1"))).toEqual(
     [1, 2, 3, 4].map((number) => ({ version: number })),
   );

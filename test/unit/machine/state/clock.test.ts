@@ -11,11 +11,17 @@ const minute = 60_000;
 const day = 86_400_000;
 const sha256 = "a".repeat(64);
 const createToken = (tokenId: string): Command => ({
-  ...{ kind: "token-create", tokenId, sha256, ttlMs: 10 * minute },
+  kind: "token-create",
+  tokenId,
+  sha256,
+  ttlMs: 10 * minute,
   name: name("two"),
 });
 const useToken = (tokenId: string): Command => ({
-  ...{ kind: "token-use", tokenId, sha256, node: `node-${tokenId}` },
+  kind: "token-use",
+  tokenId,
+  sha256,
+  node: `node-${tokenId}`,
   name: name("two"),
 });
 const lastDate = (log: MachineLog): number | undefined => eventsAfter(log.state, 0, Infinity).events.at(-1)?.timeMs;
@@ -78,7 +84,8 @@ test("at level 3 dates are right again after a clock was behind, or jumped sever
 test("small differences between the clocks of leaders do not turn time back", () => {
   const log = MachineLog.started(3);
   log.accept(createToken("one"));
-  const [first, startMs] = [lastDate(log), log.timeMs];
+  const first = lastDate(log);
+  const startMs = log.timeMs;
   log.timeMs = startMs - 9_000;
   log.accept(createToken("two"));
   expect(lastDate(log)).toBe(first);

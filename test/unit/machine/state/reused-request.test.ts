@@ -63,7 +63,10 @@ describe("at level 3 a request id that was used", () => {
   test("answers a command in which a daemon fills in new fields, by the hash of the client's request", () => {
     const log = MachineLog.started(3);
     const token = (tokenId: string): Command => ({
-      ...{ kind: "token-create", tokenId, sha256: "a".repeat(64), ttlMs: 1_000 },
+      kind: "token-create",
+      tokenId,
+      sha256: "a".repeat(64),
+      ttlMs: 1_000,
       name: "n2" as never,
     });
     const { reply } = log.send(request("c", 1, token("t1"), { request: 5 }));
@@ -106,7 +109,8 @@ describe("at level 3 a request id that was used", () => {
 test("the hash of an operation does not depend on its place in memory", () => {
   fc.assert(
     fc.property(fc.constantFrom(...operations), fc.nat(7), fc.boolean(), (command, shift, isLong) => {
-      const [alone, among] = [MachineLog.started(3), MachineLog.started(3)];
+      const alone = MachineLog.started(3);
+      const among = MachineLog.started(3);
       const payload = Buffer.from(encodeEnvelope(request("c", 1, command)));
       const run = Buffer.concat([Buffer.alloc((isLong ? 8_000 : 0) + shift), payload, Buffer.alloc(3)]);
       const start = run.length - payload.length - 3;

@@ -56,7 +56,8 @@ test("every `node start` in the help and the manual has a valid configuration", 
   expect(commands.length).toBeGreaterThanOrEqual(3);
   for (const command of commands) {
     const valueOf = (flag: string): string | undefined => new RegExp(`--${flag} (\\S+)`).exec(command)?.[1];
-    const [listen, advertise] = [valueOf("listen") ?? given.listen, valueOf("advertise")];
+    const listen = valueOf("listen") ?? given.listen;
+    const advertise = valueOf("advertise");
     expect(
       () => parseConfig({ ...given, listen, ...(advertise === undefined ? {} : { advertise }) }),
       command,

@@ -27,7 +27,10 @@ test("lines for the journal of systemd begin with their priority, and have no ti
     '<6>{"level":"info","node":"n1","component":"node","message":"said"}\n',
   ]);
   expect(lines.slice(4)).toEqual([
-    ...["<7>debug n1 node: said\n", "<6>info n1 node: said\n", "<4>warn n1 node: said\n", "<3>error n1 node: said\n"],
+    "<7>debug n1 node: said\n",
+    "<6>info n1 node: said\n",
+    "<4>warn n1 node: said\n",
+    "<3>error n1 node: said\n",
   ]);
 });
 

@@ -125,7 +125,8 @@ test("a restored directory keeps the level of the backup, and a backup of an unk
 });
 
 test("a node that its log does not list as a member cannot recover the cluster, but a member can", async () => {
-  const [removed, member] = [await restored(), await restored()];
+  const removed = await restored();
+  const member = await restored();
   const { appliedIndex: index, lastTerm: term } = await readEvidence(removed.dataDir);
   const { configuration } = backupOf(removed.log).head;
   const storage = await openSqliteStorage({ directory: removed.dataDir });

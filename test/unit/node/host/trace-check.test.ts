@@ -69,7 +69,9 @@ test.each([
     [{ ...following, without: ["n3"], isFull: true }],
     0,
     {
-      ...{ state: "following", without: ["n3"], hasGaps: false },
+      state: "following",
+      without: ["n3"],
+      hasGaps: false,
       detail: expect.stringMatching(/^provisionally checked, without the last lines of n3; no room for more copies/),
     },
   ],

@@ -43,7 +43,8 @@ test("with --trace-full stop nothing may be removed", () => {
     notices.checkedSeq = 7;
     return notices;
   };
-  const [notices, kept] = [rules("remove"), rules("stop")];
+  const notices = rules("remove");
+  const kept = rules("stop");
   expect([notices.rules, kept.rules]).toEqual([{ mostBytes: 1000, checkedSeq: 7 }, null]);
   notices.limitTo(500, "stop");
   kept.limitTo(500, "remove");

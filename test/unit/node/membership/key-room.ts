@@ -94,7 +94,11 @@ export class KeyRoom {
     const directory = join(this.#root, id);
     const applied = MachineLog.started(newestLevel);
     const node: NodeOfRoom = {
-      ...{ id, directory, applied, turnsBehind, isDead: false },
+      id,
+      directory,
+      applied,
+      turnsBehind,
+      isDead: false,
       keys: await NodeKeys.load(id, directory),
       certificates: new Certificates(this.#optionsOf(id, applied, () => node)),
     };
@@ -237,7 +241,8 @@ export class KeyRoom {
     const room = this;
     const step = <T>(work: () => Promise<T>): Promise<T> => this.#step(self(), work);
     const raft = {
-      ...{ configurations: this.#raft.configurations, commitIndex: 1 },
+      configurations: this.#raft.configurations,
+      commitIndex: 1,
       get leader() {
         return room.#raft.leader;
       },
@@ -262,7 +267,10 @@ export class KeyRoom {
       forward: (to: string, _group: string, body: Buffer) => step(() => this.#ask(id, to, body)),
     };
     return {
-      ...{ self: id, replica: { machine: applied.state, raft }, requests, transport: () => transport },
+      self: id,
+      replica: { machine: applied.state, raft },
+      requests,
+      transport: () => transport,
       get keys() {
         return withSteps(self().keys, step);
       },

@@ -86,12 +86,10 @@ function raiseOf(fence: () => Promise<void>): { readonly raise: LevelRaise; read
   node.becomeLeader();
   const proposed: unknown[] = [];
   const options = {
-    ...{
-      self: "a",
-      replica: node.replica,
-      config: { newestLevel: 2, raiseLevelAfterMs: 0 },
-      log: makeLog("a", "error", () => undefined),
-    },
+    self: "a",
+    replica: node.replica,
+    config: { newestLevel: 2, raiseLevelAfterMs: 0 },
+    log: makeLog("a", "error", () => undefined),
     requests: {
       attemptHere: (question: unknown) => (proposed.push(question), Promise.resolve({ kind: "late" })),
     } as unknown as Requests,
@@ -157,7 +155,10 @@ function levelsAt(level: number, most: Record<string, number> = {}, leader: stri
   raft.leader = leader;
   const storage = { format: formatOf(level), setFormat: async (format: number) => void (storage.format = format) };
   const levels = new Levels({
-    ...{ self: "a", config: { newestLevel: 3 }, storage, log: { info: () => undefined } },
+    self: "a",
+    config: { newestLevel: 3 },
+    storage,
+    log: { info: () => undefined },
     replica: { raft, machine: MachineLog.started(level).state },
     trace: { useSchema: () => undefined },
     transport: () => ({ contact: (id: string) => ({ program: id in most ? { most: most[id] } : null }) }),

@@ -25,7 +25,11 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
     learners: learners.split(" ").filter(Boolean).map(member),
   };
   const raft = {
-    ...{ role, commitIndex: 1, nowMs: replacedAfterMs, options: { maxPromoteLag: 1 }, log: { lastIndex: 1 + lag } },
+    role,
+    commitIndex: 1,
+    nowMs: replacedAfterMs,
+    options: { maxPromoteLag: 1 },
+    log: { lastIndex: 1 + lag },
     self: "a",
     progress: new Map(
       [..."bcdefghi"].map((id) => [id, { heardMs: id === silent ? 0 : Infinity, matchIndex: 1, delayMs: 0 }]),
@@ -48,7 +52,9 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
   };
   const keeping = new VoterKeeping({
     self: { id: "a" },
-    ...{ replica: { raft, machine: log.state }, requests, log: { info() {}, debug() {} } },
+    replica: { raft, machine: log.state },
+    requests,
+    log: { info() {}, debug() {} },
   } as unknown as ConstructorParameters<typeof VoterKeeping>[0]);
   for (let turn = 0; turn < 50; turn++) {
     keeping.maintain();

@@ -112,7 +112,8 @@ test("no messages are prepared for a reader that does not read", async () => {
 
 test("the number of readers is limited, and a reader that leaves makes room", async () => {
   const bench = new Bench();
-  const [one, two] = [bench.read(0), bench.read(0)];
+  const one = bench.read(0);
+  const two = bench.read(0);
   await Promise.all([one.next(), two.next()]);
   await expect(bench.read(0).next()).rejects.toMatchObject({ code: "OVERLOADED" });
   await one.return(undefined);

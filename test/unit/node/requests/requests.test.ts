@@ -67,13 +67,11 @@ function asking(raft: { role: string; leader: string | null }, ask: (leader: str
       done(replied),
   } as unknown as Attempts;
   const neighbours = {
-    ...{
-      self: "a",
-      addressOf: () => null,
-      renew: () => Promise.reject(new Error("no renewal here")),
-      assertOff: () => Promise.reject(new Error("no renewal here")),
-      levelRaise,
-    },
+    self: "a",
+    addressOf: () => null,
+    renew: () => Promise.reject(new Error("no renewal here")),
+    assertOff: () => Promise.reject(new Error("no renewal here")),
+    levelRaise,
     ask: (leader: string) => {
       asked.push(leader);
       return Promise.resolve(ask(leader));

@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { withNodeNames } from "../../../../src/node/services/node-names.ts";
 
-const [id, unknown] = ["55296d70-6d82-418d-8a09-afea29fae030", "64e24916-3730-45aa-87ca-151f3622674c"];
+const id = "55296d70-6d82-418d-8a09-afea29fae030";
+const unknown = "64e24916-3730-45aa-87ca-151f3622674c";
 const named = (message: string) =>
   withNodeNames(new UserError("CONFLICT", message, { next: "Wait." }), () => [{ id, name: "n1", address: "a:1" }]);
 

@@ -37,7 +37,8 @@ test("the disk of a VM that turns out to run is not changed", async () => {
 });
 
 test("the disk of a VM without a process, or without a directory, is changed after the wait", async () => {
-  const [uuid, other] = [randomUUID(), randomUUID()];
+  const uuid = randomUUID();
+  const other = randomUUID();
   const { vms } = restarted(uuid, { kind: "absent" });
   const [changed, made] = [uuid, other].map((one) => vms.whileStopped(one, async () => one));
   vms.adoptions.expect([uuid]);

@@ -4,14 +4,17 @@ import { MemoryTransfers } from "../../../../src/node/worker/memory-transfers.ts
 import type { SendOptions } from "../../../../src/vm/driver.ts";
 
 const at = (leftMib: number, pass = 1, throttlePercent = 0) => ({
-  ...{ totalBytes: 512 * 2 ** 20, leftBytes: leftMib * 2 ** 20 },
-  ...{ pass, throttlePercent },
+  totalBytes: 512 * 2 ** 20,
+  leftBytes: leftMib * 2 ** 20,
+  pass,
+  throttlePercent,
 });
 
 /** Returns the longest time without progress, for passes that send these many GiB at 1 Gbit/s. */
 function longestWaitSeconds(passes: readonly (readonly [gib: number, throttlePercent: number])[]): number {
   const convergence = new Convergence();
-  let [waited, longest] = [0, 0];
+  let waited = 0;
+  let longest = 0;
   for (const [place, [gib, throttle]] of passes.entries())
     for (let leftMib = gib * 1024; leftMib > 0; leftMib -= 110) {
       waited = convergence.advances(at(leftMib, place + 1, throttle)) ? 0 : waited + 1;
@@ -38,7 +41,8 @@ test("a stalled transfer does not advance, nor does a pass that begins with as m
 });
 
 test("the source shows the progress of a transfer, and reports it to the worker", async () => {
-  const [texts, events] = [[] as string[], [] as string[]];
+  const texts = [] as string[];
+  const events = [] as string[];
   const send = async function* ({ onProgress }: SendOptions) {
     for (const left of [500, 500, 40]) onProgress?.(at(left));
     yield Buffer.from("memory");
@@ -49,7 +53,8 @@ test("the source shows the progress of a transfer, and reports it to the worker"
     { show: () => {}, hide: () => {}, showText: (_uuid, text) => void texts.push(text) },
     ({ kind }) => void events.push(kind),
   );
-  const [question, { signal }] = [{ id: 1, name: "web", uuid: "u", move: 7 }, new AbortController()];
+  const question = { id: 1, name: "web", uuid: "u", move: 7 };
+  const { signal } = new AbortController();
   const piece = transfers.serve({ ...question, clock: 0 }, signal).next();
   void transfers.send({ kind: "send-memory", question }, signal);
   await piece;

@@ -17,8 +17,13 @@ function newKeeper(linearize: () => Promise<void>) {
   const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + aheadMs);
   const warn = vi.fn<() => void>();
   const keeper = new UsageKeeper({
-    ...{ self: "n1", machine: () => log.state, config: { dataDir }, log: { warn }, requests: { linearize } },
-    ...{ executor: { handles: () => new Map() }, networks: { pids: () => [] } },
+    self: "n1",
+    machine: () => log.state,
+    config: { dataDir },
+    log: { warn },
+    requests: { linearize },
+    executor: { handles: () => new Map() },
+    networks: { pids: () => [] },
   } as unknown as KeeperParts);
   onTestFinished(async () => {
     clock.mockRestore();
@@ -42,7 +47,8 @@ test("a full disk is logged and shown until the samples can be written", async (
 });
 
 test("the samples of an unknown VM are deleted only by a node whose state is current", async () => {
-  let [attempts, isCurrent] = [0, false];
+  let attempts = 0;
+  let isCurrent = false;
   const { keeper, until, fileOf } = newKeeper(() => (attempts++, isCurrent ? Promise.resolve() : Promise.reject()));
   await keeper.files.receive(uuid, new History());
   await until(() => attempts > 2);

@@ -15,7 +15,8 @@ import { wait } from "../../../../src/shell/task.ts";
 import type { MachineLog } from "../../machine/machine-log.ts";
 import { keyIn, put, ShardedLogs } from "../../machine/sharded-logs.ts";
 
-const [a, b] = [keyIn(1, 1, 1), keyIn(1, 2)];
+const a = keyIn(1, 1, 1);
+const b = keyIn(1, 2);
 const remove = (key: string): KvOperation => ({ kind: "kv-delete", key });
 
 /** Returns a group with one member, which has applied all of this log. */
@@ -28,7 +29,9 @@ function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
     return applied;
   };
   const replica = {
-    ...{ machine: log.state, history, raft: { self: "n1", group: id } },
+    machine: log.state,
+    history,
+    raft: { self: "n1", group: id },
     get appliedIndex() {
       return log.index;
     },
@@ -54,7 +57,8 @@ class Scene {
     const parts = partsOf(meta.state, operations);
     const votes = parts.map(({ shard, group, operations: own }) => ({
       ...logs[shard]!.accept<object>({ kind: "batch-lock", id, asked, operations: own }),
-      ...{ group: group!, index: logs[shard]!.index },
+      group: group!,
+      index: logs[shard]!.index,
     }));
     meta.accept({ kind: "batch-decide", id, votes, isLate: false });
     for (const part of parts) logs[part.shard]!.accept(finishOf(meta.state, getBatch(meta.state, id)!, part));
@@ -116,10 +120,8 @@ test.each<[string, (scene: Scene) => void]>([
   [
     "meta has dropped the outcome",
     ({ all }) => {
-      const [operations, groups] = [
-        [put(a), put(b)],
-        [all.group(1), all.group(2)],
-      ];
+      const operations = [put(a), put(b)];
+      const groups = [all.group(1), all.group(2)];
       for (let sequence = 1; sequence <= mostBatches; sequence += 1) {
         const { id } = all.meta.accept<BatchBegun>({
           kind: "batch-begin",

@@ -42,7 +42,10 @@ class Disk {
   private at = 0;
 
   next(newSegment: boolean): RecordPlace {
-    if (newSegment) [this.segment, this.at] = [this.segment + 1, 0];
+    if (newSegment) {
+      this.segment = this.segment + 1;
+      this.at = 0;
+    }
     return { segment: this.segment, at: this.at };
   }
 

@@ -41,10 +41,8 @@ test("rows of any length are accepted, and two rows with exchanged checksums are
     value: "é".repeat((at * at * 7) % 5_000),
   }));
   expect(receivedPage("g", packedPage("g", many)).rows()).toEqual(many);
-  const [one, other] = [
-    { table: "kv", key: "a", value: "1" },
-    { table: "kv", key: "b", value: "1" },
-  ];
+  const one = { table: "kv", key: "a", value: "1" };
+  const other = { table: "kv", key: "b", value: "1" };
   const sums = [one, other].map(({ table, key, value }) => rowChecksum("g", table, key, value));
   const swapped = packedPage("g", [one, other])
     .toString()

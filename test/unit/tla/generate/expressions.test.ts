@@ -61,21 +61,49 @@ const leaves: Record<Sort, readonly string[]> = {
 /** N, T, S and R stand for parts of these sorts, and X for a new name, which the parts after `;` may use. */
 const forms: Record<Sort, readonly string[]> = {
   number: [
-    ...["N + N", "N - N", "N \\div N", "R.a", "R.b", "given[N]", "Len(<<N, N>>)", "Cardinality(S)", "Down(N % 4)"],
-    ...[
-      "IF T THEN N ELSE N",
-      "CASE T -> N [] T -> N",
-      "CASE T -> N [] OTHER -> N",
-      "Pick(T, N, N)",
-      "Apply(Double, N)",
-    ],
-    ...["LET X == N IN ;N + N", "LET X == N IN ;IF T THEN N ELSE 0", "Apply(LAMBDA X : ;N, 1)", "CHOOSE X \\in S : ;T"],
-    ...["[X \\in S |-> ;N][1]", "LET fX(X) == ;N IN fX(1)", "[given EXCEPT ![N] = @ + N][1]"],
+    "N + N",
+    "N - N",
+    "N \\div N",
+    "R.a",
+    "R.b",
+    "given[N]",
+    "Len(<<N, N>>)",
+    "Cardinality(S)",
+    "Down(N % 4)",
+    "IF T THEN N ELSE N",
+    "CASE T -> N [] T -> N",
+    "CASE T -> N [] OTHER -> N",
+    "Pick(T, N, N)",
+    "Apply(Double, N)",
+    "LET X == N IN ;N + N",
+    "LET X == N IN ;IF T THEN N ELSE 0",
+    "Apply(LAMBDA X : ;N, 1)",
+    "CHOOSE X \\in S : ;T",
+    "[X \\in S |-> ;N][1]",
+    "LET fX(X) == ;N IN fX(1)",
+    "[given EXCEPT ![N] = @ + N][1]",
   ],
   test: [
-    ...["N = N", "N # N", "N < N", "S = S", "R = R", "~T", "T /\\ T", "T \\/ T", "T => T", "T <=> T", "N \\in S"],
-    ...["N \\notin N..N", "N \\in S \\ S", "S \\subseteq S", '"b" \\in DOMAIN R', "N \\in DOMAIN given", 'N = "a"'],
-    ...["\\A X \\in S : ;T", "\\E X \\in S : ;T", "\\A X, yX \\in S : ;T \\/ yX = 1"],
+    "N = N",
+    "N # N",
+    "N < N",
+    "S = S",
+    "R = R",
+    "~T",
+    "T /\\ T",
+    "T \\/ T",
+    "T => T",
+    "T <=> T",
+    "N \\in S",
+    "N \\notin N..N",
+    "N \\in S \\ S",
+    "S \\subseteq S",
+    '"b" \\in DOMAIN R',
+    "N \\in DOMAIN given",
+    'N = "a"',
+    "\\A X \\in S : ;T",
+    "\\E X \\in S : ;T",
+    "\\A X, yX \\in S : ;T \\/ yX = 1",
   ],
   set: [
     "{N}",
@@ -163,7 +191,8 @@ test.each([
 
 test("generated code is not used after an operator has had an effect", () => {
   const specification = specify("VARIABLE x\nNext == TLCSet(1, x) /\\ x' = x");
-  const [state, step] = [stateOf(specification), specification.generated().step("Next", 0)];
+  const state = stateOf(specification);
+  const step = specification.generated().step("Next", 0);
   specification.successors(state, "Next");
   expect(step(state, [])).toBeUndefined();
 });

@@ -79,7 +79,8 @@ class Tables {
 
   /** Few keys change, so that each predicate becomes false and true again. */
   change(below: (end: number) => number): void {
-    const [id, size] = [below(4), [0, 2, 3, 9][below(4)]!];
+    const id = below(4);
+    const size = [0, 2, 3, 9][below(4)]!;
     const key = `k${id}`;
     const changes = [
       () => (this.rows = this.rows.with(key, row(below(4), size))),
@@ -120,7 +121,8 @@ test.each(expressions)("%s", (text) => {
     const tables = nodes[below(2)]!;
     for (let count = turn % 20 === 0 ? 30 : 1; count > 0; count--) tables.change(below);
     const state = stateOf(tables);
-    const [found, wanted] = [step(state, [])!.get("result"), specification.successors(state, action)[0]!.get("result")];
+    const found = step(state, [])!.get("result");
+    const wanted = specification.successors(state, action)[0]!.get("result");
     expect(equal(found, wanted) && equal(wanted, found), `turn ${turn}`).toBe(true);
     results.add(typeof wanted === "object" ? wanted.hash : wanted);
   }

@@ -10,7 +10,8 @@ function print(n: number): { first: number; second: number } {
 
 test("two threads add each fingerprint once, also if a bucket is full and the next part of the memory is used", () => {
   const memory = [16, 64, 1024].map((slots) => new SharedArrayBuffer(slots * bytesPerSlot));
-  const [one, other] = [new SharedStates(memory), new SharedStates(memory)];
+  const one = new SharedStates(memory);
+  const other = new SharedStates(memory);
   for (let n = 0; n < 1000; n++) {
     expect(one.has(print(n))).toBe(false);
     expect((n % 2 === 0 ? one : other).add(print(n))).toBe(true);

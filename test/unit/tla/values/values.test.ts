@@ -80,7 +80,9 @@ describe("values", () => {
   test.prop([fc.array(fc.nat(40)), fc.array(fc.nat(40)), fc.array(fc.nat(40))])(
     "set operations obey the rules of algebra",
     (x, y, z) => {
-      const [a, b, c] = [setOf(x), setOf(y), setOf(z)];
+      const a = setOf(x);
+      const b = setOf(y);
+      const c = setOf(z);
       const same = (left: Value, right: Value): void => expect(printValue(left)).toBe(printValue(right));
       same(union(a, b), union(b, a));
       same(intersection(a, union(b, c)), union(intersection(a, b), intersection(a, c)));

@@ -258,7 +258,8 @@ test("a stream ends with the reason: connection refused, connection lost, silenc
   );
 
   const relay = await startRelay(await serve(echo));
-  const [broken, silent] = [listener(), listener()];
+  const broken = listener();
+  const silent = listener();
   dial(relay.address, broken).write(Buffer.from("a"));
   await until(() => expect(broken.messages).toHaveLength(1));
   relay.cut();

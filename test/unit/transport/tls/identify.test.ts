@@ -16,7 +16,8 @@ import { createUserKeys, securityOfUser } from "../../../../src/transport/tls/us
 import { clusterId } from "../loopback.ts";
 import { createAuthority } from "./test-keys.ts";
 
-const [authority, other] = [createAuthority(), createAuthority()];
+const authority = createAuthority();
+const other = createAuthority();
 /** Names the authority of the cluster, but signs with another key. */
 const impostor: Issuer = { certificate: authority.certificate, privateKey: other.privateKey };
 const { publicKey } = createKeyPair();
@@ -43,7 +44,8 @@ describe("a node", () => {
 
   test("accepts a new member from the first to the last second of its certificate, and always without a leader", () => {
     const certificate = certify(authority);
-    const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+    const fromMs = Date.parse(certificate.validFrom);
+    const toMs = Date.parse(certificate.validTo);
     for (const nowMs of [fromMs, toMs]) expect(callerOf(certificate, {}, nowMs).kind).toBe("node");
     for (const nowMs of [fromMs - 1, toMs + 1]) {
       expect(callerOf(certificate, {}, nowMs)).toMatchObject({ kind: "stranger", reason: invalidByClock });
@@ -52,7 +54,8 @@ describe("a node", () => {
   });
 
   test("knows members and users by their keys only", () => {
-    const [own, another] = [[hashOfKey(publicKey)], ["another"]];
+    const own = [hashOfKey(publicKey)];
+    const another = ["another"];
     expect(callerOf(certify(other), { keysOf: () => own }).kind).toBe("node");
     expect(callerOf(certify(authority), { keysOf: () => another }).kind).toBe("stranger");
     const user = certify(authority, { kind: "user", id: "ann" });

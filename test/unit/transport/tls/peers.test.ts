@@ -156,7 +156,8 @@ describe("nodes with certificates", () => {
   });
 
   test("give a snapshot only to the node that asks in its own name", async () => {
-    const [from, to] = [keysOf("n3", authority), keysOf("n2", authority)];
+    const from = keysOf("n3", authority);
+    const to = keysOf("n2", authority);
     const [asking] = await pair(from, to);
     const pull = async (): Promise<void> => {
       for await (const _ of asking.peers.pullSnapshot("n2", "meta", 0));

@@ -69,7 +69,12 @@ export function keysOf(
   };
   return {
     kind: "tls",
-    ...{ certificate, known, users, former, plain, hash: hashOfKey(pair.publicKey) },
+    certificate,
+    known,
+    users,
+    former,
+    plain,
+    hash: hashOfKey(pair.publicKey),
     keys: () => tls,
     isPlain: (node) => plain.has(node),
     isOpen: () => plain.size > 0,

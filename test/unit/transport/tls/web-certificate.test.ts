@@ -17,7 +17,9 @@ async function verdict(host: string, certificate: X509Certificate = authority): 
   const server = createServer({ cert, key: privateKey.export({ type: "pkcs8", format: "pem" }) });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const socket = connect({
-    ...{ host: "127.0.0.1", port: (server.address() as AddressInfo).port, ca: authority.toString() },
+    host: "127.0.0.1",
+    port: (server.address() as AddressInfo).port,
+    ca: authority.toString(),
     checkServerIdentity: (_name, shown) => (host.includes(":") ? undefined : checkServerIdentity(host, shown)),
   });
   const result = await once(socket, "secureConnect").then(

@@ -39,7 +39,8 @@ function randomHistory(model: ObjectModel, draw: Draw): ObjectOperation[] {
   return Array.from({ length: 3 + draw(4) }, (_, number): ObjectOperation => {
     const f = names[draw(names.length)] ?? "";
     const at = number * 3;
-    const [invokedAt, returnedAt] = [at - draw(9), draw(5) === 0 ? null : at + 1 + draw(9)];
+    const invokedAt = at - draw(9);
+    const returnedAt = draw(5) === 0 ? null : at + 1 + draw(9);
     const asked = { number, process: `${number}`, f, key: "", input: pairs[f]?.(draw) ?? null, line: number + 1 };
     const operation = { ...asked, invokedAt, returnedAt };
     const tries = Array.from({ length: 30 }, () => ({ ...operation, output: someResult(f, draw) }));
@@ -111,14 +112,19 @@ test("the report names the first impossible result, and shows the order before i
     2 invoke read
     2 ok read 7`);
   expect(verdict).toMatchObject({
-    ...{ kind: "violated", model: "register", operations: 5, unknown: 1 },
+    kind: "violated",
+    model: "register",
+    operations: 5,
+    unknown: 1,
     objects: [{ violation: { culprit: { line: 7, output: 1 }, isFirst: true, unplaced: [{ line: 7 }] } }],
   });
   const text = objectsText(verdict);
   expect(text).toContain("2  read → 1 (line 7) is the first result that is impossible.");
   expect(text).toMatch(/1 {2}0 {2}write 1\n +2 {2}1 {2}write 2 → unknown\n +3 {2}2 {2}read → 2\n +the register is 2/);
   expect(JSON.parse(objectsJson(verdict))).toMatchObject({
-    ...{ ok: false, kind: "violated", steps: expect.any(Number) },
+    ok: false,
+    kind: "violated",
+    steps: expect.any(Number),
     objects: [
       { key: "", culprit: { process: "2", f: "read", value: "nil", result: "1", line: 7 }, after: "the register is 2" },
     ],

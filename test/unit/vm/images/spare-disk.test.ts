@@ -14,7 +14,8 @@ afterAll(() => rmSync(images, { recursive: true }));
 test("each VM gets a disk of its own, the next one from the copy that is ready", async () => {
   const content = Buffer.from("a system");
   const sha256 = createHash("sha256").update(content).digest("hex");
-  const [image, spare] = [join(images, "blobs", sha256), join(images, "spare", sha256)];
+  const image = join(images, "blobs", sha256);
+  const spare = join(images, "spare", sha256);
   mkdirSync(join(images, "blobs"));
   writeFileSync(image, content);
   const disks = ["a", "b", "c"].map((name) => join(images, name));

@@ -34,10 +34,19 @@ const text = (word: string): string => Buffer.from(word).join(".");
 
 test("a guest is offered its address for ever, with the name server and without a router", () => {
   expect(answerTo(message([0, 0, 53, 1, 1, 61, 2, 7, 8, 255]))).toEqual({
-    ...{ to: "255.255.255.255", head: "02010600deadbeef00008000", address: "10.100.0.3" },
+    to: "255.255.255.255",
+    head: "02010600deadbeef00008000",
+    address: "10.100.0.3",
     options: {
-      ...{ 53: "2", 54: "10.100.0.1", 51: "255.255.255.255", 1: "255.255.240.0", 6: "10.100.0.1" },
-      ...{ 12: text("web"), 15: text("lan.internal"), 26: "5.100", 61: "7.8" },
+      53: "2",
+      54: "10.100.0.1",
+      51: "255.255.255.255",
+      1: "255.255.240.0",
+      6: "10.100.0.1",
+      12: text("web"),
+      15: text("lan.internal"),
+      26: "5.100",
+      61: "7.8",
     },
   });
 });

@@ -13,7 +13,8 @@ import type { OpenSockets } from "../../../../src/vm/network/machine-sockets.ts"
 import { framed, NameForwarder, onMessages } from "../../../../src/vm/network/name-forwarder.ts";
 import { freeAddress } from "../../../system/free-port.ts";
 
-const [web, lone] = ["10.100.0.3", "10.100.0.4"];
+const web = "10.100.0.3";
+const lone = "10.100.0.4";
 const sockets: { close(): unknown }[] = [];
 const forwarded: string[] = [];
 let services: GuestServices;
@@ -71,7 +72,11 @@ beforeAll(async () => {
   services = new GuestServices("10.100.0.1", forwarder);
   const guest = { uuid: "", tap: "", mac: "" };
   services.set({
-    ...{ name: "lan", range: "10.100.0.0/16", peers: [], ports: [], resolvers },
+    name: "lan",
+    range: "10.100.0.0/16",
+    peers: [],
+    ports: [],
+    resolvers,
     names: { lan: { db: "10.100.0.2", web }, back: { db: "10.101.0.2", store: "10.101.0.3" } },
     guests: [
       { ...guest, name: "web", address: web, networks: ["back", "lan"], hasWayOut: true },
@@ -107,7 +112,8 @@ test("a guest without a way out learns nothing of other networks, and none of it
 });
 
 test("other names go to the first name server of the machine that answers, by TCP if they are long", async () => {
-  const [short, long] = [queryFor("example.test"), queryFor("long.test")];
+  const short = queryFor("example.test");
+  const long = queryFor("long.test");
   expect(await services.resolve(short, web, false)).toEqual(upstreamAnswer(short, 9));
   expect(await services.resolve(long, web, false)).toEqual(upstreamAnswer(long, 9, true));
   expect(await services.resolve(long, web, true)).toEqual(upstreamAnswer(long, 10));

@@ -4,15 +4,14 @@ import type { NetworkPlan } from "../../../../src/machine/model/network-plan.ts"
 import { changesFor, type Found } from "../../../../src/vm/network/namespace-changes.ts";
 import { lonePlan } from "./plan.ts";
 
-const [tap, webMac, dbMac, unknown] = [
-  "bln0a640003abcd",
-  "52:56:0a:64:00:03",
-  "52:56:0a:64:00:02",
-  "00:00:00:00:00:00",
-];
+const tap = "bln0a640003abcd";
+const webMac = "52:56:0a:64:00:03";
+const dbMac = "52:56:0a:64:00:02";
+const unknown = "00:00:00:00:00:00";
 const peer = (host: string) => ({ node: host, host, address: "", mac: "" });
 const plan: NetworkPlan = {
-  ...{ ...lonePlan, peers: [peer("192.0.2.2"), peer("192.0.2.3")] },
+  ...lonePlan,
+  peers: [peer("192.0.2.2"), peer("192.0.2.3")],
   places: { [webMac]: "192.0.2.1", [dbMac]: "192.0.2.2" },
 };
 const addresses = [

@@ -43,7 +43,8 @@ test("an error long after another one gets its own retry", async () => {
 test("a disk stays full after 30 s, and the guest still continues when there is room", async () => {
   const { guest, faultAfter } = paused(true, 0);
   expect([await faultAfter(29_000), await faultAfter(2_000)]).toEqual([null, "full"]);
-  [disk.freeBytes, guest.works] = [2 ** 30, true];
+  disk.freeBytes = 2 ** 30;
+  guest.works = true;
   expect([await faultAfter(2_000), guest.status]).toEqual([null, "running"]);
 });
 

@@ -27,7 +27,9 @@ function readArchive(bytes: Buffer): { path: string; mode: number; content: Buff
       Number.parseInt(bytes.toString("latin1", at + 6 + index * 8, at + 14 + index * 8), 16);
     expect(bytes.toString("latin1", at, at + 6)).toBe("070701");
     expect(at % 4).toBe(0);
-    const [mode, size, nameSize] = [field(1), field(6), field(11)];
+    const mode = field(1);
+    const size = field(6);
+    const nameSize = field(11);
     const path = bytes.toString("utf8", at + 110, at + 110 + nameSize - 1);
     const start = (at + 110 + nameSize + 3) & ~3;
     if (path === "TRAILER!!!") return records;

@@ -63,7 +63,8 @@ test.each([1, 3, 1_000])("several connections share a stream that carries %i byt
 
 test("the end of a connection does not affect the others, and that of the stream ends all", async () => {
   const { here, connect } = joined(100);
-  const [[one, oneThere], [two, twoThere]] = [await connect(), await connect()];
+  const [one, oneThere] = await connect();
+  const [two, twoThere] = await connect();
   const ended = once(oneThere.resume(), "end");
   one.destroy();
   await ended;

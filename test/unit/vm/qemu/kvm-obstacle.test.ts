@@ -13,7 +13,8 @@ import { deviceObstacle, findKvmObstacle } from "../../../../src/vm/qemu/acceler
 const directory = mkdtempSync(join(tmpdir(), "blixard-kvm-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const [opens, absent] = ["/dev/null", join(directory, "kvm")];
+const opens = "/dev/null";
+const absent = join(directory, "kvm");
 
 function obstacleOf(cpuinfo: string, device: string) {
   writeFileSync(join(directory, "cpuinfo"), `processor\t: 0\n${cpuinfo}\n`);
@@ -53,7 +54,8 @@ test.each(["EACCES", "EPERM"])("%s is explained as a missing permission", (error
 
 /** Returns what both commands print for a daemon with this driver. */
 function answersFor(driver: Omit<DriverStatus, "name">) {
-  const [status, register] = [clusterMethods.nodeStatus, workerMethods.register];
+  const status = clusterMethods.nodeStatus;
+  const register = workerMethods.register;
   const drivers = [{ name: "qemu", ...driver }];
   const worker = { name: "n1", qemu: driver.available ? { accelerator: driver.detail.slice(-3) } : null };
   const response = register.responseSerialize({ worker, withoutKvm: driver.withoutKvm });

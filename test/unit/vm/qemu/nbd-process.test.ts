@@ -25,7 +25,8 @@ async function askForTls(socket: Socket): Promise<void> {
 test("the server chooses AES, although a QEMU offers ChaCha20 first", async (context) => {
   skipWithout(context, program);
   const directory = mkdtempSync(join(tmpdir(), "blixard-nbd-"));
-  const [server, path] = [new NbdProcess(directory), join(directory, "disk.raw")];
+  const server = new NbdProcess(directory);
+  const path = join(directory, "disk.raw");
   onTestFinished(() => server.end().then(() => rmSync(directory, { recursive: true })));
   writeFileSync(path, Buffer.alloc(4096));
   const order = { link: "link", bytes: 4096, host: "127.0.0.1", ports: { first: 7200, last: 7299 } };
@@ -39,7 +40,8 @@ test("the server chooses AES, although a QEMU offers ChaCha20 first", async (con
     checkServerIdentity: () => undefined,
   });
   await once(secure, "secureConnect");
-  const [protocol, cipher] = [secure.getProtocol(), secure.getCipher().standardName];
+  const protocol = secure.getProtocol();
+  const cipher = secure.getCipher().standardName;
   secure.destroy();
   expect([protocol, cipher]).toEqual(["TLSv1.3", "TLS_AES_128_GCM_SHA256"]);
 });

@@ -8,7 +8,10 @@ import { qemuArguments } from "../../../../src/vm/qemu/qemu-arguments.ts";
 
 const nvram = { offsetMib: 0 };
 const machine = {
-  ...{ name: "pc", uuid: "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e", cpus: 1, memoryMib: 256 },
+  name: "pc",
+  uuid: "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e",
+  cpus: 1,
+  memoryMib: 256,
   accel: "kvm",
   volume: { diskMib: 5, nvram, disks: [{ name: "root", port: 0, offsetMib: 4, diskMib: 1 }] },
   boot: { firmware: "bios", machine: "pc-q35-7.2" },

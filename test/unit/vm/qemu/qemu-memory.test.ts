@@ -42,8 +42,12 @@ test.each([
   "QEMU $major repeats pages that the guest changes only if it notices all changes (KVM: $enabled)",
   async ({ enabled, major, limit }) => {
     const { memory, asked } = simulated({
-      ...{ "query-kvm": { enabled }, "query-version": { qemu: { major } } },
-      ...{ "query-block": [], "query-jobs": [], "migrate-set-parameters": {}, "migrate-set-capabilities": {} },
+      "query-kvm": { enabled },
+      "query-version": { qemu: { major } },
+      "query-block": [],
+      "query-jobs": [],
+      "migrate-set-parameters": {},
+      "migrate-set-capabilities": {},
     });
     await expect(memory.send({ signal }).next()).rejects.toThrowError("QEMU refused migrate: not simulated");
     expect(asked.get("migrate-set-parameters")).toMatchObject({ "downtime-limit": limit });

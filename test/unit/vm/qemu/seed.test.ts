@@ -22,7 +22,8 @@ function filesIn(image: Buffer): { label: string; files: Record<string, string> 
   const files: Record<string, string> = {};
   for (let at = 0; directory[at] !== 0; at += directory[at]!) {
     const record = directory.subarray(at, at + directory[at]!);
-    const [start, bytes] = [record.readUInt32LE(2) * sector, record.readUInt32LE(10)];
+    const start = record.readUInt32LE(2) * sector;
+    const bytes = record.readUInt32LE(10);
     expect([record.readUInt32BE(6) * sector, record.readUInt32BE(14)]).toEqual([start, bytes]);
     const name = record.toString("latin1", 33, 33 + record[32]!);
     if ((record[25]! & 2) === 0) files[name.toLowerCase()] = image.toString("utf8", start, start + bytes);
@@ -53,7 +54,8 @@ describe("the settings for cloud-init", () => {
       },
       id1: {
         match: { macaddress: "52:54:01:00:00:01" },
-        ...{ addresses: ["10.0.2.15/24"], routes: [{ to: "0.0.0.0/0", via: "10.0.2.2" }] },
+        addresses: ["10.0.2.15/24"],
+        routes: [{ to: "0.0.0.0/0", via: "10.0.2.2" }],
       },
     });
   });

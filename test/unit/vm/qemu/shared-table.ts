@@ -28,8 +28,10 @@ async function end(guest: ChildProcess): Promise<void> {
   await once(guest, "exit");
 }
 
-const [one, other] = [new UserNetwork(), new UserNetwork()];
-const [a, b] = [await start(one, "a"), await start(other, "b")];
+const one = new UserNetwork();
+const other = new UserNetwork();
+const a = await start(one, "a");
+const b = await start(other, "b");
 note("two guests");
 await end(a);
 await one.leave("a", false);

@@ -12,7 +12,8 @@ const machine = mkdtempSync(join(tmpdir(), "blixard-resources-"));
 afterAll(() => rmSync(machine, { recursive: true }));
 
 const spec = (resources: Pick<VmSpec, "folders" | "devices">): VmSpec => ({ name: "web", ...resources }) as VmSpec;
-const [device, address] = [join(machine, "sys/bus/pci/devices/0000:01:00.0"), "0000:01:00.0"];
+const device = join(machine, "sys/bus/pci/devices/0000:01:00.0");
+const address = "0000:01:00.0";
 
 test("a device is refused until VFIO can pass it on, with what is missing", () => {
   const check = (): void => requireResources(spec({ devices: [address] }), machine);

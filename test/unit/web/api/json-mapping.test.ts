@@ -121,7 +121,10 @@ test("the settings of an answer can be sent back, although they have all fields"
 
 test("a query has the fields of the request", () => {
   expect(read("Cluster.Events", "since=7&follow=true&kinds=vm&kinds=user&by=17").request).toEqual({
-    ...{ since: 7, follow: true, kinds: ["vm", "user"], by: "17" },
+    since: 7,
+    follow: true,
+    kinds: ["vm", "user"],
+    by: "17",
   });
   expect(read("Vm.List", "consistent=true&maxAgeMs=5&limit=2")).toMatchObject({
     request: { read: { consistent: true, maxAgeMs: 5 }, after: "", typed: true },

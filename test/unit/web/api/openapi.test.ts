@@ -82,8 +82,12 @@ test("every list has pages", () => {
   expect(
     Object.fromEntries(lists.map(({ title, paging }) => [title, `${paging?.items}.${paging?.key}`])),
   ).toMatchObject({
-    ...{ "Vm.List": "vms.name", "Kv.List": "items.key", "Worker.List": "workers.name", "Vm.ListVolumes": "volumes.vm" },
-    ...{ "Cluster.ListBackups": "backups.key", "Cluster.ListNotifyTargets": "targets.name" },
+    "Vm.List": "vms.name",
+    "Kv.List": "items.key",
+    "Worker.List": "workers.name",
+    "Vm.ListVolumes": "volumes.vm",
+    "Cluster.ListBackups": "backups.key",
+    "Cluster.ListNotifyTargets": "targets.name",
   });
 });
 

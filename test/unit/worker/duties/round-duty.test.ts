@@ -22,7 +22,9 @@ let duty: RoundDuty;
 let silent: readonly string[];
 
 beforeEach(() => {
-  [cluster, duty, silent] = [new DrainedCluster(), new RoundDuty(), []];
+  cluster = new DrainedCluster();
+  duty = new RoundDuty();
+  silent = [];
 });
 
 const round = () => cluster.state.rounds.get(roundKey)!;
@@ -52,9 +54,17 @@ function act(more: Partial<TurnView> = {}): string | null {
   const turn = round().turn!;
   const view = { state: cluster.state, nowMs: 0, guestOf: () => undefined, isReachable: () => true };
   const effect = turnEffect({
-    ...{ round: round(), turn, own: { process: "first", boot: "1" }, hasStarted: false, isReady: true },
-    ...{ mayRun: true, rebootCommand: "reboot", drain: new Departures(turn.node).step(view).progress },
-    ...{ command: () => ({ kind: "ended", status: 0, output: "" }), isBusy: () => false, ...more },
+    round: round(),
+    turn,
+    own: { process: "first", boot: "1" },
+    hasStarted: false,
+    isReady: true,
+    mayRun: true,
+    rebootCommand: "reboot",
+    drain: new Departures(turn.node).step(view).progress,
+    command: () => ({ kind: "ended", status: 0, output: "" }),
+    isBusy: () => false,
+    ...more,
   });
   if (effect?.kind === "start") return effect.script;
   if (effect !== null) cluster.log.accept(effect);

@@ -25,7 +25,8 @@ beforeEach(() => {
   log = MachineLog.started();
   log.accept(worker("a"));
   lease = new WorkerLease({ self: "a", terms, times }, 0);
-  [running, isAdopted] = [0, true];
+  running = 0;
+  isAdopted = true;
 });
 
 function step(nowMs: number, event: LeaseEvent): readonly LeaseEffect[] {

@@ -5,7 +5,8 @@ import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 
-const [db, uuid] = [name("db"), uuidFor("db")];
+const db = name("db");
+const uuid = uuidFor("db");
 
 function startDamaged(level: number, replicas: number) {
   const run = new Scenario("n1", level);

@@ -43,9 +43,17 @@ test("the target receives the memory, becomes the owner, and continues the guest
   const run = moving("n2");
   expect(run.ask(begin)).toEqual(["trace AwaitVm 1", "launch", "fetch-memory"]);
   expect(run.succeed("fetch-memory", { stillMs: 5, bytes: 1 })).toEqual([
-    ...["trace ReceiveVm 1", "trace AskHandOver 1", "submit vm-hand-over"],
-    ...["trace ContinueVm 2", "resume", "trace ReportVm 2 starting", "submit vm-report starting", "await-guest"],
-    ...["trace VmReady 2", "trace ReportVm 2 running", "submit vm-report running"],
+    "trace ReceiveVm 1",
+    "trace AskHandOver 1",
+    "submit vm-hand-over",
+    "trace ContinueVm 2",
+    "resume",
+    "trace ReportVm 2 starting",
+    "submit vm-report starting",
+    "await-guest",
+    "trace VmReady 2",
+    "trace ReportVm 2 running",
+    "submit vm-report running",
   ]);
 });
 
@@ -54,8 +62,10 @@ test("a target that cannot receive the memory cancels the move and ends its proc
   run.ask(begin);
   const lines = run.fail("fetch-memory", "the connection was lost");
   expect(lines).toEqual([
-    ...["warn: the memory of a VM could not be received", "submit vm-keep"],
-    ...["stop by force", "trace VmEnded host-stop"],
+    "warn: the memory of a VM could not be received",
+    "submit vm-keep",
+    "stop by force",
+    "trace VmEnded host-stop",
   ]);
   expect(getVm(run.log.state, "web")?.owner).toBe("n1");
 });
@@ -74,7 +84,7 @@ function movingWithDisk(self: string): Scenario {
 test("the source sends the disk first, for as long as it takes, and then the memory", () => {
   const run = movingWithDisk("n1");
   run.ask({ ...begin, disk: true });
-  expect(run.handle({ kind: "memory-asked", question: question(run) })).toEqual([...["fit-disks", "mirror-volume"]]);
+  expect(run.handle({ kind: "memory-asked", question: question(run) })).toEqual(["fit-disks", "mirror-volume"]);
   expect(run.pass(24 * 3_600_000)).toEqual([]);
   expect(run.succeed("mirror-volume")).toEqual(["send-memory"]);
   expect(run.pass(120_000)).toEqual(["submit vm-keep", "refuse-memory: the move of VM web is over"]);
@@ -139,8 +149,12 @@ test("the target reports the disk before it asks to become the owner, and one en
   const run = movingWithDisk("n2");
   expect(run.ask({ ...begin, disk: true })).toEqual(["trace AwaitVm 1", "launch", "fetch-memory"]);
   expect(run.succeed("fetch-memory", { stillMs: 5, bytes: 1 }).slice(0, 6)).toEqual([
-    ...["trace ReceiveVm 1", "submit volume-copied", "trace AskHandOver 1", "submit vm-hand-over"],
-    ...["trace ContinueVm 2", "resume"],
+    "trace ReceiveVm 1",
+    "submit volume-copied",
+    "trace AskHandOver 1",
+    "submit vm-hand-over",
+    "trace ContinueVm 2",
+    "resume",
   ]);
   expect(getVm(run.log.state, "web")).toMatchObject({ owner: "n2", disk: "made", observed: "running" });
   expect(listCopies(run.log.state)).toMatchObject([{ node: "n1" }]);
@@ -154,7 +168,8 @@ test("a target whose process ends while it reports the disk leaves the guest at 
   run.end("web", exited("lease-expired"));
   run.held.delete("submit");
   expect(run.succeed("submit", { ok: true, index: run.log.index, value: {} })).toEqual([
-    ...["warn: the memory of a VM could not be received", "submit vm-keep"],
+    "warn: the memory of a VM could not be received",
+    "submit vm-keep",
   ]);
   expect(getVm(run.log.state, "web")).toMatchObject({ owner: "n1", observed: "running" });
 });

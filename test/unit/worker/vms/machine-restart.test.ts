@@ -25,7 +25,10 @@ const ends: readonly VmExit[] = [
   { how: "signal", code: null, signal: "SIGTERM" },
 ];
 const left = (exit: VmExit, generation = 1): FoundVm => ({
-  ...{ kind: "ended", generation, exit, wasUp: true },
+  kind: "ended",
+  generation,
+  exit,
+  wasUp: true,
   endedWithMachine: true,
 });
 const observed = (vm: string) => getVm(run.log.state, vm)?.observed;

@@ -8,7 +8,8 @@ import { faultAdvice } from "../../../../src/node/services/disks/volume-advice.t
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 
-const [db, uuid] = [name("db"), uuidFor("db")];
+const db = name("db");
+const uuid = uuidFor("db");
 const failure = { kind: "disk-fault", uuid, fault: "failed" } as const;
 
 function running(level = rescueLevel, replicas = 2) {

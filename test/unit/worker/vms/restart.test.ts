@@ -39,8 +39,11 @@ test("a VM is reported as unhealthy after the allowed failures, and ended if its
   run.results.set("probe", "there was no answer");
   expect(run.pass(1_000)).toEqual(["probe"]);
   expect(run.pass(1_000)).toEqual([
-    ...["probe", "submit health-report"],
-    ...["stop within 30000 ms", "trace VmEnded host-stop", "trace ReportVm 1 failed"],
+    "probe",
+    "submit health-report",
+    "stop within 30000 ms",
+    "trace VmEnded host-stop",
+    "trace ReportVm 1 failed",
     "submit vm-report failed it was unhealthy: there was no answer",
   ]);
 });

@@ -6,7 +6,8 @@ import { mayFill, mayReopen } from "../../../../src/worker/vms/second-copy.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
-const [db, uuid] = [name("db"), uuidFor("db")];
+const db = name("db");
+const uuid = uuidFor("db");
 const found = { kind: "running", name: "db", generation: 1, pid: 1, launchedMs: 0, hasLink: true } as const;
 const ofCopy = (lines: readonly string[]) => lines.filter((line) => /link|launch|volume-(?!made)/.test(line));
 const copy = () => secondCopyOf(run.log.state, uuid)!;

@@ -53,8 +53,15 @@ test("nothing starts until the entry is applied, and a stop that comes first hol
   run.log.accept({ kind: "vm-stop", name: name("web"), force: false });
   run.held.clear();
   const reply = run.log.run({
-    ...{ kind: "vm-report", name: name("web"), uuid: uuidFor("web"), node: "n1", generation: 1 },
-    ...{ observed: "failed", exit: exited("lease-expired"), failure: "its worker lost its lease", interrupted: true },
+    kind: "vm-report",
+    name: name("web"),
+    uuid: uuidFor("web"),
+    node: "n1",
+    generation: 1,
+    observed: "failed",
+    exit: exited("lease-expired"),
+    failure: "its worker lost its lease",
+    interrupted: true,
   });
   expect(reply).toMatchObject({ ok: false, code: "CONFLICT" });
   expect(launches(run.succeed("submit", reply))).toEqual([]);
@@ -74,8 +81,14 @@ test("a late report of an earlier daemon is noticed before the launch", () => {
   run.ask(create("web", { node: "n1" }));
   run.held.clear();
   run.log.accept({
-    ...{ kind: "vm-report", name: name("web"), uuid: uuidFor("web"), node: "n1", generation: 1 },
-    ...{ observed: "starting", exit: null, failure: null },
+    kind: "vm-report",
+    name: name("web"),
+    uuid: uuidFor("web"),
+    node: "n1",
+    generation: 1,
+    observed: "starting",
+    exit: null,
+    failure: null,
   });
   expect(launches([...run.succeed("bring-image"), ...run.pass(1_000)])).toEqual(["trace LaunchVm 2"]);
 });

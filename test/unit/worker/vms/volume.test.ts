@@ -15,8 +15,14 @@ const uuid = uuidFor("db");
 const running = ["trace LaunchVm", "launch", "trace ReportVm", "submit vm-report starting", "await-guest"];
 let run: Scenario;
 const vmReport = (node: string, observed: "running" | "stopped"): Command => ({
-  ...{ kind: "vm-report", name: db, uuid, node, generation: getVm(run.log.state, "db")!.generation, observed },
-  ...{ exit: observed === "stopped" ? { how: "host-stop", code: 0, signal: null } : null, failure: null },
+  kind: "vm-report",
+  name: db,
+  uuid,
+  node,
+  generation: getVm(run.log.state, "db")!.generation,
+  observed,
+  exit: observed === "stopped" ? { how: "host-stop", code: 0, signal: null } : null,
+  failure: null,
 });
 const made = (node: string): Command => ({ kind: "volume-made", name: db, uuid, node, made: true });
 

@@ -9,7 +9,8 @@ import { emptyState } from "../../../../../src/machine/state/state.ts";
 import { volumeAdvice } from "../../../../../src/node/services/disks/volume-advice.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
 
-const [db, uuid] = [name("db"), uuidFor("db")];
+const db = name("db");
+const uuid = uuidFor("db");
 let log: MachineLog;
 const vm = () => getVm(log.state, "db")!;
 const advice = () => volumeAdvice(log.state, vm());

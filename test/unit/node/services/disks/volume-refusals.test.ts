@@ -10,7 +10,8 @@ import { create, MachineLog, name, report, uuidFor, worker } from "../../../mach
 
 test("an older copy stays while the disk itself is not confirmed", async () => {
   const log = new MachineLog(emptyState(), volumeLevel);
-  const [db, uuid] = [name("db"), uuidFor("db")];
+  const db = name("db");
+  const uuid = uuidFor("db");
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   log.accept(create("db", { node: "n1", diskMib: 100 }));

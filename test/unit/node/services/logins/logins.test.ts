@@ -48,7 +48,8 @@ test("logins that succeed cause no pause, and give a guesser nothing back", () =
 });
 
 test("hashes run one at a time, known browsers first, and only so many wait", async () => {
-  const [queue, order] = [new LoginQueue(), [] as string[]];
+  const queue = new LoginQueue();
+  const order = [] as string[];
   let running = 0;
   const work = (name: string) => async () => {
     expect(++running).toBe(1);
@@ -64,7 +65,8 @@ test("hashes run one at a time, known browsers first, and only so many wait", as
 });
 
 test("a hash has a salt, fits only its password, and signs the marks of browsers", async () => {
-  const [one, other] = [await hashPassword("schöne Grüße"), await hashPassword("schöne Grüße")];
+  const one = await hashPassword("schöne Grüße");
+  const other = await hashPassword("schöne Grüße");
   expect(one).not.toBe(other);
   expect([await isPassword("schöne Grüße".normalize("NFD"), one), await isPassword("schöne grüße", one)]).toEqual([
     true,
@@ -100,7 +102,9 @@ test("the client secret stays with its issuer, and wrong settings are refused", 
     ...["http://id.example", "id.example", "https://a:b@id.example"].map((issuer) => ({ oidc: { ...asked, issuer } })),
     { oidc: { ...asked, roles: [{ group: "ops", role: "root" }] } },
     ...["https://vms.example/console", "vms.example"].map((url) => ({ urls: { values: [url] } })),
-    ...[{ proxies: { values: ["proxy"] } }, { files: { certificate: "a.pem", key: "/a.key" } }, { loginSeconds: 0 }],
+    { proxies: { values: ["proxy"] } },
+    { files: { certificate: "a.pem", key: "/a.key" } },
+    { loginSeconds: 0 },
   ])
     expect(() => changedSettings(before, { ...unchanged, ...wrong }), JSON.stringify(wrong)).toThrow(
       expect.objectContaining({ code: "INVALID_ARGUMENT" }),
@@ -109,7 +113,9 @@ test("the client secret stays with its issuer, and wrong settings are refused", 
 
 test("the authority covers the voters and the further addresses, and forgets nodes that have left", () => {
   const node = (name: string, address: string) => ({ id: name, name, address });
-  const [n1, n2, n3] = [node("n1", "192.0.2.1:7100"), node("n2", "[2001:db8::2]:7100"), node("n3", "N3.example:7100")];
+  const n1 = node("n1", "192.0.2.1:7100");
+  const n2 = node("n2", "[2001:db8::2]:7100");
+  const n3 = node("n3", "N3.example:7100");
   const settings = { ...defaultWebSettings, urls: ["https://vms.example:444"] };
   const all = authorityNames({ voters: [n1, n2], learners: [n3] }, settings, []);
   expect(all).toEqual(["127.0.0.1", "192.0.2.1", "2001:db8::2", "localhost", "n1", "n2", "vms.example"]);

@@ -39,7 +39,8 @@ test("/readyz says why the node serves no consistent reads, and lists each check
 });
 
 test("many requests for /readyz cause one read in a second", async () => {
-  let [reads, nowMs] = [0, 0];
+  let reads = 0;
+  let nowMs = 0;
   const pages = monitoringPages({
     ...healthy,
     clock: () => nowMs,

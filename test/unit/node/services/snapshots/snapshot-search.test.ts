@@ -16,8 +16,12 @@ const on = (node: string, name: string, createdMs: number): FoundSnapshot => {
   return { node, nodeName: node, uuid: "uuid-db", name, createdMs, bytes: 8, usedBytes: 4 };
 };
 const found = [
-  ...[on("n1", "daily", 1), on("n1", "moved", 2)],
-  ...[on("n2", "daily", 3), on("n2", "moved", 2), on("n2", "old", 4), on("n2", "single", 5)],
+  on("n1", "daily", 1),
+  on("n1", "moved", 2),
+  on("n2", "daily", 3),
+  on("n2", "moved", 2),
+  on("n2", "old", 4),
+  on("n2", "single", 5),
   on("n3", "old", 6),
 ];
 const search: Search = { found, unreachable: [] };

@@ -33,7 +33,10 @@ const nodes: KnownNodes = {
   config: { listen: "0.0.0.0:7000", metrics: "127.0.0.1:9100", diskPorts: { first: 7200, last: 7299 } },
 };
 const published = (port: number, more: Partial<PublishedPort> = {}): PublishedPort => ({
-  ...{ protocol: "tcp", address: "127.0.0.1", port, guestPort: 80 },
+  protocol: "tcp",
+  address: "127.0.0.1",
+  port,
+  guestPort: 80,
   ...more,
 });
 const give = (settings: SpecPatch) => () => refuseNodeClaims(nodes, "web", settings);

@@ -29,7 +29,10 @@ test("the placement and the end say the same as their JSON texts", () => {
   const { placed, placement, ended, status } = sent(viewOf(log, "web"));
   const [third, second] = (JSON.parse(placement) as { rejected: { reason: string }[] }).rejected;
   expect(placed).toEqual({
-    ...{ strategy: "most-available", nodeId: "n1", freeMemoryMib: 3_840, preempts: [] },
+    strategy: "most-available",
+    nodeId: "n1",
+    freeMemoryMib: 3_840,
+    preempts: [],
     rejected: [
       { nodeId: "n3", reason: third?.reason, freeMemoryMib: null },
       { nodeId: "n2", reason: second?.reason, freeMemoryMib: 1_792 },

@@ -115,7 +115,8 @@ async function rowsReadFor(count: number): Promise<number> {
 }
 
 test("the work for a list of VMs grows with their number, not faster", async () => {
-  const [few, many] = [await rowsReadFor(40), await rowsReadFor(160)];
+  const few = await rowsReadFor(40);
+  const many = await rowsReadFor(160);
   expect(few).toBeGreaterThanOrEqual(40);
   expect(many).toBeLessThanOrEqual(4 * few);
 });
