@@ -101,6 +101,9 @@ export async function build() {
 
 /** Builds in a separate directory. The old build remains usable until the new one is complete. */
 async function make() {
+  await step("generate the messages", () =>
+    runQuietly(process.execPath, ["--import", "tsx", join(root, "src/transport/generate.ts")]),
+  );
   const began = new Date();
   rmSync(next, { recursive: true, force: true });
   // `npm run types` checks the types. An installation need not wait for that.

@@ -1,10 +1,9 @@
 /**
  * Generates `messages.generated.ts` from `blixard.proto`: types, encoders and decoders of all messages, and the methods
- * of all services. Run it after each change of the proto: `npx tsx src/transport/generate.ts`. A test fails if the
- * generated file is outdated.
+ * of all services. The build, `npm run types` and `bin/dev.js` run it. Git ignores the generated file.
  */
 
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { present } from "../base/assert.ts";
 import { type Field, type MessageType, type Schema, readSchema } from "./generate-schema.ts";
@@ -195,7 +194,7 @@ function serviceText({ name, methods }: Schema["services"][number], packageName:
 export function generateMessages(): string {
   const schema = readSchema();
   return lines([
-    "// Generated from blixard.proto by `npx tsx src/transport/generate.ts`. Do not edit.\n",
+    "// Generated from blixard.proto by generate.ts. Do not edit.\n",
     'import { type Init, method } from "./wire.ts";',
     'import type { Reader, Writer } from "./wire-buffer.ts";\n',
     "const none: readonly never[] = [];",
@@ -209,4 +208,10 @@ export function generateMessages(): string {
 /** Path of the generated file. */
 export const generatedPath = fileURLToPath(new URL("messages.generated.ts", import.meta.url));
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(generatedPath, generateMessages());
+/** Leaves a current file alone, because a newer time would cause a build. */
+export function writeMessages(): void {
+  const text = generateMessages();
+  if (!existsSync(generatedPath) || readFileSync(generatedPath, "utf8") !== text) writeFileSync(generatedPath, text);
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) writeMessages();

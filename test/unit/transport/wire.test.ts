@@ -12,7 +12,7 @@ import {
 import { decode, encode } from "../../../src/transport/wire.ts";
 import { WireError } from "../../../src/transport/wire-buffer.ts";
 
-test("the generated code matches the proto (to update it, run: npx tsx src/transport/generate.ts)", () => {
+test("the generated code matches the proto (to update it, run: npm run build)", () => {
   expect(readFileSync(generatedPath, "utf8")).toBe(generateMessages());
 });
 
