@@ -41,3 +41,9 @@ export async function within<T, U>(ms: number, promise: Promise<T>, otherwise: U
     clearTimeout(timer);
   }
 }
+
+/** Returns whether the promise is fulfilled or rejected within `ms`. */
+export function settlesWithin(ms: number, promise: Promise<unknown>): Promise<boolean> {
+  const settled = Promise.allSettled([promise]).then(() => true);
+  return within(ms, settled, false);
+}

@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { SerialQueues } from "../base/serial-queue.ts";
 import { isUrl } from "../cli/flags/image-reference.ts";
 import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../cli/flags/url.ts";
 import type { DaemonSession } from "../cli/session/daemon-session.ts";
@@ -68,13 +69,11 @@ export function importUrl(
 ): Promise<ImageResponse> {
   const run = (): Promise<ImageResponse> => downloadAndImport(daemon, source, settings, work);
   if (work.directory !== undefined) return run();
-  const imported = (lastImports.get(source.url) ?? Promise.resolve()).then(run, run);
-  lastImports.set(source.url, imported);
-  return imported;
+  return imports.run(source.url, run);
 }
 
 /** By URL. A process has one directory for each, so the imports of one URL take turns. */
-const lastImports = new Map<string, Promise<unknown>>();
+const imports = new SerialQueues<string>();
 
 async function downloadAndImport(
   daemon: DaemonSession,

@@ -3,7 +3,7 @@
  * runs a process for each turn that it has. Both follow from the state alone, so a restart loses nothing.
  */
 
-import { GrowingPauses } from "../base/growing-pauses.ts";
+import { GrowingPauses } from "../base/backoff.ts";
 import { advanceBackups } from "../machine/decisions/backup-turns.ts";
 import { drainOf } from "../machine/model/drain-record.ts";
 import { levelOf } from "../machine/model/level.ts";

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { GrowingPauses } from "../base/growing-pauses.ts";
+import { GrowingPauses } from "../base/backoff.ts";
 import { batchesBefore, finishOf, getBatch } from "../machine/batch-steps.ts";
 import { batchKey } from "../machine/model/batch-record.ts";
 import type { BatchRecord, BatchVote, Reply, SpanningCommand } from "../machine/model/commands.ts";

@@ -6,9 +6,9 @@
  */
 
 import { open, type FileHandle } from "node:fs/promises";
-import { setTimeout as pause } from "node:timers/promises";
 
 import { present } from "../base/assert.ts";
+import { settlesWithin } from "../base/time-limits.ts";
 import type { Connection } from "./disk/connection.ts";
 
 const pageBytes = 4096;
@@ -99,11 +99,7 @@ export class Checkpointer {
   async #copy(): Promise<void> {
     this.#file ??= await open(this.#database, "r");
     const copying = this.#progress("PASSIVE");
-    const isOver = copying.then(
-      () => true,
-      () => true,
-    );
-    while (!(await Promise.race([isOver, pause(betweenSyncsMs, false)]))) await this.#file.datasync();
+    while (!(await settlesWithin(betweenSyncsMs, copying))) await this.#file.datasync();
     await copying;
   }
 

@@ -1,12 +1,14 @@
 /** Queue of asynchronous jobs. */
 
+import { SerialQueue } from "../base/serial-queue.ts";
+
 /**
  * Runs one job at a time, in order. After the first error no further job starts, in this lane or in any other that
  * shares its `Fate`: the disk may have lost data that it had accepted.
  */
 export class Lane {
   readonly #fate: Fate;
-  #tail: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(fate: Fate) {
     this.#fate = fate;
@@ -14,7 +16,7 @@ export class Lane {
 
   /** Runs `job` after all earlier ones have ended. `doing` describes it in the error. */
   run<T>(doing: string, job: () => Promise<T>): Promise<T> {
-    const result = this.#tail.then(async () => {
+    return this.#queue.run(async () => {
       if (this.#fate.failure !== undefined) throw this.#fate.failure;
       try {
         return await job();
@@ -22,13 +24,11 @@ export class Lane {
         throw this.#fate.fail(doing, error);
       }
     });
-    this.#tail = result.catch(() => undefined);
-    return result;
   }
 
   /** Resolves when all jobs have ended, successfully or not. */
-  async settled(): Promise<void> {
-    await this.#tail;
+  settled(): Promise<void> {
+    return this.#queue.settled();
   }
 }
 

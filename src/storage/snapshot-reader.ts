@@ -1,6 +1,7 @@
 /** Reads a consistent snapshot of a group's stored rows, for a follower that is behind. */
 
 import { UserError } from "../base/errors.ts";
+import { SerialQueue } from "../base/serial-queue.ts";
 import type { GroupId } from "../raft/message.ts";
 import { Connection } from "./disk/connection.ts";
 import { fromDisk } from "./disk/disk-error.ts";
@@ -41,7 +42,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   #begin: MergedPlace;
   #rewound: SnapshotMark | undefined;
   #ended: UserError | undefined;
-  #busy: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #closing: Promise<void> | undefined;
 
   readonly #onClose: () => void;
@@ -80,9 +81,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   }
 
   nextPacked(maxBytes: number): Promise<RowPage | null> {
-    const page = this.#busy.then(() => this.#page(maxBytes));
-    this.#busy = page.catch(() => undefined);
-    return page;
+    return this.#queue.run(() => this.#page(maxBytes));
   }
 
   async #page(maxBytes: number): Promise<RowPage | null> {
@@ -110,7 +109,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   }
 
   rewind(mark: SnapshotMark): void {
-    this.#busy = this.#busy.then(() => {
+    void this.#queue.run(() => {
       this.#opened.rows.place = mark.place as MergedPlace;
       this.#buffered = null;
       this.#taken = 0;
@@ -139,7 +138,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   close(): Promise<void> {
     this.#ended ??= new UserError("FAILED", `the snapshot of group ${this.#group} is closed`, { group: this.#group });
     clearInterval(this.#timer);
-    this.#closing ??= this.#busy.then(() => this.#release()).finally(this.#onClose);
+    this.#closing ??= this.#queue.run(() => this.#release()).finally(this.#onClose);
     return this.#closing;
   }
 

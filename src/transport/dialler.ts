@@ -1,6 +1,7 @@
 /** Connects to one peer and reconnects with exponential backoff. Each attempt has a connection of its own. */
 
 import { status } from "@grpc/grpc-js";
+import { backoffMs } from "../base/backoff.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { peerSilenceMs } from "./channel.ts";
@@ -87,10 +88,10 @@ export class Dialler {
     if (address === undefined || !(redial || refused)) return;
     if (redial && wasSteady && !graceful) return this.#connect(address);
     const { firstBackoffMs, maxBackoffMs } = this.#limits;
-    const backoffMs = Math.min(maxBackoffMs, firstBackoffMs * 2 ** Math.min(this.#failures, 16));
+    const pauseMs = backoffMs({ firstMs: firstBackoffMs, lastMs: maxBackoffMs }, this.#failures);
     this.#failures += 1;
-    if (refused) this.#refusedUntilMs = performance.now() + backoffMs;
-    if (redial) this.#connectLater(address, backoffMs);
+    if (refused) this.#refusedUntilMs = performance.now() + pauseMs;
+    if (redial) this.#connectLater(address, pauseMs);
   }
 
   /** Cancels the scheduled attempt, because the peer has connected to this node. */

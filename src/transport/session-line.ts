@@ -3,6 +3,7 @@
  * While a daemon is slow to answer, the next one is tried as well.
  */
 
+import { backoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
 import { nextAddressAfterMs } from "../base/time-limits.ts";
 import { parseAddress } from "./address.ts";
@@ -29,8 +30,7 @@ export interface SessionLineEvents {
   failed(error: UserError): void;
 }
 
-const firstBackoffMs = 50;
-const maxBackoffMs = 500;
+const dialPause = { firstMs: 50, lastMs: 500 };
 /** Errors that every daemon would return, so trying another is useless. */
 const final: ReadonlySet<string> = new Set([
   "SESSION_EXPIRED",
@@ -145,7 +145,7 @@ export class SessionLine {
     // Try each other address at once, then all of them again after a delay.
     this.#failures += 1;
     const rounds = Math.floor(this.#failures / this.#addresses.length);
-    this.#dialAfter(rounds === 0 ? 0 : Math.min(maxBackoffMs, firstBackoffMs * 2 ** Math.min(rounds - 1, 16)));
+    this.#dialAfter(rounds === 0 ? 0 : backoffMs(dialPause, rounds - 1));
   }
 
   #drop(address: string): void {

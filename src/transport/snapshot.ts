@@ -5,6 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import { status } from "@grpc/grpc-js";
+import { backoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
 import type { Configuration, Member } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/message.ts";
@@ -137,7 +138,7 @@ interface Progress {
 }
 
 const mostFailures = 5;
-const firstPauseMs = 50;
+const retryPause = { firstMs: 50, lastMs: Infinity };
 
 /**
  * Pulls a snapshot and yields its pages. After a broken stream or a damaged chunk it resumes the same snapshot; if the
@@ -159,7 +160,7 @@ export async function* pullFrom(pull: Pull): AsyncGenerator<SnapshotPage> {
       }
       if (lost) Object.assign(progress, { snapshot: "", received: 0 });
       else pull.resumed(progress.received, error.message);
-      await new Promise((resolve) => setTimeout(resolve, firstPauseMs * 2 ** progress.failures));
+      await new Promise((resolve) => setTimeout(resolve, backoffMs(retryPause, progress.failures)));
     }
   }
 }

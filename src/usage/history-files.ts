@@ -5,6 +5,7 @@
 
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { SerialQueues } from "../base/serial-queue.ts";
 import { History } from "./history.ts";
 
 const draftEnding = ".new";
@@ -14,8 +15,8 @@ const idleSaves = 3;
 export class HistoryFiles {
   readonly #directory: string;
   readonly #loaded = new Map<string, { readonly history: History; unusedSaves: number }>();
-  /** The last work on each history. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  /** By the id of the history. */
+  readonly #queues = new SerialQueues<string>();
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -30,12 +31,12 @@ export class HistoryFiles {
 
   /** Reads or changes a history. A file that is missing or damaged gives an empty one. */
   use<T>(id: string, work: (history: History) => T): Promise<T> {
-    return this.#inTurn(id, async () => work(await this.#load(id)));
+    return this.#queues.run(id, async () => work(await this.#load(id)));
   }
 
   /** Merges the history of another worker into the one here. Resolves when the result is durable. */
   receive(id: string, other: History): Promise<void> {
-    return this.#inTurn(id, async () => {
+    return this.#queues.run(id, async () => {
       const history = await this.#load(id);
       history.merge(other);
       history.noteUnwritten();
@@ -45,7 +46,7 @@ export class HistoryFiles {
 
   /** Deletes a history. With `send`, only after that has passed it on. */
   remove(id: string, send?: (bytes: Buffer) => Promise<unknown>): Promise<void> {
-    return this.#inTurn(id, async () => {
+    return this.#queues.run(id, async () => {
       if (send !== undefined) await send((await this.#load(id)).encode());
       this.#loaded.delete(id);
       for (const ending of ["", draftEnding]) await rm(join(this.#directory, id + ending), { force: true });
@@ -64,17 +65,9 @@ export class HistoryFiles {
         if (entry.history.hasChanges) await this.#write(id, entry.history, false);
         else if (++entry.unusedSaves >= idleSaves) this.#loaded.delete(id);
       };
-      await this.#inTurn(id, saveOne).catch((error: Error) => (failure ??= error));
+      await this.#queues.run(id, saveOne).catch((error: Error) => (failure ??= error));
     }
     return failure;
-  }
-
-  #inTurn<T>(id: string, work: () => Promise<T>): Promise<T> {
-    const done = (this.#turns.get(id) ?? Promise.resolve()).then(work);
-    const forget = (): void => void (this.#turns.get(id) === turn && this.#turns.delete(id));
-    const turn: Promise<void> = done.then(forget, forget);
-    this.#turns.set(id, turn);
-    return done;
   }
 
   async #load(id: string): Promise<History> {

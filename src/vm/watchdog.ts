@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { noDeadlineMs } from "../base/no-deadline.ts";
+import { SerialQueue } from "../base/serial-queue.ts";
 import type { RunDir } from "./driver.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";
@@ -33,7 +34,7 @@ export class Watchdog {
   readonly #dir: RunDir;
   #untilMs = 0;
   #process: WatchdogProcess | null = null;
-  #work: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #dismissed = false;
   /** Whether the run directory is ready for the lease. */
   #isWriting = false;
@@ -66,15 +67,14 @@ export class Watchdog {
   /** Ends the watchdog, because the VM could not be started. */
   async end(): Promise<void> {
     this.#dismissed = true;
-    await this.#work.catch(() => undefined);
+    await this.#queue.settled();
     if (this.#process !== null && isAlive(this.#process, uuidOf(this.#dir))) process.kill(this.#process.pid, "SIGKILL");
   }
 
   /** Runs `work` after the earlier work, so that no older lease overwrites a newer one. */
   #inTurn(work: () => Promise<void>): Promise<void> {
     this.#isWriting = true;
-    this.#work = this.#work.catch(() => undefined).then(() => (this.#dismissed ? undefined : work()));
-    return this.#work;
+    return this.#queue.run(() => (this.#dismissed ? undefined : work()));
   }
 
   async #renew(): Promise<void> {

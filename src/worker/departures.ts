@@ -4,6 +4,7 @@
  * guest. Everything follows from the replicated state, except the count of failed attempts.
  */
 
+import { backoffMs } from "../base/backoff.ts";
 import { titleOf } from "../base/workload-name.ts";
 import { drainMigrationsAtOnce } from "../machine/decisions/migration.ts";
 import { isReturning } from "../machine/decisions/origin.ts";
@@ -135,7 +136,7 @@ export class Departures {
   #pauses(uuid: string, nowMs: number): boolean {
     const attempts = this.#attempts.get(uuid);
     if (attempts === undefined) return false;
-    attempts.nextMs ??= nowMs + Math.min(pause.lastMs, pause.firstMs * 2 ** (attempts.count - 1));
+    attempts.nextMs ??= nowMs + backoffMs(pause, attempts.count - 1);
     return nowMs < attempts.nextMs;
   }
 

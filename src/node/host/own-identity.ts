@@ -1,5 +1,6 @@
 /** Identity of this node, in memory and on disk. */
 
+import { SerialQueue } from "../../base/serial-queue.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
 import type { EpochTrace } from "../../trace/epoch-trace.ts";
 
@@ -7,8 +8,8 @@ export class OwnIdentity {
   readonly #storage: FencedStorage;
   readonly #trace: EpochTrace;
   #stored: StoredIdentity;
-  /** The last write. Changes wait for each other, so that none is lost. */
-  #written: Promise<void> = Promise.resolve();
+  /** Changes wait for each other, so that none is lost. */
+  readonly #writes = new SerialQueue();
 
   constructor(storage: FencedStorage, trace: EpochTrace, stored: StoredIdentity) {
     this.#storage = storage;
@@ -36,9 +37,7 @@ export class OwnIdentity {
       await this.#storage.setIdentity({ ...this.#stored, ...changes });
       this.#stored = { ...this.#stored, ...changes };
     };
-    const written = this.#written.then(write);
-    this.#written = written.catch(() => undefined);
-    return written;
+    return this.#writes.run(write);
   }
 
   async enterCluster(clusterId: string, epoch: number): Promise<void> {

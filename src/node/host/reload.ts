@@ -1,5 +1,6 @@
 /** Reads the configuration file and the certificates of a running daemon again (`node reload`, SIGHUP). */
 
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { EpochTrace } from "../../trace/epoch-trace.ts";
@@ -34,8 +35,8 @@ export interface Reloaded {
 
 export class Reload {
   readonly #parts: ReloadParts;
-  /** The last call. Calls wait for each other, so that the latest file is in force at the end. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** Calls wait for each other, so that the latest file is in force at the end. */
+  readonly #queue = new SerialQueue();
 
   constructor(parts: ReloadParts) {
     this.#parts = parts;
@@ -48,9 +49,7 @@ export class Reload {
 
   /** Throws if the file or a key is refused. Then nothing has changed. */
   run(): Promise<Reloaded> {
-    const done = this.#last.then(() => this.#run());
-    this.#last = done.catch(() => undefined);
-    return done;
+    return this.#queue.run(() => this.#run());
   }
 
   async #run(): Promise<Reloaded> {

@@ -6,13 +6,14 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { catchingUpDetail } from "../../base/check-details.ts";
 import { counted } from "../../base/counted.ts";
 import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
 import type { Log } from "./log.ts";
 
 /** After a failure the check starts again, for example when the cluster has a leader. Each pause is twice as long. */
-const restartMs = { first: 30_000, longest: 600_000 };
+const restartPause = { firstMs: 30_000, lastMs: 600_000 };
 /** Lower than the priority of the daemon. */
 const niceness = 10;
 const latestGaps = 3;
@@ -63,7 +64,7 @@ export class TraceCheck {
   #child: ChildProcess | undefined;
   #restart: NodeJS.Timeout | undefined;
   #isStopped = false;
-  #pauseMs: number = restartMs.first;
+  #pauseMs: number = restartPause.firstMs;
   /** Resolves when the process has ended. */
   #ended: Promise<void> = Promise.resolve();
   /** The error that the process has printed as its verdict. */
@@ -111,7 +112,7 @@ export class TraceCheck {
       this.#fail(reason);
       clearTimeout(this.#restart);
       this.#restart = setTimeout(() => this.#begin(), this.#pauseMs).unref();
-      this.#pauseMs = Math.min(restartMs.longest, 2 * this.#pauseMs);
+      this.#pauseMs = nextBackoffMs(restartPause, this.#pauseMs);
     };
     try {
       this.#run(this.#place, again);

@@ -3,6 +3,7 @@
  * step, because a machine that has just died still has its lease and its vote.
  */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { answersSince, type HasAnswered, isAnswerSince } from "../../raft/change-guard.ts";
 import type { NodeId } from "../../raft/message.ts";
@@ -16,8 +17,7 @@ export interface RollCallParts {
   readonly dialNode: DialNode;
 }
 
-const firstPauseMs = 20;
-const longestPauseMs = 250;
+const retryPause = { firstMs: 20, lastMs: 250 };
 
 /**
  * Returns null as soon as `objection` does, and otherwise its last result after `timeoutMs`. Without an objection to
@@ -32,7 +32,7 @@ export async function callRoll<Objection>(
   const sinceMs = requests.clock();
   const answered = new Set<NodeId>();
   const leftMs = (): number => sinceMs + timeoutMs - requests.clock();
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+  for (let pauseMs = retryPause.firstMs; ; pauseMs = nextBackoffMs(retryPause, pauseMs)) {
     if (objection((id) => answered.has(id)) === null) return null;
     for (const id of await answersAtLeader(parts, sinceMs, Math.max(1, leftMs()))) answered.add(id);
     const found = objection((id) => answered.has(id));

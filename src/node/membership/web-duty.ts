@@ -2,6 +2,7 @@
 
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { type WebRecord, webKey } from "../../machine/model/web-record.ts";
 import { type Member, allVoters } from "../../raft/configuration.ts";
@@ -41,7 +42,7 @@ interface Started {
 }
 
 const lookEveryMs = 1_000;
-const restartMs = { first: 1_000, longest: 30_000 };
+const restartPause = { firstMs: 1_000, lastMs: 30_000 };
 const none = { name: "", url: "", user: "", problem: "", restriction: "" };
 
 export class WebDuty {
@@ -49,7 +50,7 @@ export class WebDuty {
   readonly #keys: WebKeys;
   #network: DaemonNetwork | null = null;
   #started: Started | null = null;
-  #pauseMs: number = restartMs.first;
+  #pauseMs: number = restartPause.firstMs;
   /** Why the last look has failed. The process may serve on with its former certificate. */
   #problem = "";
   /** Why the last start with the present settings has failed. It counts until the next one has a result. */
@@ -130,8 +131,8 @@ export class WebDuty {
     const { process, port, atMs = 0 } = this.#started ?? {};
     const isDue = clock() >= atMs + this.#pauseMs || settingsIndex !== this.#settingsIndex;
     if (process !== undefined && (port !== settings.port || (process.hasEnded && isDue))) {
-      const isSteady = clock() >= atMs + 2 * restartMs.longest;
-      this.#pauseMs = isSteady ? restartMs.first : Math.min(restartMs.longest, 2 * this.#pauseMs);
+      const isSteady = clock() >= atMs + 2 * restartPause.lastMs;
+      this.#pauseMs = isSteady ? restartPause.firstMs : nextBackoffMs(restartPause, this.#pauseMs);
       this.#failedStart = process.hasServed || settingsIndex !== this.#settingsIndex ? null : process.report;
       await this.#end();
     }

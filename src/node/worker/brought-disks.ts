@@ -8,6 +8,7 @@ import { existsSync } from "node:fs";
 import { rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { withAdvice } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { type DiskReport, mostDiskReports, mostFormerWorkers } from "../../machine/model/former-record.ts";
@@ -50,7 +51,7 @@ export class BroughtDisks {
   readonly #parts: BroughtParts;
   #brought: Brought | null;
   /** Changes of the file wait for each other. */
-  #work: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isReporting = false;
 
   constructor(parts: BroughtParts, brought: Brought | null) {
@@ -82,12 +83,12 @@ export class BroughtDisks {
 
   /** Resolves when the cluster knows all that this node has brought. */
   report(): Promise<void> {
-    return this.#inTurn(() => this.#report());
+    return this.#queue.run(() => this.#report());
   }
 
   /** Takes an imported disk off the list. */
   noteImported(uuid: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.#brought === null) return;
       await this.#store({
         ...this.#brought,
@@ -96,12 +97,6 @@ export class BroughtDisks {
       });
       await this.#report();
     });
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#work.then(work);
-    this.#work = done.catch(() => undefined);
-    return done;
   }
 
   async #report(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Streams that a client keeps open for as long as it needs something from this worker. */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { settlesWithin } from "../../base/time-limits.ts";
 
 const everyMs = 1_000;
 
@@ -19,9 +20,5 @@ const reportEveryMs = 500;
 
 /** Yields `report()` regularly until `work` has ended in any way. */
 export async function* reportUntil<T>(work: Promise<unknown>, report: () => T): AsyncGenerator<T> {
-  const settled = work.then(
-    () => true,
-    () => true,
-  );
-  while (!(await Promise.race([settled, delay(reportEveryMs, false)]))) yield report();
+  while (!(await settlesWithin(reportEveryMs, work))) yield report();
 }

@@ -9,7 +9,7 @@ import { briefMs } from "../../base/time-limits.ts";
 import { ownAddresses } from "../../base/loopback-address.ts";
 import { bridgeAddressLevel, levelOf, overlayLevel } from "../../machine/model/level.ts";
 import { bridgeAddressLimit, isSameBridgeAddresses, isSameOverlay } from "../../machine/model/network-record.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import type { BridgeAddress, NodeId, WorkerOverlay } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { OwnSession } from "../../shell/own-session.ts";

@@ -12,7 +12,7 @@ import {
   machineExtras,
   type WorkerQemu,
 } from "../../machine/model/qemu-record.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";

@@ -1,5 +1,6 @@
 /** The way to one other node, which all transfers to it share. It carries out what `SendWindow` decides. */
 
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { timers } from "../host/timers.ts";
 import { SendSchedule } from "./send-schedule.ts";
 import { type Probe, SendWindow } from "./send-window.ts";
@@ -19,8 +20,8 @@ export class SendPath {
   readonly #clock: () => number;
   readonly #window = new SendWindow();
   readonly #schedule = new SendSchedule(creditMs);
-  /** The last sender that has asked. Each waits for the one before, so that all get their share. */
-  #turn: Promise<unknown> = Promise.resolve();
+  /** Each sender waits for the one before, so that all get their share. */
+  readonly #senders = new SerialQueue();
   #wake: () => void = () => undefined;
   #usedMs: number;
 
@@ -38,9 +39,7 @@ export class SendPath {
   /** Divides data into portions, and yields each when it may be sent. */
   async *portions(data: Uint8Array): AsyncGenerator<Uint8Array> {
     for (let rest = data; rest.length > 0;) {
-      const admitted = this.#turn.then(() => this.#admit(rest.length));
-      this.#turn = admitted;
-      const bytes = await admitted;
+      const bytes = await this.#senders.run(() => this.#admit(rest.length));
       yield rest.subarray(0, bytes);
       rest = rest.subarray(bytes);
     }

@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { withAdvice } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import { snapshotsInDrain, type StoredSnapshot } from "../../machine/decisions/snapshot-drain.ts";
 import { levelOf, snapshotLevel } from "../../machine/model/level.ts";
 import { isName } from "../../machine/model/names.ts";

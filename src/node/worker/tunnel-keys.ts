@@ -13,6 +13,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { parseIp } from "../../base/ip-address.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Clock } from "../../shell/ports.ts";
@@ -51,7 +52,7 @@ export class TunnelKeys {
   readonly #options: TunnelKeysOptions;
   #peers: ReadonlyMap<NodeId, Peer> = new Map();
   /** Work on the kernel is done in turn. No turn waits for another worker. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isStopped = false;
 
   constructor(options: TunnelKeysOptions) {
@@ -111,7 +112,7 @@ export class TunnelKeys {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#peers = new Map();
-    await this.#last;
+    await this.#queue.settled();
   }
 
   #peer(node: NodeId, own: string, other: string): Peer {
@@ -157,9 +158,7 @@ export class TunnelKeys {
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isStopped) return Promise.reject(new UserError("WRONG_STATE", "the daemon stops"));
-    const done = this.#last.then(work);
-    this.#last = done.catch(() => undefined);
-    return done;
+    return this.#queue.run(work);
   }
 }
 

@@ -19,7 +19,7 @@ import type { Pending, ShellLog } from "../ports.ts";
 import { spawn, tried, wait, type Task } from "../task.ts";
 import type { Groups } from "./local-groups.ts";
 import type { ShardCalls } from "./shard-calls.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 
 export interface FounderParts {
   readonly self: string;

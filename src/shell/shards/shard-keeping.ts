@@ -1,7 +1,7 @@
 /** On the leader of a shard: gives it the members and settings that `meta` wants, opens it, and deletes moved keys. */
 
 import { UserError } from "../../base/errors.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import { missedFinishes } from "../../machine/batch-steps.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";

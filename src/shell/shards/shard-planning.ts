@@ -1,6 +1,6 @@
 /** On the leader of `meta`: submits what `shard-plan.ts` chooses. */
 
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { shardName } from "../../machine/model/shard-layout.ts";
 import type { ShardCommand } from "../../machine/model/shard-record.ts";

@@ -2,6 +2,7 @@
 
 import { X509Certificate, createPrivateKey, createPublicKey, randomUUID } from "node:crypto";
 import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { KeyFiles } from "./key-files.ts";
@@ -26,8 +27,8 @@ export class NodeKeys {
   #pins: readonly string[] = [];
   #isClosed = false;
   #sealKey: Buffer | null = null;
-  /** The last change. Changes wait for each other, so that the files always belong together. */
-  #changed: Promise<unknown> = Promise.resolve();
+  /** Changes wait for each other, so that the files always belong together. */
+  readonly #changes = new SerialQueue();
 
   private constructor(node: NodeId, directory: string) {
     this.#node = node;
@@ -69,7 +70,7 @@ export class NodeKeys {
 
   /** Returns the key of this node. Creates it at the first call. */
   requireOwn(): Promise<OwnKey> {
-    return this.#change(() => this.#requireOwn());
+    return this.#changes.run(() => this.#requireOwn());
   }
 
   async #requireOwn(): Promise<OwnKey> {
@@ -84,7 +85,7 @@ export class NodeKeys {
    * `trusted`: the authorities that this node trusts from now on. `closed`: the new value of `isClosed`.
    */
   useCertificate(chain: string, trusted?: readonly X509Certificate[], closed?: boolean): Promise<void> {
-    return this.#change(async () => {
+    return this.#changes.run(async () => {
       const authorities = trusted ?? this.#authorities;
       const isClosed = closed ?? this.#isClosed;
       const { pair } = await this.#requireOwn();
@@ -95,7 +96,7 @@ export class NodeKeys {
   }
 
   trust(authorities: readonly X509Certificate[], isClosed: boolean): Promise<void> {
-    return this.#change(async () => {
+    return this.#changes.run(async () => {
       if (isClosed === this.#isClosed && String(authorities) === String(this.#authorities)) return;
       await this.#files.write({ "ca.pem": textOfAuthorities(authorities, isClosed) });
       this.#trust(authorities, isClosed);
@@ -103,7 +104,7 @@ export class NodeKeys {
   }
 
   useSealKey(key: Buffer): Promise<void> {
-    return this.#change(async () => {
+    return this.#changes.run(async () => {
       await this.#files.write({ "seal.key": textOf(key) });
       this.#sealKey = key;
     });
@@ -118,7 +119,7 @@ export class NodeKeys {
 
   /** Returns the keys with which a node founds a cluster. Creates those that are missing. */
   requireFounderKeys(): Promise<{ readonly own: OwnKey; readonly sealKey: Buffer }> {
-    return this.#change(async () => {
+    return this.#changes.run(async () => {
       if (this.#own === null || this.#sealKey === null) {
         const pair = this.#own?.pair ?? createKeyPair();
         const sealKey = this.#sealKey ?? createSealKey();
@@ -136,7 +137,7 @@ export class NodeKeys {
    * changes.
    */
   reload(isKnown: (hash: string) => boolean): Promise<boolean> {
-    return this.#change(async () => {
+    return this.#changes.run(async () => {
       const refuse = (problem: string): never => {
         throw new UserError("INVALID_CONFIG", `the keys in ${this.#directory} were not taken over: ${problem}`, {
           next: "Restore the files. The daemon continues with the keys that it has.",
@@ -173,12 +174,6 @@ export class NodeKeys {
   get #text(): string {
     const certificate = this.#isCertified ? this.#own?.tls.cert : null;
     return JSON.stringify([this.#own?.hash, certificate, this.#authorities.map(String), this.#isClosed, this.#sealKey]);
-  }
-
-  #change<T>(change: () => Promise<T>): Promise<T> {
-    const changed = this.#changed.then(change);
-    this.#changed = changed.catch(() => undefined);
-    return changed;
   }
 
   async #load(): Promise<void> {

@@ -12,6 +12,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs, trunca
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { SerialQueues } from "../../base/serial-queue.ts";
 import type { ImageBlob } from "../../machine/model/image-record.ts";
 import { writeAll } from "../../system/write-all.ts";
 
@@ -25,8 +26,8 @@ export type BlobState = "whole" | "absent" | "damaged";
 
 export class ImageStore {
   readonly #directory: string;
-  /** The last operation on each file. Operations on the same file run one after another. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  /** Operations on the same file run one after another. */
+  readonly #queues = new SerialQueues<string>();
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -73,7 +74,7 @@ export class ImageStore {
    * hash.
    */
   append(blob: ImageBlob, offset: number, data: Uint8Array, zeros = 0): Promise<number> {
-    return this.#inTurn(blob.sha256, async () => {
+    return this.#queues.run(blob.sha256, async () => {
       if (await this.has(blob)) return blob.bytes;
       const here = await this.received(blob);
       const end = here + data.length + zeros;
@@ -97,7 +98,7 @@ export class ImageStore {
     onBytes: (bytes: number) => void,
     force = false,
   ): Promise<void> {
-    return this.#inTurn(blob.sha256, async () => {
+    return this.#queues.run(blob.sha256, async () => {
       if (!force && (await this.has(blob))) return;
       let here = await this.#begun(blob);
       await this.#makeRoom(blob.bytes - here);
@@ -132,7 +133,7 @@ export class ImageStore {
 
   /** Deletes the file, whether complete or partial. Does nothing if it does not exist. */
   remove(sha256: string): Promise<void> {
-    return this.#inTurn(sha256, async () => {
+    return this.#queues.run(sha256, async () => {
       await rm(this.pathOf(sha256), { force: true });
       await rm(this.#partial(sha256), { force: true });
       for (const spare of [sha256, `${sha256}.new`]) await rm(join(this.#directory, "spare", spare), { force: true });
@@ -209,17 +210,6 @@ export class ImageStore {
     await rename(path, this.pathOf(sha256));
     await synced(join(this.#directory, "blobs"));
     return bytes;
-  }
-
-  async #inTurn<T>(sha256: string, work: () => Promise<T>): Promise<T> {
-    const before = this.#turns.get(sha256) ?? Promise.resolve();
-    const turn = before.catch(() => undefined).then(work);
-    this.#turns.set(sha256, turn);
-    try {
-      return await turn;
-    } finally {
-      if (this.#turns.get(sha256) === turn) this.#turns.delete(sha256);
-    }
   }
 }
 

@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { SerialQueue } from "../../base/serial-queue.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
@@ -28,7 +29,7 @@ export interface ProcessOptions {
 export class NetworkProcess {
   readonly #namespace: Namespace;
   readonly #options: ProcessOptions;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   /** The update that has not begun yet, with the latest plan. */
   #next: { plan: NetworkPlan; readonly done: Promise<ProcessStatus> } | null = null;
 
@@ -40,19 +41,18 @@ export class NetworkProcess {
   /** Makes sure that a process runs with the tables of this plan. */
   update(plan: NetworkPlan): Promise<ProcessStatus> {
     if (this.#next !== null) return Object.assign(this.#next, { plan }).done;
-    const done = this.#last.then(() => {
+    const done = this.#queue.run(() => {
       const latest = this.#next?.plan ?? plan;
       this.#next = null;
       return this.#update(latest);
     });
     this.#next = { plan, done };
-    this.#last = done.catch(() => undefined);
     return done;
   }
 
   /** Resolves when no update is under way. */
   async settled(): Promise<void> {
-    await this.#last;
+    await this.#queue.settled();
   }
 
   async probe({ workerRange, peers }: NetworkPlan): Promise<readonly PeerProbe[]> {

@@ -7,6 +7,7 @@
 
 import { readlinkSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
+import { SerialQueue } from "../../base/serial-queue.ts";
 
 import { GuestServices } from "./guest-services.ts";
 import { machineSockets } from "./machine-sockets.ts";
@@ -27,14 +28,13 @@ const forwarder = new NameForwarder(open);
 const services = new GuestServices(serviceAddress, forwarder);
 const ports = new PublishedPorts(open);
 let present: { readonly version: string; readonly tables: Tables } | null = null;
-let opening: Promise<unknown> = Promise.resolve();
+const openings = new SerialQueue();
 
 /** Opens the sockets of the machine that the tables need and that are not open yet. */
 async function openSockets(): Promise<ProcessStatus> {
-  opening = opening.then(() =>
+  await openings.run(() =>
     Promise.all([ports.set(present?.tables.ports ?? []), forwarder.set(present?.tables.resolvers ?? [])]),
   );
-  await opening;
   return { identity: words.join(" "), version: present?.version ?? "", closed: ports.closed };
 }
 

@@ -5,9 +5,8 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 
-import { hangMs } from "../../base/time-limits.ts";
+import { hangMs, within } from "../../base/time-limits.ts";
 import { vmEnvironment } from "../guard.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
 
@@ -41,7 +40,7 @@ async function isDenied(swtpm: string, directory: string): Promise<boolean> {
     () => true,
     () => true,
   );
-  while (!existsSync(join(cwd, "probe.sock"))) if (await Promise.race([ended, delay(20, false)])) break;
+  while (!existsSync(join(cwd, "probe.sock"))) if (await within(20, ended, false)) break;
   child.kill("SIGKILL");
   await ended;
   await rm(cwd, { recursive: true, force: true });

@@ -16,6 +16,7 @@ import type { RunDir } from "../driver.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
@@ -91,7 +92,7 @@ export class TpmWriter {
   readonly #asGuest: AsGuest;
   readonly #watcher: FSWatcher | undefined;
   readonly #timer: NodeJS.Timeout | undefined;
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
   #isDue = false;
   #isQueued = false;
 
@@ -112,13 +113,12 @@ export class TpmWriter {
 
   /** Resolves when the present state is in the volume, or cannot be written now. Then it is tried again. */
   flush(): Promise<void> {
-    if (this.#timer === undefined || this.#isQueued) return this.#writing;
+    if (this.#timer === undefined || this.#isQueued) return this.#writes.settled();
     this.#isQueued = true;
-    this.#writing = this.#writing.then(async () => {
+    return this.#writes.run(async () => {
       this.#isQueued = false;
       this.#isDue = !(await this.#write().catch(() => false));
     });
-    return this.#writing;
   }
 
   /** QEMU does not say whether the write has succeeded, so the result is read back. */

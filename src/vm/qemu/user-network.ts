@@ -8,6 +8,7 @@ import { execFile } from "node:child_process";
 import { statSync } from "node:fs";
 import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
+import { SerialQueue } from "../../base/serial-queue.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import { guardSupport } from "../guard.ts";
@@ -43,7 +44,7 @@ export class UserNetwork {
   readonly #users = new Map<string, number>();
   #hasTidied = false;
   #timer: NodeJS.Timeout | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   /** The rules that were set last, and how nftables lists them. */
   #set: { readonly rules: string; readonly listed: string } | null = null;
 
@@ -54,7 +55,7 @@ export class UserNetwork {
     if ((await guardSupport()).link === "") return { isolated: "this worker has no setpriv of util-linux" };
     this.#users.set(directory, guestGroup);
     try {
-      await this.#inTurn(() => this.#ensure());
+      await this.#queue.run(() => this.#ensure());
       return { group: guestGroup };
     } catch (error) {
       this.#users.delete(directory);
@@ -68,7 +69,7 @@ export class UserNetwork {
     if (group !== guestGroup && group !== formerGroup) return;
     this.#users.set(directory, group);
     // If nft fails, the next attempt follows.
-    const check = (): void => void this.#inTurn(() => this.#ensure()).catch(() => undefined);
+    const check = (): void => void this.#queue.run(() => this.#ensure()).catch(() => undefined);
     this.#timer ??= setInterval(check, checkMs).unref();
     // Another daemon may have deleted the table before this process began.
     check();
@@ -85,13 +86,7 @@ export class UserNetwork {
     clearInterval(this.#timer);
     this.#timer = undefined;
     // A table that stays harms nobody.
-    await this.#inTurn(() => this.#deleteUnused()).catch(() => undefined);
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#last.then(work);
-    this.#last = done.catch(() => undefined);
-    return done;
+    await this.#queue.run(() => this.#deleteUnused()).catch(() => undefined);
   }
 
   async #ensure(): Promise<void> {

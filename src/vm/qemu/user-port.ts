@@ -6,6 +6,7 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { type Socket, connect } from "node:net";
+import { SerialQueue } from "../../base/serial-queue.ts";
 
 import { userAddress } from "../../machine/model/nic.ts";
 import { runTool } from "../network/tools.ts";
@@ -17,7 +18,7 @@ export class UserPorts {
   readonly #table: string;
   /** Each QEMU has an address of its own. A pid has at most 22 bits. */
   readonly #host: string;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor(qmp: Qmp, pid: number) {
     this.#qmp = qmp;
@@ -27,9 +28,7 @@ export class UserPorts {
 
   /** QEMU accepts the connection before it asks the guest, and closes it if the guest refuses. */
   connect(port: number): Promise<Socket> {
-    const connected = this.#last.then(() => this.#whileGuarded(() => this.#connect(port)));
-    this.#last = connected.catch(() => undefined);
-    return connected;
+    return this.#queue.run(() => this.#whileGuarded(() => this.#connect(port)));
   }
 
   /** If the daemon dies meanwhile, listener and table stay together until the next connection. */

@@ -3,6 +3,7 @@
 import { appendFile, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { formatBytes } from "../../cli/flags/size.ts";
 import { shareDone } from "../../cli/terminal/progress.ts";
 import { scratchParent, withScratch } from "../../importers/scratch-directory.ts";
@@ -42,8 +43,9 @@ export async function receiveUpload<T>(
   receivers.set(jobs, own);
   let setPath: (path: string) => void = () => {};
   // The first piece may arrive before the directory is made. Later ones wait for the one before them.
-  let last: Promise<unknown> = new Promise<string>((resolve) => (setPath = resolve));
-  const target = last as Promise<string>;
+  const target = new Promise<string>((resolve) => (setPath = resolve));
+  const pieces = new SerialQueue();
+  void pieces.run(() => target);
   let received = 0;
   let timer = undefined as NodeJS.Timeout | undefined;
   const complete = new Promise<void>((resolve, reject) => {
@@ -61,11 +63,7 @@ export async function receiveUpload<T>(
       if (received === bytes) resolve();
       return received;
     };
-    own.set(id, (offset, piece) => {
-      const result = last.then(() => append(offset, piece));
-      last = result.catch(() => undefined);
-      return result;
-    });
+    own.set(id, (offset, piece) => pieces.run(() => append(offset, piece)));
   });
   // It is awaited as soon as there is a directory.
   complete.catch(() => undefined);

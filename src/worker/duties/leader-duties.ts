@@ -6,7 +6,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { GrowingPauses } from "../../base/growing-pauses.ts";
+import { GrowingPauses } from "../../base/backoff.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";

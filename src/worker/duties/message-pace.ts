@@ -1,9 +1,11 @@
 /** Decides when a target gets its next message. A storm of incidents becomes few messages. */
 
+import { backoffMs } from "../../base/backoff.ts";
+
 /** A message waits so long for further changes, but at most for `longestGatherMs`. */
 const quietMs = 5_000;
 const longestGatherMs = 30_000;
-const longestRetryMs = 300_000;
+const retryPause = { firstMs: 1_000, lastMs: 300_000 };
 
 export class MessagePace {
   #gathering: { readonly sinceMs: number; readonly lastMs: number; readonly lastIndex: number } | null = null;
@@ -25,7 +27,7 @@ export class MessagePace {
   /** Must be called when an attempt has ended. */
   note(isDelivered: boolean, everyMs: number, nowMs: number): void {
     this.#failures = isDelivered ? 0 : this.#failures + 1;
-    this.#notBeforeMs = nowMs + (isDelivered ? everyMs : Math.min(longestRetryMs, 1_000 * 2 ** this.#failures));
+    this.#notBeforeMs = nowMs + (isDelivered ? everyMs : backoffMs(retryPause, this.#failures));
     if (isDelivered) this.#gathering = null;
   }
 }

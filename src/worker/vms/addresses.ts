@@ -1,5 +1,6 @@
 /** Reports the network addresses of the guests that run here, when they change. */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
 import { levelOf, networkLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -35,7 +36,7 @@ export function watchAddresses(worker: Worker, own: readonly VmRecord[]): void {
 function* askAgain(worker: Worker, vm: VmRecord, watch: ProcessWatch): Steps {
   const { uuid, spec } = vm;
   const isOver = (): boolean => worker.addressWatches.get(uuid) !== watch;
-  for (let pauseMs = pause.firstMs; !isOver(); pauseMs = Math.min(pauseMs * 2, pause.lastMs)) {
+  for (let pauseMs = pause.firstMs; !isOver(); pauseMs = nextBackoffMs(pause, pauseMs)) {
     const found = yield* request(worker, { kind: "find-addresses", uuid, spec });
     if (found === null || isOver()) return;
     if (found.length > 0) yield* report(worker, vm, found);

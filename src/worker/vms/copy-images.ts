@@ -3,6 +3,7 @@
  * may be the machine that was lost.
  */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { missingImage } from "../../machine/decisions/takeover.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
@@ -26,7 +27,7 @@ function missingImages({ machine, options: { self } }: Worker): readonly ImageRe
 /** Ends when the catalogue lists this worker as a holder, or no copy here needs the image. */
 function* keepImage(worker: Worker, digest: string): Steps {
   worker.copyImages.add(digest);
-  for (let pauseMs = pause.firstMs; ; pauseMs = Math.min(pauseMs * 2, pause.lastMs)) {
+  for (let pauseMs = pause.firstMs; ; pauseMs = nextBackoffMs(pause, pauseMs)) {
     const image = missingImages(worker).find((one) => one.digest === digest);
     if (image === undefined) break;
     try {

@@ -1,6 +1,7 @@
 /** Handlers of the gRPC service `Image`: the catalogue, uploads from clients, and copies between nodes. */
 
 import { UserError } from "../../../base/errors.ts";
+import { settlesWithin } from "../../../base/time-limits.ts";
 import type { ImageAnswered, ImageCommand } from "../../../machine/model/image-record.ts";
 import {
   builtInImage,
@@ -274,7 +275,7 @@ async function* pull(
     const isOver = await Promise.race([over, new Promise<boolean>((resolve) => (wake = () => resolve(false)))]);
     if (isOver) break;
     if (latest !== null) yield latest;
-    await Promise.race([over, new Promise((resolve) => setTimeout(resolve, reportEveryMs))]);
+    await settlesWithin(reportEveryMs, work);
   }
   await work;
   yield { done: true, digest: image.digest, nodeId: parts.self };

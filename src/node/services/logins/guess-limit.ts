@@ -4,6 +4,7 @@
  * holds if it shares its address with a stranger.
  */
 
+import { backoffMs } from "../../../base/backoff.ts";
 import { parseIp } from "../../../base/ip-address.ts";
 
 export interface Guesser {
@@ -21,7 +22,7 @@ interface Count {
 
 /** Failures without a pause: for one name, and for all names of one address. */
 const free = { name: 5, source: 20 };
-const longestPauseMs = 60_000;
+const pause = { firstMs: 1_000, lastMs: 60_000 };
 const forgetMs = 15 * 60_000;
 const mostCounts = 10_000;
 
@@ -38,7 +39,7 @@ export class GuessLimit {
       const known = this.#counts.get(key);
       const { failures, atMs } =
         known !== undefined && nowMs - known.atMs < forgetMs ? known : { failures: 0, atMs: 0 };
-      const pauseMs = Math.min(longestPauseMs, 1_000 * 2 ** (failures - allowed));
+      const pauseMs = backoffMs(pause, failures - allowed);
       return { key, failures, waitMs: failures < allowed ? 0 : atMs + pauseMs - nowMs };
     });
     const waitMs = Math.max(0, ...counts.map((count) => count.waitMs));

@@ -1,13 +1,28 @@
-/** Exponential backoff for commands that are refused: each refusal is an entry of the log. */
+/** Exponential backoff: the pause after a failure doubles with each further one, up to a limit. */
+
+export interface Backoff {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** Returns the pause that follows so many earlier pauses. */
+export function backoffMs({ firstMs, lastMs }: Backoff, earlierPauses: number): number {
+  return Math.min(lastMs, firstMs * 2 ** Math.min(earlierPauses, 32));
+}
+
+/** Returns the pause that follows one of `pauseMs`. */
+export function nextBackoffMs({ lastMs }: Backoff, pauseMs: number): number {
+  return backoffMs({ firstMs: pauseMs, lastMs }, 1);
+}
 
 interface Pause {
   readonly ms: number;
   readonly untilMs: number;
 }
 
+/** A backoff for each command that is refused: each refusal is an entry of the log. */
 export class GrowingPauses {
-  readonly #firstMs: number;
-  readonly #lastMs: number;
+  readonly #backoff: Backoff;
   readonly #memoryMs: number;
   /** By the key of the command. */
   readonly #pauses = new Map<string, Pause>();
@@ -16,8 +31,7 @@ export class GrowingPauses {
   /** A refusal doubles the former pause unless that ended more than `memoryMs` ago. */
   constructor(firstMs: number, lastMs: number, memoryMs = lastMs) {
     this.#memoryMs = memoryMs;
-    this.#firstMs = firstMs;
-    this.#lastMs = lastMs;
+    this.#backoff = { firstMs, lastMs };
   }
 
   /** Begins a pause after a refusal, and returns its length. */
@@ -25,7 +39,9 @@ export class GrowingPauses {
     this.#clean(nowMs);
     const former = this.#pauses.get(key);
     const ms =
-      former === undefined || this.#isOld(former, nowMs) ? this.#firstMs : Math.min(2 * former.ms, this.#lastMs);
+      former === undefined || this.#isOld(former, nowMs)
+        ? this.#backoff.firstMs
+        : nextBackoffMs(this.#backoff, former.ms);
     this.#pauses.set(key, { ms, untilMs: nowMs + ms });
     return ms;
   }
@@ -36,7 +52,7 @@ export class GrowingPauses {
 
   #clean(nowMs: number): void {
     if (nowMs < this.#cleanAtMs) return;
-    this.#cleanAtMs = nowMs + this.#lastMs;
+    this.#cleanAtMs = nowMs + this.#backoff.lastMs;
     for (const [key, pause] of this.#pauses) if (this.#isOld(pause, nowMs)) this.#pauses.delete(key);
   }
 
