@@ -7,7 +7,7 @@ import type { CloudInit } from "../machine/model/cloud-init.ts";
 import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/model/guest-identity.ts";
 import { isOnUserNetwork, nicsOf } from "../machine/model/nic.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import { patched, type SettingName } from "../machine/model/vm-settings.ts";
+import { patched, type SameInCopies, type SettingName } from "../machine/model/vm-settings.ts";
 
 /** What the user asks for. True: keep it, or fail. False: leave it out. Undefined: keep it if that is possible. */
 export interface Wishes {
@@ -69,39 +69,21 @@ const addressesOf = (spec: VmSpec): readonly string[] =>
 const shared = null;
 
 /**
- * Every setting has a row, so the compiler asks for a decision about a new one. If not all settings can be kept, those
- * above have precedence.
+ * Every setting has a row, unless `inCopies` decides it, so the compiler asks for a decision about a new one. If not
+ * all settings can be kept, those above have precedence.
  */
-const rules: Readonly<Record<SettingName, Rule | typeof shared>> = {
-  description: shared,
+const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof shared>> = {
   driver: shared,
   image: shared,
   program: shared,
   cpus: shared,
-  cpu: shared,
   memory: shared,
   disk: shared,
   volume: shared,
-  replicas: shared,
-  offline: shared,
   share: shared,
   restart: shared,
-  failover: shared,
-  "boot-deadline": shared,
-  "start-within": shared,
-  project: shared,
-  priority: shared,
-  preempt: shared,
   "ssh-key": shared,
   "password-file": shared,
-  firmware: shared,
-  tpm: shared,
-  "disk-bus": shared,
-  "nic-model": shared,
-  hyperv: shared,
-  clock: shared,
-  "stop-timeout": shared,
-  "start-order": shared,
   protect: {
     part: ({ protect }) => (protect === true ? "the protection from deletion" : ""),
     without: (spec) => patched(spec, { protect: null }),

@@ -316,7 +316,7 @@ export const sections = {
       from: "node",
       labels: { method: methods },
       buckets: calls,
-      help: "Duration of calls. Streams have none, because their end means nothing. Calls about rounds of maintenance, plans of moves and the failover time share the method `maintenance`; those of the web console and its API tokens `console`; those for graphs `usage`.",
+      help: "Duration of calls. Streams have none, because their end means nothing. Calls of the web console and its API tokens share the method `console`; those for graphs `usage`; other rare calls, such as those about rounds of maintenance, `maintenance`.",
     },
     blixard_rpc_total: {
       type: "counter",

@@ -1,17 +1,18 @@
 /** The flags of a command as its help shows them: in order, in groups if they are many, and without empty defaults. */
 
 import type { Command } from "@oclif/core";
+import { type HelpGroup, plainSettings } from "../machine/model/vm-settings.ts";
 
 type Flags = Command.Class["flags"];
 
-/** The groups of the flags for the settings of a VM, in the order of the help. */
-export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
-  BASIC: ["image", "os", "eject", "cpus", "memory", "start", "wait", "description", "project", "protect", "unset"],
-  DISK: ["disk", "volume", "replicas", "disk-bus", "cdrom"],
-  NETWORK: ["network", "publish", "offline", "nic-model"],
+/** The flags that are not those of plain settings, in the order of the help. */
+const otherVmFlags: Readonly<Record<HelpGroup, readonly string[]>> = {
+  BASIC: ["image", "os", "eject", "cpus", "memory", "start", "wait", "unset"],
+  DISK: ["disk", "volume"],
+  NETWORK: ["network", "publish"],
   "CLOUD-INIT": ["ssh-key", "password-file", "hostname", "user-data", "meta-data", "network-config"],
-  "RESTART AND FAILOVER": ["restart", "restart-limit", "restart-backoff", "failover", "boot-deadline", "start-within"],
-  "SHUTDOWN AND STARTUP": ["stop-timeout", "start-order"],
+  "RESTART AND FAILOVER": ["restart", "restart-limit", "restart-backoff"],
+  "SHUTDOWN AND STARTUP": [],
   "HEALTH CHECK": ["health", "health-interval", "health-timeout", "health-threshold"],
   PLACEMENT: [
     "node",
@@ -24,11 +25,16 @@ export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = {
     "apart",
     "prefer-near",
     "prefer-apart",
-    "priority",
-    "preempt",
   ],
-  HARDWARE: ["driver", "cpu", "firmware", "tpm", "hyperv", "clock", "share", "device"],
+  HARDWARE: ["driver", "share", "device"],
 };
+
+export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  Object.entries(otherVmFlags).map(([group, flags]) => [
+    group,
+    [...flags, ...plainSettings.filter(({ helpGroup }) => helpGroup === group).map(({ name }) => name)],
+  ]),
+);
 
 /** Their usage line does not list the flags. */
 export const commandsWithFlagGroups: readonly string[] = ["vm:create", "vm:plan", "vm:set"];

@@ -103,7 +103,7 @@ describe.skipIf(!isMeasurable)("a large state (needs a kernel that counts the ti
           Object.values(methods as Record<string, AnyMethod>).map(({ path }) => methodName(path)),
         );
       const withoutRow = proto.filter((call) => !turns.has(call));
-      expect(withoutRow, "calls without a row in every-call.ts").toEqual([]);
+      expect(withoutRow, "calls without a sample in call-table.ts or every-call.ts").toEqual([]);
       expect(medians.filter(({ ms }) => ms > mostMs).map(figureOf)).toEqual([]);
     },
   );

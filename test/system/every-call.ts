@@ -11,6 +11,7 @@ import type { Connection } from "../../src/transport/client.ts";
 import type { VmView } from "../../src/transport/messages.generated.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { askHealth, reflect } from "../unit/transport/standard-clients.ts";
+import { calls as callTable } from "./call-table.ts";
 import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
 import type { TestNode } from "./test-node.ts";
@@ -82,6 +83,7 @@ export async function callEverything(round: Round): Promise<void> {
   const mirror = client.openDisk(move).on("error", () => {});
   const refusal = refused(all(client.vm.carry(move)), "CONFLICT");
   await row("Vm.Carry Vm.MirrorDisk", () => client.vm.get({ name: move.name, read }));
+  for (const [name, { sample }] of Object.entries(callTable)) if (sample) await row(name, () => sample(client));
   for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, programCalls])
     await calls(round);
   for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, shutdownCalls, memberCalls]) await calls(round);
@@ -89,14 +91,9 @@ export async function callEverything(round: Round): Promise<void> {
 }
 
 async function statusCalls({ row, name, node, client: { cluster } }: Round): Promise<void> {
-  await row("Cluster.NodeStatus", () => cluster.nodeStatus({ withUse: true }));
-  await row("Cluster.NodeSettings", () => cluster.nodeSettings({}));
   await row("Cluster.ReloadNode", () => cluster.reloadNode({}));
   await row("Cluster.AnnounceStop", () => cluster.announceStop({ withdraw: true }));
   await row("Cluster.Initialize", () => refused(cluster.initialize({}), "ALREADY_EXISTS"));
-  await row("Cluster.ClusterStatus", () => cluster.clusterStatus({ read }));
-  await row("Cluster.Identify", () => cluster.identify({}));
-  await row("Cluster.Contacts", () => cluster.contacts({}));
   await row("Cluster.RaiseLevel", () => cluster.raiseLevel({}));
   await row("Cluster.Secure", () => cluster.secure({}));
   await row("Cluster.RotateCa", () => cluster.rotateCa({}).then(() => cluster.rotateCa({ finish: true })));
@@ -238,21 +235,15 @@ export async function putMany(kv: Connection["kv"], prefix: string): Promise<voi
   expect((await kv.batch({ ...newId(), operations })).refusal).toBe(null);
 }
 
-async function listCalls({ row, node, client: { vm, service, task, worker } }: Round): Promise<void> {
+async function listCalls({ row, node, client: { vm, worker } }: Round): Promise<void> {
   await row("Vm.List", async () => {
     const whole = await vm.list({ read });
     const page = await vm.list({ read, after: "" });
     expect(page.vms).toEqual(whole.vms.slice(0, page.vms.length));
   });
-  await row("Vm.ListVolumes", () => vm.listVolumes({ read }));
-  await row("Service.List", () => service.list({ read, after: "" }));
-  await row("Task.List", () => task.list({ read, after: "" }));
-  await row("Worker.List", () => worker.list({ read }));
-  await row("Worker.Reservations", () => worker.reservations({ read }));
   await row("Worker.Usage", () => worker.usage({ name: node.id, range: "week" }));
   await row("Worker.HandOverSamples", () => refused(worker.handOverSamples({ uuid: randomUUID() }), "WRONG_STATE"));
   await row("Worker.PlanDrain", () => worker.planDrain({ node: node.id, live: true }));
-  await row("Worker.PlanBalance", () => worker.planBalance({}));
   await row("Worker.SetAdmin", async () => {
     for (const admin of ["draining", "active"]) await worker.setAdmin({ ...newId(), node: node.id, admin });
   });

@@ -9,6 +9,7 @@
 
 import type { EntryKind } from "../../base/entry.ts";
 import type { Command } from "./commands.ts";
+import { plainSettings } from "./vm-settings.ts";
 
 /** What a level adds to the previous one. */
 export interface Level {
@@ -19,6 +20,10 @@ export interface Level {
   readonly fields: readonly string[];
   readonly tables: readonly string[];
   readonly entryKinds: readonly EntryKind[];
+}
+
+function settingsAddedBy(level: number): readonly string[] {
+  return plainSettings.filter((setting) => setting.level === level).map(({ field }) => `vm-create.spec.${field}`);
 }
 
 export const levels: Readonly<Record<number, Level>> = {
@@ -190,9 +195,7 @@ export const levels: Readonly<Record<number, Level>> = {
     fields: [
       "volume-give-up.from",
       "volume-give-up.isBrought",
-      "vm-create.spec.protect",
-      "vm-create.spec.stopTimeoutMs",
-      "vm-create.spec.startOrder",
+      ...settingsAddedBy(7),
       "vm-stop.shutdown",
       "vm-start.startup",
       "vm-set.revived",

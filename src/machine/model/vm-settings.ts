@@ -26,7 +26,30 @@ export type PlainType =
   | { readonly kind: "choice"; readonly options: readonly string[] }
   | { readonly kind: "text"; readonly mostBytes: number };
 
-export interface VmSetting {
+export type HelpGroup =
+  | "BASIC"
+  | "DISK"
+  | "NETWORK"
+  | "CLOUD-INIT"
+  | "RESTART AND FAILOVER"
+  | "SHUTDOWN AND STARTUP"
+  | "HEALTH CHECK"
+  | "PLACEMENT"
+  | "HARDWARE";
+
+/** The columns that every plain setting has. */
+interface PlainColumns {
+  readonly type: PlainType;
+  /** The description of its flag. */
+  readonly help: string;
+  readonly helpGroup: HelpGroup;
+  /** What clones and restored VMs get. With `by-rule`, the compiler asks for a rule in `backup/copy-settings.ts`. */
+  readonly inCopies: "same" | "by-rule";
+  /** The level that has added it (`level.ts`). */
+  readonly level: number;
+}
+
+export interface VmSetting extends Partial<PlainColumns> {
   /** The fields that store it. */
   readonly fields: readonly [keyof VmSpec, ...(keyof VmSpec)[]];
   /** Its part of the field `cloudInit`. */
@@ -44,9 +67,6 @@ export interface VmSetting {
   readonly isOfServices?: true;
   /** For the manual: what else a user must know about a change. */
   readonly remark?: string;
-  readonly type?: PlainType;
-  /** The description of the flag of a plain setting. */
-  readonly help?: string;
 }
 
 const duration = { kind: "duration", mostMs: 86_400_000 } as const;
@@ -61,6 +81,9 @@ const table = {
     isKept: true,
     type: { kind: "text", mostBytes: 4_096 },
     help: "Text for people, which `vm status` shows.",
+    helpGroup: "BASIC",
+    inCopies: "same",
+    level: 4,
   },
   driver: { fields: ["driver"], needs: "new-vm" },
   image: {
@@ -76,6 +99,9 @@ const table = {
     needs: "next-start",
     type: { kind: "choice", options: ["host"] },
     help: "Give the guest all features of the processor of its worker. It then moves live only to workers with the same processor. [default: a model that all workers have]",
+    helpGroup: "HARDWARE",
+    inCopies: "same",
+    level: 5,
   },
   memory: { fields: ["memoryMib"], needs: "next-start" },
   disk: {
@@ -102,6 +128,9 @@ const table = {
     isKept: true,
     type: { kind: "count", most: 2, what: "a number of copies" },
     help: "Number of workers that have the disks. With 2, the guest writes both copies, and the VM survives the loss of its machine. [default: 1]",
+    helpGroup: "DISK",
+    inCopies: "same",
+    level: 5,
     remark: "With 1, the file of the second copy stays as an older copy.",
   },
   "disk-bus": {
@@ -109,6 +138,9 @@ const table = {
     fields: ["diskBus"],
     type: { kind: "choice", options: diskBuses },
     help: "How the disks are connected. Every system has a driver for sata. [default: virtio]",
+    helpGroup: "DISK",
+    inCopies: "same",
+    level: 6,
     remark: "With `sata`, added and detached disks wait for the next start; with `scsi`, detached ones.",
   },
   cdrom: {
@@ -116,6 +148,9 @@ const table = {
     needs: "nothing",
     type: { kind: "name" },
     help: "ISO image for the second CD drive, for example with drivers.",
+    helpGroup: "DISK",
+    inCopies: "by-rule",
+    level: 6,
     remark: "`--unset cdrom` ejects the CD.",
   },
   firmware: {
@@ -123,6 +158,9 @@ const table = {
     fields: ["firmware"],
     type: { kind: "choice", options: firmwares },
     help: "secure is UEFI with Secure Boot and the keys of Microsoft. The variables of UEFI are kept with the disks. [default: what the image needs]",
+    helpGroup: "HARDWARE",
+    inCopies: "same",
+    level: 6,
     remark: "`uefi` and `secure` have separate variables, and so separate boot entries.",
   },
   tpm: {
@@ -130,6 +168,9 @@ const table = {
     fields: ["tpm"],
     type: { kind: "switch" },
     help: "Give the guest a TPM 2.0. Its state is kept with the disks.",
+    helpGroup: "HARDWARE",
+    inCopies: "same",
+    level: 6,
     remark: "`--unset tpm` removes the device, and keeps its state.",
   },
   hyperv: {
@@ -137,18 +178,27 @@ const table = {
     fields: ["hyperv"],
     type: { kind: "switch" },
     help: "Offer the Hyper-V enlightenments, which speed up Windows. They need KVM, and are omitted without it.",
+    helpGroup: "HARDWARE",
+    inCopies: "same",
+    level: 6,
   },
   clock: {
     ...ofPc,
     fields: ["clock"],
     type: { kind: "choice", options: clocks },
     help: "Time of the hardware clock. Windows expects local, the time zone of the worker. [default: utc]",
+    helpGroup: "HARDWARE",
+    inCopies: "same",
+    level: 6,
   },
   "nic-model": {
     ...ofPc,
     fields: ["nicModel"],
     type: { kind: "choice", options: nicModels },
     help: "Model of the network interfaces. Windows has a driver for e1000e. [default: virtio]",
+    helpGroup: "NETWORK",
+    inCopies: "same",
+    level: 6,
   },
   network: {
     fields: ["network", "nics"],
@@ -163,6 +213,9 @@ const table = {
     needs: "next-start",
     type: { kind: "switch" },
     help: "Give the guest no network interface.",
+    helpGroup: "NETWORK",
+    inCopies: "same",
+    level: 5,
   },
   share: { fields: ["folders"], needs: "next-start" },
   device: { fields: ["devices"], needs: "next-start" },
@@ -179,6 +232,9 @@ const table = {
     type: { kind: "choice", options: ["never", "lease"] },
     isAtOnce: ({ failover }) => failover !== "never",
     help: "never: the VM is bound to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk that has one copy, else lease]",
+    helpGroup: "RESTART AND FAILOVER",
+    inCopies: "same",
+    level: 5,
     remark: "`never` applies at once.",
   },
   health: {
@@ -191,12 +247,18 @@ const table = {
     needs: "nothing",
     type: duration,
     help: "Time limit for the boot of the guest. [default: 90s]",
+    helpGroup: "RESTART AND FAILOVER",
+    inCopies: "same",
+    level: 1,
   },
   "start-within": {
     fields: ["startWithinMs"],
     needs: "nothing",
     type: duration,
     help: "If the worker has not confirmed the start after this time, the VM is started on another worker. [default: 5m]",
+    helpGroup: "RESTART AND FAILOVER",
+    inCopies: "same",
+    level: 1,
   },
   "stop-timeout": {
     fields: ["stopTimeoutMs"],
@@ -204,6 +266,9 @@ const table = {
     isKept: true,
     type: duration,
     help: "Time that the guest has to shut down before it is killed. [default: 3m for a new VM that boots from a disk or a CD, else 10s]",
+    helpGroup: "SHUTDOWN AND STARTUP",
+    inCopies: "same",
+    level: 7,
     remark: "A stop that is under way keeps its time. `--unset stop-timeout` means 10 s.",
   },
   "start-order": {
@@ -211,6 +276,9 @@ const table = {
     needs: "nothing",
     type: { kind: "count", most: 1_000, what: "a start order" },
     help: "`cluster startup` starts VMs with lower numbers first, and `cluster shutdown` stops them last. [default: after all VMs that have a number]",
+    helpGroup: "SHUTDOWN AND STARTUP",
+    inCopies: "same",
+    level: 7,
     remark: "It never delays a failover.",
   },
   project: {
@@ -219,6 +287,9 @@ const table = {
     isKept: true,
     type: { kind: "name" },
     help: "Project against whose limits it counts.",
+    helpGroup: "BASIC",
+    inCopies: "same",
+    level: 5,
   },
   protect: {
     fields: ["protect"],
@@ -226,6 +297,9 @@ const table = {
     isKept: true,
     type: { kind: "switch" },
     help: "Refuse to delete the VM or one of its disks, from every client.",
+    helpGroup: "BASIC",
+    inCopies: "by-rule",
+    level: 7,
     remark: "`--unset protect` allows the deletion again.",
   },
   label: { fields: ["labels"], needs: "nothing", value: ({ labels = [] }) => labels },
@@ -239,12 +313,18 @@ const table = {
     needs: "nothing",
     type: { kind: "count", most: 1_000, what: "a priority" },
     help: "Priority of the VM. Higher numbers are more important. [default: 0]",
+    helpGroup: "PLACEMENT",
+    inCopies: "same",
+    level: 1,
   },
   preempt: {
     fields: ["preempt"],
     needs: "nothing",
     type: { kind: "switch" },
     help: "If there is no room, stop VMs of lower priority. They start on another worker or wait.",
+    helpGroup: "PLACEMENT",
+    inCopies: "same",
+    level: 1,
     remark: "A VM preempts others only when it is created.",
   },
   hostname: { ...firstBoot, part: "hostname" },
@@ -258,11 +338,12 @@ const table = {
   "user-data": { ...firstBoot, part: "userData", isSecret: true },
   "meta-data": { ...firstBoot, part: "metaData", isSecret: true },
   "network-config": { ...firstBoot, part: "networkConfig", isSecret: true },
-} as const satisfies Readonly<Record<string, VmSetting>>;
+} as const satisfies Readonly<Record<string, VmSetting & (PlainColumns | { readonly type?: never })>>;
 
 type Table = typeof table;
 export type SettingName = keyof Table;
 export type PlainName = { [N in SettingName]: Table[N] extends { readonly type: PlainType } ? N : never }[SettingName];
+export type SameInCopies = { [N in PlainName]: Table[N]["inCopies"] extends "same" ? N : never }[PlainName];
 export type FieldOf<N extends SettingName> = Table[N]["fields"][number];
 
 export const vmSettings: Readonly<Record<SettingName, VmSetting>> = table;
@@ -272,16 +353,14 @@ export function isSettingName(name: string): name is SettingName {
   return Object.hasOwn(table, name);
 }
 
-export interface PlainSetting {
+export interface PlainSetting extends PlainColumns {
   readonly name: PlainName;
   readonly field: FieldOf<PlainName>;
-  readonly type: PlainType;
-  readonly help: string;
 }
 
 export const plainSettings = settingNames.flatMap((name) => {
-  const { fields, type, help } = vmSettings[name];
-  return type === undefined ? [] : [{ name, field: fields[0], type, help } as PlainSetting];
+  const { fields, type, help, helpGroup, inCopies, level } = vmSettings[name];
+  return type === undefined ? [] : [{ name, field: fields[0], type, help, helpGroup, inCopies, level } as PlainSetting];
 });
 
 /** Returns whether a process that has this specification gets a new value of the setting. */

@@ -2,6 +2,7 @@
 
 import type { Registry } from "../../metrics/registry.ts";
 import type { CallObserver } from "../../transport/call-observer.ts";
+import { methodLabel } from "./method-label.ts";
 
 type Result = "ok" | "refused" | "unavailable" | "failed";
 
@@ -24,20 +25,6 @@ const results: Readonly<Record<number, Result>> = {
   11: "refused",
   16: "refused",
 };
-
-/** Each value of the label costs 13 series, so related calls share one. */
-const shared = {
-  maintenance:
-    /(Maintenance|Shutdown|Startup|Failover|PlanDrain|PlanBalance|PlanMigrate|Readdress|NotifyTargets?|AcknowledgeDamage|SalvageDisk|ImportVolume)$/i,
-  console:
-    /(ApiToken|[GS]etWeb|(Check|Password|Oidc|Move)Login|SetPassword|LoginTicket|Logout|BackupFiles|RestoreBackup|ListRestores)$/i,
-  usage: /(Usage|HandOverSamples)$/i,
-};
-
-export function methodLabel(name: string): string {
-  if (name.endsWith("AcknowledgeViolation")) return name.replace("Acknowledge", "Report");
-  return Object.entries(shared).find(([, calls]) => calls.test(name))?.[0] ?? name;
-}
 
 /** Returns the function that the server calls for each method, when it is first called. */
 export function observeCalls(registry: Registry): CallObserver {

@@ -13,6 +13,7 @@ import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import { hashOfKey } from "../../../src/transport/tls/certificate.ts";
 import { createUserKeys, securityOfUser } from "../../../src/transport/tls/user-security.ts";
 import { protoPath } from "../../../src/transport/wire.ts";
+import { calls } from "../call-table.ts";
 import { type RawClient, rawClient, requestFields } from "../../unit/transport/http2/raw-client.ts";
 import { clusterId, errorOf, until } from "../../unit/transport/loopback.ts";
 import { createAuthority, keysOf } from "../../unit/transport/tls/test-keys.ts";
@@ -31,55 +32,7 @@ const callers = {
   open: { kind: "local", role: "admin", mayBeNode: true },
 } satisfies Record<string, Caller>;
 
-/** The callers that may call each method. This table must change with the comments in the proto. */
-const everybody = "stranger former node viewer operator admin socket open";
-const users = "viewer operator admin socket open";
-const operators = "operator admin socket open";
-const admins = "admin socket open";
-const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  Peer: { "former node open": "Connect", "node open": "PullSnapshot" },
-  Cluster: {
-    [everybody]: "Identify AddMember Login",
-    web: "CheckLogin PasswordLogin SetPassword BeginOidcLogin FinishOidcLogin CreateLoginTicket MoveLogin Logout",
-    [`node ${users}`]: "ClusterStatus NodeStatus NetworkStatus ListBackupFiles ListRestores",
-    [`node ${operators}`]: "Trace RestoreBackup",
-    "node open": "ReadCheckpoint TunnelKey",
-    [users]:
-      "Events GetWeb Contacts NodeSettings ListUsers ListNotifyTargets ListProjects ListNetworks ListBackups PlanMaintenance GetMaintenance GetShutdown GetFailover",
-    [operators]: "TransferLeadership RecordCheckpoint ReportViolation RunSchedule",
-    [admins]:
-      "Initialize SetWeb JoinCluster CreateToken RemoveMember ReplaceMembers PromoteMember Readdress PreferLeader SetVoters SetTreeLimit SetShards RecoverShard SetCheck AcknowledgeViolation RaiseLevel Secure RotateCa AnnounceStop StopNode ReloadNode Backup SetFailover StartMaintenance StopMaintenance BeginShutdown BeginStartup SetSchedule RemoveSchedule ReadScheduleKey AddUser CreateUserToken CreateApiToken RevokeApiToken SetUserRole RemoveUser SetNotifyTarget RemoveNotifyTarget TestNotifyTarget CreateProject SetProject DeleteProject CreateNetwork DeleteNetwork",
-  },
-  Kv: { [operators]: "Get List Watch Put PutIfAbsent CompareAndSwap Delete Batch Session" },
-  Vm: {
-    "node open":
-      "Carry MirrorDisk ReadDisk LinkCopy SalvageDisk ExtendDisk ListLocalSnapshots ReadLocalSnapshot DeleteLocalSnapshot",
-    [`node ${users}`]: "Logs Inspect Usage ListSnapshots",
-    [`node ${operators}`]:
-      "Exec Ssh Vnc Feed Type HoldDisk ReadHeldDisk ReceiveDisk WriteDisk CreateWithDisk ReplaceDisk ChangeSnapshot",
-    [users]: "List Get Plan PlanMigrate ListVolumes",
-    [operators]:
-      "Create Start Stop Delete Pause Resume Restart Migrate AcknowledgeDamage ForgetVolume GrowDisk Set Rename CreateVolume AttachVolume DetachVolume DeleteVolume",
-    [`node ${admins}`]: "ImportVolume",
-  },
-  Service: { [users]: "List Get Logs Plan", [operators]: "Stop Restart Remove Migrate", [admins]: "Start" },
-  Task: { [users]: "List Get Logs", [operators]: "Cancel Remove", [admins]: "Submit" },
-  Worker: {
-    "node open": "HandOverSamples",
-    [`node ${users}`]: "List Usage",
-    [users]: "Reservations PlanDrain PlanBalance",
-    [operators]: "SetAdmin",
-    [`node ${admins}`]: "Register",
-    [admins]: "Remove",
-  },
-  Image: { [users]: "List", [operators]: "Upload Add Remove", [`node ${operators}`]: "Fetch Pull" },
-};
-
-const methods = Object.entries(table).flatMap(([service, rows]) =>
-  Object.entries(rows).flatMap(([allowed, names]) =>
-    names.split(" ").map((name) => ({ name: `${service}.${name}`, allowed: new Set(allowed.split(" ")) })),
-  ),
-);
+const methods = Object.entries(calls).map(([name, { may }]) => ({ name, allowed: new Set(may.split(" ")) }));
 
 test("the table has every method of the proto", () => {
   const proto = [...readRequirements(readFileSync(protoPath, "utf8")).keys()];

@@ -1,7 +1,8 @@
 /** The text format of Prometheus: `promtool` reads it, and names and labels are those of the table. */
 
 import { spawnSync } from "node:child_process";
-import { methodLabel } from "../../../src/node/metrics/call-count.ts";
+import { methodLabel } from "../../../src/node/metrics/method-label.ts";
+import { methodName } from "../../../src/transport/call-observer.ts";
 import { expect, test } from "vitest";
 import { Registry } from "../../../src/metrics/registry.ts";
 import { allMetrics, type MetricRow, table } from "../../../src/metrics/table.ts";
@@ -61,11 +62,16 @@ test("the table knows how many methods there are", () => {
   const methods = Object.entries(messages).flatMap(([name, service]) =>
     name.endsWith("Methods") ? Object.values(service as Readonly<Record<string, AnyMethod>>) : [],
   );
-  const unary = methods.filter(({ requestStream, responseStream }) => !requestStream && !responseStream);
-  expect(new Set(unary.map(({ path }) => methodLabel(path))).size).toBeLessThanOrEqual(
-    table.blixard_rpc_total.labels.method,
-  );
-  expect(methods.length - unary.length).toBeLessThanOrEqual(table.blixard_rpc_streams.labels.method);
+  const labelsOf = (isStream: boolean): ReadonlySet<string> =>
+    new Set(
+      methods
+        .filter(({ requestStream, responseStream }) => (requestStream || responseStream) === isStream)
+        .map(({ path }) => methodLabel(methodName(path)))
+        .concat(methodLabel("Vm.Teleport")),
+    );
+  expect(methodLabel("Vm.Teleport")).toBe("maintenance");
+  expect(labelsOf(false).size).toBe(table.blixard_rpc_total.labels.method);
+  expect(labelsOf(true).size).toBe(table.blixard_rpc_streams.labels.method);
 });
 
 test("a node has fewer than 2,000 series, whatever the number of VMs and clients", () => {

@@ -26,6 +26,7 @@ import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
 import { stateInWords, treeSizeOf } from "../views.ts";
 import { lagOf } from "../../requests/freshness.ts";
 import { isProtected } from "../../../machine/decisions/takeover.ts";
+import { methodLabel } from "../../metrics/method-label.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
@@ -226,7 +227,9 @@ function reportDisk({ config, storage }: ReportParts, report: Report): void {
 function reportConnections({ server, keys }: ReportParts, report: Report): void {
   const { connections, streams, handshakes } = server.statistics();
   for (const [kind, count] of connections) report("blixard_connections", { kind }, count);
-  for (const [method, count] of streams) report("blixard_rpc_streams", { method }, count);
+  const byLabel = new Map<string, number>();
+  for (const [name, count] of streams) byLabel.set(methodLabel(name), (byLabel.get(methodLabel(name)) ?? 0) + count);
+  for (const [method, count] of byLabel) report("blixard_rpc_streams", { method }, count);
   report("blixard_handshakes_total", { result: "completed" }, handshakes.completed);
   report("blixard_handshakes_total", { result: "failed" }, handshakes.failed);
   const expiryOf = ({ validTo }: { readonly validTo: string }): number => Date.parse(validTo) / 1000;

@@ -22,7 +22,7 @@ import { readItems, requestOf, vmFlags } from "../../../../src/commands/apply.ts
 import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/create.ts";
 import VmSet from "../../../../src/commands/vm/set.ts";
 import { specShape } from "../../../../src/machine/decisions/vm-spec.ts";
-import { newestLevel } from "../../../../src/machine/model/level.ts";
+import { levels, newestLevel } from "../../../../src/machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../../src/machine/model/records.ts";
 import { withNewDisk } from "../../../../src/machine/model/vm-disks.ts";
 import { withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
@@ -46,6 +46,7 @@ import { decode, encode } from "../../../../src/transport/wire.ts";
 import {
   differingSettings,
   type Need,
+  plainSettings,
   type PlainType,
   type SettingName,
   settingNames,
@@ -276,6 +277,14 @@ test("every field of a specification and every flag of `vm create` belongs to a 
   expect(Object.keys(settingFlags).sort()).toEqual([...ofVms].sort());
   expect(Object.keys(VmCreate.flags).filter((flag) => !ofVms.includes(flag))).toEqual(["os", "node", "start", "wait"]);
   expect(ofVms.filter((flag) => !(flag in VmSet.flags))).toEqual(["driver"]);
+});
+
+test("each plain setting belongs to the level that its row names", () => {
+  const levelOf = (field: string): number =>
+    Number(Object.entries(levels).find(([, { fields }]) => fields.includes(`vm-create.spec.${field}`))?.[0] ?? 1);
+  expect(plainSettings.map(({ name, field }) => [name, levelOf(field)])).toEqual(
+    plainSettings.map(({ name, level }) => [name, level]),
+  );
 });
 
 test("the manual has the table", async () => {
