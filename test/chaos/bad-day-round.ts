@@ -131,7 +131,9 @@ export class BadDayRound {
     writeFileSync(image, Buffer.concat([journalDisk(), padding]));
     await must(`image import ${image} --name counting --memory 64`);
     const disk = 2 + (padding.length >> 20);
-    await must(`vm create db --image counting --disk ${disk} --failover lease --offline --node ${spare.name} --wait`);
+    // The guest ignores the power button, and its default time to stop is longer than `settleWithinMs`.
+    const settings = `--disk ${disk} --failover lease --offline --stop-timeout 5s`;
+    await must(`vm create db --image counting ${settings} --node ${spare.name} --wait`);
     await must(`vm migrate db --to ${owner.name} --wait`);
     await must(`worker drain ${spare.name} --monitor`);
     await holder.json(["worker", "register", ...workerSizes]);
