@@ -1,6 +1,8 @@
-// Bundles the page of `blixard web` with its libraries, so that a browser loads nothing from elsewhere.
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+// Bundles the code that runs in a browser, so that the browser loads nothing from elsewhere: the page of `blixard web`
+// with its libraries, and the scripts of the reports of `blixard verify`.
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 
 /** The packages that become a part of the page, with the files of their licences. */
 const libraries = {
@@ -39,6 +41,19 @@ export async function bundlePage(root, directory) {
     copyFileSync(join(source, name), join(directory, name));
   const licences = Object.entries(libraries).map(([name, files]) => licenceOf(root, name, files));
   writeFileSync(join(directory, "LICENSES.txt"), licences.join("\n"));
+}
+
+/** `dist` must already contain the compiled modules. */
+export async function bundleReportScripts(root, dist) {
+  const module = pathToFileURL(join(dist, "verify/report/report-script.js"));
+  const { bundleReportScript, reportScripts } = await import(module.href);
+  const directory = join(dist, "verify/report/browser");
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory);
+  for (const name of reportScripts) {
+    const source = join(root, "src/verify/report/browser", `${name}.ts`);
+    writeFileSync(join(directory, `${name}.js`), bundleReportScript(source));
+  }
 }
 
 function licenceOf(root, name, files) {

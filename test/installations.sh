@@ -66,6 +66,12 @@ use_without_daemon() {
   local blixard=$1
   "$blixard" --version | grep -E ' (commit [0-9a-f]{7}|built outside of git)'
   "$blixard" verify "$checkout/traces/accepted/leader-killed"
+  # The reports contain their scripts, although an installation has no bundler.
+  "$blixard" verify "$checkout/test/samples/rejected/leader-without-votes" --html finding.html >/dev/null 2>&1 || test $? = 8
+  grep -q 'Why it does not fit' finding.html
+  echo '{"process":0,"f":"write","value":1,"start":1,"end":2}' >history.jsonl
+  "$blixard" verify --history history.jsonl --html history.html
+  grep -q 'The end of the order' history.html
   printf '%s\n' '---- MODULE Counter ----' 'EXTENDS Naturals' 'VARIABLE n' 'Init == n = 0' "Next == n' = (n + 1) % 3" 'Small == n < 3' '====' >Counter.tla
   printf '%s\n' 'INIT Init' 'NEXT Next' 'INVARIANT Small' >Counter.cfg
   "$blixard" model Counter.tla --workers 1

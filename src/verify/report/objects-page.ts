@@ -1,10 +1,12 @@
 /** Formats a verdict about a history as a self-contained HTML page: clients as rows, operations as bars in time. */
 
+import { present } from "../../base/assert.ts";
 import type { CheckedObject, ObjectVerdict } from "../objects/object-check.ts";
 import { type ObjectOperation, operationText } from "../objects/object-operation.ts";
 import { escaped, scriptSafe } from "./html-text.ts";
-import { objectsScript } from "./objects-script.ts";
 import { pageStyle } from "./page-style.ts";
+import type { HistoryData, ShownObject, ShownOperation } from "./report-data.ts";
+import { reportScript } from "./report-script.ts";
 
 const style = `${pageStyle}
 h1.good { color: var(--ink); } select { font: inherit; color: inherit; background: var(--card); max-width: 300px; padding: 3px; }
@@ -26,7 +28,7 @@ const titles: Readonly<Record<ObjectVerdict["kind"], string>> = {
 export function objectsPage(verdict: ObjectVerdict, path: string): string {
   const { kind, model, operations, objects } = verdict;
   const worstFirst = [...objects].sort((a, b) => rank(a) - rank(b));
-  const data = { path, objects: worstFirst.map(objectData) };
+  const data: HistoryData = { path, objects: worstFirst.map(objectData) };
   const what = `${operations} operations on ${objects.length} ${objects.length === 1 ? "object" : "objects"}, model ${model}`;
   return [
     '<!doctype html><html lang="en"><head><meta charset="utf-8">',
@@ -39,7 +41,7 @@ export function objectsPage(verdict: ObjectVerdict, path: string): string {
     '<input id="search" type="search" placeholder="find a client, an operation, a value"><span id="summary"></span></nav>',
     '<main><div id="plane"><div id="height"><svg id="drawing" xmlns="http://www.w3.org/2000/svg"></svg></div></div><aside id="details"></aside></main>',
     `<script type="application/json" id="data">${scriptSafe(JSON.stringify(data))}</script>`,
-    `<script>${objectsScript}</script></body></html>`,
+    `<script>${reportScript("history-program")}</script></body></html>`,
     "",
   ].join("\n");
 }
@@ -48,21 +50,21 @@ function rank({ kind }: CheckedObject): number {
   return ["violated", "undecided", "linearizable"].indexOf(kind);
 }
 
-function objectData({ key, kind, operations, order, after, violation }: CheckedObject): object {
-  const places = new Map(order.map(({ number }, place) => [number, place]));
+function objectData({ key, kind, operations, order, after, violation }: CheckedObject): ShownObject {
+  const orderIndices = new Map(order.map(({ number }, index) => [number, index]));
   const left = new Set(violation?.unplaced.map(({ number }) => number));
   const times = operations.flatMap(({ invokedAt, returnedAt }) =>
     returnedAt === null ? [invokedAt] : [invokedAt, returnedAt],
   );
   const columns = new Map([...new Set(times)].sort((a, b) => a - b).map((time, column) => [time, column]));
-  const columnOf = (time: number | null): number | null => (time === null ? null : (columns.get(time) ?? null));
-  const bar = (operation: ObjectOperation): object => ({
+  const columnOf = (time: number): number => present(columns.get(time), "each time has a column");
+  const bar = (operation: ObjectOperation): ShownOperation => ({
     client: operation.process,
     text: operationText(operation),
     from: columnOf(operation.invokedAt),
-    to: columnOf(operation.returnedAt),
+    to: operation.returnedAt === null ? null : columnOf(operation.returnedAt),
     line: operation.line,
-    place: places.get(operation.number) ?? null,
+    orderIndex: orderIndices.get(operation.number) ?? null,
     isLeft: left.has(operation.number),
     isCulprit: violation?.culprit.number === operation.number,
   });

@@ -7,8 +7,9 @@ import { TraceFault } from "../../trace/fault.ts";
 import { MessageMatcher } from "../../trace/messages.ts";
 import { withNames } from "../node-names.ts";
 import { escaped, scriptSafe } from "./html-text.ts";
-import { pageScript } from "./page-script.ts";
 import { pageStyle } from "./page-style.ts";
+import type { FindingData } from "./report-data.ts";
+import { reportScript } from "./report-script.ts";
 import type { RejectedVerdict, UndecidedVerdict } from "../verdict.ts";
 
 type Found = RejectedVerdict | UndecidedVerdict;
@@ -32,7 +33,8 @@ interface Row extends Placed {
    * nothing.
    */
   readonly sender: number | undefined;
-  readonly place: number;
+  /** Position of this line in the run. */
+  readonly index: number;
 }
 
 /**
@@ -58,7 +60,7 @@ export function findingPage(
     '<input id="search" type="search" placeholder="find an event, a node, a value"><span id="summary"></span></nav>',
     '<main><div id="plane"><div id="names"></div><div id="height"><svg id="drawing" xmlns="http://www.w3.org/2000/svg"></svg></div></div><aside id="details"></aside></main>',
     `<script type="application/json" id="data">${scriptSafe(JSON.stringify(data))}</script>`,
-    `<script>${pageScript}</script></body></html>`,
+    `<script>${reportScript("finding-program")}</script></body></html>`,
     "",
   ].join("\n");
 }
@@ -77,20 +79,20 @@ function around(
 ): { rows: readonly Row[]; left: number; more: boolean } {
   const matcher = new MessageMatcher();
   let rows: Row[] = [];
-  let place = 0;
+  let index = 0;
   let failing = -1;
   let more = false;
   for (const { line, file, number } of readable(lines)) {
-    more = failing >= 0 && place > failing + after;
+    more = failing >= 0 && index > failing + after;
     if (more) break;
-    rows.push({ line, file, number, place, sender: matcher.match(line, place) });
-    if (file === verdict.file && number === verdict.line) failing = place;
-    place++;
+    rows.push({ line, file, number, index, sender: matcher.match(line, index) });
+    if (file === verdict.file && number === verdict.line) failing = index;
+    index++;
     if (failing < 0 && rows.length > 2 * before + 1) rows = rows.slice(-before);
   }
-  const first = (failing < 0 ? place : failing) - before;
-  const shown = rows.filter((row) => row.place >= first);
-  return { rows: shown, left: shown[0]?.place ?? 0, more };
+  const first = (failing < 0 ? index : failing) - before;
+  const shown = rows.filter((row) => row.index >= first);
+  return { rows: shown, left: shown[0]?.index ?? 0, more };
 }
 
 /** Returns the lines up to the first that cannot be read. The finding contains that error. */
@@ -108,7 +110,7 @@ function pageData(
   left: number,
   more: boolean,
   names: ReadonlyMap<string, string>,
-): unknown {
+): FindingData {
   const nodes = [...verdict.nodes].sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ node }) => node);
   const files = [...new Set(rows.map(({ file }) => file))];
   const states = new Map(verdict.states.map(({ file, line, state }) => [`${file}:${line}`, state]));

@@ -5,7 +5,6 @@ import { Script } from "node:vm";
 import { afterAll, expect, test } from "vitest";
 import { objectHistory, readObjectHistory } from "../../../../src/verify/objects/object-history.ts";
 import { operationText } from "../../../../src/verify/objects/object-operation.ts";
-import { objectsScript } from "../../../../src/verify/report/objects-script.ts";
 import { blixard } from "../../cli/captured.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "blixard-objects-"));
@@ -144,7 +143,9 @@ test("the command prints the verdict in each form, and draws a picture", async (
   const html = readFileSync(page, "utf8");
   expect(html).toContain("Not linearizable");
   expect(html.match(/<\/script>/g)).toHaveLength(2);
-  expect(() => new Script(objectsScript)).not.toThrow();
+  const script = /<script>(.*)<\/script>/s.exec(html)![1]!;
+  expect(script).toContain("The end of the order");
+  expect(() => new Script(script)).not.toThrow();
   const other = await blixard("verify", "--history", path, "--model", "mutex");
   expect(other).toMatchObject({
     exit: 8,

@@ -8,7 +8,7 @@ import { findRuns } from "../../../../src/trace/trace-files.ts";
 import { verifyLines, verifyRuns, type VerifyResult } from "../../../../src/verify/check.ts";
 import { LaneDrawing } from "../../../../src/trace/lane-drawing.ts";
 import { findingPage, type PageOptions } from "../../../../src/verify/report/page.ts";
-import { pageScript } from "../../../../src/verify/report/page-script.ts";
+import { reportScript, reportScripts } from "../../../../src/verify/report/report-script.ts";
 import { githubAnnotations } from "../../../../src/verify/report/report-github.ts";
 import { junitXml } from "../../../../src/verify/report/report-junit.ts";
 import { runsText, verdictText } from "../../../../src/verify/report/report.ts";
@@ -203,10 +203,19 @@ test("a page contains everything that it needs, with lines, arrows and states", 
   expect([data.failing, data.lines[5]!.sender, data["left"], data["more"]]).toEqual([6, 4, 0, false]);
   expect(data.lines[4]!.state).toEqual([]);
   expect(data["finding"]).toMatchObject({ differences: [{ conjunct: "i \\in holders" }] });
-  expect(() => new Script(pageScript)).not.toThrow();
+  expect(html).toContain(`<script>${reportScript("finding-program")}</script>`);
 });
 
-test("the script of a page contains the drawing of the timeline, which needs nothing else", () => {
+test.each(reportScripts)("the script %s imports nothing, cannot end its element, and parses no HTML", (name) => {
+  const script = reportScript(name);
+  expect(() => new Script(script)).not.toThrow();
+  expect(script).not.toMatch(/\b(?:import|require)\(|<\/script|<!--/i);
+  expect(script).not.toMatch(/innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser/);
+  // The report is the same in every checkout.
+  expect(script).not.toContain("src/");
+});
+
+test("the drawing of the timeline has a shape for each lane, message and step", () => {
   const rows = [
     { lane: 0, stored: [1] },
     { lane: 1, sender: 0, isBad: true },
@@ -215,9 +224,6 @@ test("the script of a page contains the drawing of the timeline, which needs not
   const drawn = { lanes: ["n1", "n2"], rows, stretches: [{ lane: 0, from: 0, to: 1, kind: "silent" }] } as const;
   const sight = { lane: 40, row: 30, first: 0, last: 3 };
   const shapes = new LaneDrawing(drawn, sight).shapes(0);
-  const beginning = pageScript.slice(0, pageScript.indexOf("const data ="));
-  const script = new Script(`${beginning}; JSON.stringify(new LaneDrawing(drawn, sight).shapes(0))`);
-  expect(JSON.parse(script.runInNewContext({ drawn, sight }))).toEqual(shapes);
   expect(shapes.map(([, attributes]) => attributes["class"] ?? "").join()).toBe(
     ",life,life,life silent,sent selected,sent earlier,agreed,step stored,step,step bad,step",
   );
