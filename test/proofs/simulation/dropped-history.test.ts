@@ -14,13 +14,14 @@ import type { TraceSpecification } from "../../../src/verify/trace-specification
 import { changesOf, type Line } from "../../unit/verify/line-change.ts";
 import { specDirectory } from "./specification.ts";
 
+const timeoutMs = 240_000;
 const damages = 150;
 /** Number of lines after a damaged one that are checked, too. */
 const linesAfter = 300;
 
 type Frontier = readonly State[];
 
-describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
+describe.each([11, 12, 13])("seed %i", { timeout: timeoutMs }, (seed) => {
   let lines: readonly Line[];
   let specification: TraceSpecification;
   let laws: Laws;
@@ -28,6 +29,8 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
   const whole: Frontier[] = [];
   const reduced: Frontier[] = [];
   let firstDrop = Infinity;
+  /** The first line of the correct run that a checker has refused. */
+  let refusal: object | undefined;
 
   const checkerFrom = (states: Frontier | undefined): GroupChecker =>
     new GroupChecker(specification, laws, 64, states?.length === 0 ? undefined : states);
@@ -50,20 +53,26 @@ describe.each([11, 12, 13])("seed %i", { timeout: 240_000 }, (seed) => {
     const servers = setOf(new Set(lines.map(({ node }) => node)));
     specification = await loadTraceSpecification(specDirectory, "BlixardTrace", new Map([["Server", servers]]));
     laws = new Laws(specification, specification.invariants, specification.properties);
-  });
+    refusal = checkCorrectRun();
+  }, timeoutMs);
 
-  test("a correct run is accepted if history is dropped after each line", () => {
+  /** Checks the run without and with dropped history, and keeps the states before each line. */
+  function checkCorrectRun(): object | undefined {
     const plain = checkerFrom(undefined);
     const dropping = checkerFrom(undefined);
     for (const [at, line] of lines.entries()) {
       whole.push(plain.frontier);
       reduced.push(dropping.frontier);
       const value = fromJson(line);
-      expect(plain.check(value), `line ${at}`).toBeUndefined();
-      expect(dropping.check(value), `line ${at}, ${line.event}`).toBeUndefined();
-      expect(dropping.dropHistory(), `after line ${at}`).toBeUndefined();
+      const results = { plain: plain.check(value), dropping: dropping.check(value), drop: dropping.dropHistory() };
+      if (Object.values(results).some((result) => result !== undefined)) return { at, event: line.event, ...results };
       if (firstDrop === Infinity && hasDropped(dropping.frontier)) firstDrop = at;
     }
+    return undefined;
+  }
+
+  test("a correct run is accepted if history is dropped after each line", () => {
+    expect(refusal).toBeUndefined();
     expect(firstDrop).toBeLessThan(lines.length / 2);
   });
 

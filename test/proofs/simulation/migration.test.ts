@@ -69,31 +69,33 @@ const rows: readonly Row[] = [
   ...rowsOf("stopped and started", phases, standing),
   ...rowsOf("with its memory", livePhases, liveStanding),
 ];
+/** The outcomes of the rows that have been played, so that the test of the table need not play them again. */
 const outcomes = new Map<Row, string>();
+
+function describeOutcome(row: Row, { outcome, keptMemory }: ReturnType<Row["play"]>): string {
+  if (row.kind === "stopped and started" || !outcome.startsWith("runs")) return outcome;
+  return `${outcome}, ${keptMemory ? "with its memory" : "booted again"}`;
+}
 
 describe("a fault in a phase of a move", () => {
   for (const row of rows) {
     test(`${row.kind}: ${row.phase}: ${row.fault}`, async () => {
       const played = row.play();
+      outcomes.set(row, describeOutcome(row, played));
       const { result, outcome, faultInjected, left, keptMemory } = played;
       await expectValidResult(result);
       expect(faultInjected, "the phase was reached").toBe(true);
       expect(outcome).toMatch(/^(runs at|stopped as requested|failed: .)/);
       expect(left).toEqual([]);
       expect(played).toSatisfy(isInTime, `it ended after ${played.tookMs} ms`);
-      if (row.kind === "stopped and started") return void outcomes.set(row, outcome);
+      if (row.kind === "stopped and started") return;
       // A VM may lose its memory only together with its worker, or if a user asks for a restart.
       const mayBoot = result.stats.failovers > 0 || row.fault.startsWith("a user restarts");
       if (outcome.startsWith("runs")) expect(keptMemory || mayBoot, "the memory is unchanged").toBe(true);
-      outcomes.set(
-        row,
-        outcome.startsWith("runs") ? `${outcome}, ${keptMemory ? "with its memory" : "booted again"}` : outcome,
-      );
     });
   }
 
   test("migrations.md has the actual results", () => {
-    expect(outcomes.size).toBe(rows.length);
     const text = tableText();
     process.stdout.write(text);
     if (process.env.UPDATE_TABLE === "1") writeFileSync(path, text);
@@ -110,7 +112,7 @@ function tableText(): string {
   const parts = (["stopped and started", "with its memory"] as const).flatMap((kind) => {
     const lines = rows
       .filter((row) => row.kind === kind)
-      .map((row) => `| ${row.phase} | ${row.fault} | ${outcomes.get(row) ?? ""} |`);
+      .map((row) => `| ${row.phase} | ${row.fault} | ${outcomes.get(row) ?? describeOutcome(row, row.play())} |`);
     return ["", `## ${kind}`, "", "| phase | fault | outcome |", "|---|---|---|", ...lines];
   });
   return `${[...head, ...parts].join("\n")}\n`;

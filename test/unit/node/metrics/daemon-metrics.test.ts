@@ -37,20 +37,26 @@ async function metrics(): Promise<ReadonlyMap<string, number>> {
   );
 }
 
-test("starts, failed starts, restarts, waits and calls are counted", async () => {
-  const before = await metrics();
+/** The metrics before and after the events below. Some metrics exist only after their first event. */
+let before: ReadonlyMap<string, number>;
+let after: ReadonlyMap<string, number>;
+const grown = (name: string): number => (after.get(name) ?? 0) - (before.get(name) ?? 0);
+
+beforeAll(async () => {
+  before = await metrics();
   await run("vm", "create", "web", "--driver", "process", "--wait");
   await run("service", "start", "nowhere", "--cwd", "/none", "--", "true");
   await run("service", "start", "again", "--restart", "always", "--", "false");
   await run("kv", "put", "/a", "1");
-  let after = before;
-  const grown = (name: string): number => (after.get(name) ?? 0) - (before.get(name) ?? 0);
   await vi.waitFor(async () => {
     after = await metrics();
     expect(grown('blixard_vm_starts_total{driver="process",result="failed"}')).toBeGreaterThan(1);
     expect(grown('blixard_vm_restarts_total{reason="ended"}')).toBeGreaterThan(0);
     expect(after.get('blixard_cluster_vm_wait_seconds{kind="service"}')).toBeGreaterThan(0);
   }, 60_000);
+});
+
+test("starts, failed starts, restarts, waits and calls are counted", () => {
   expect(after.get('blixard_cluster_vm_wait_seconds{kind="vm"}')).toBe(0);
   expect(after.get('blixard_cluster_vms{kind="vm",state="running"}')).toBe(1);
   expect(grown('blixard_vm_starts_total{driver="process",result="running"}')).toBeGreaterThan(0);
