@@ -5,6 +5,7 @@ import { defineConfig } from "vitest/config";
 import { builtModule, builtModules } from "./test/built-modules.ts";
 import { cacheDirectory } from "./test/cache-directory.ts";
 import { ProofCache } from "./test/proofs/cache/proof-cache.ts";
+import { SkipLog } from "./test/skips/skip-log.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 import { FileTimes } from "./test/times/file-times.ts";
 
@@ -92,6 +93,10 @@ process.env["BLIXARD_FIND_DAEMON"] = "no";
 
 const fileTimes = new FileTimes(import.meta.dirname);
 
+/** `.ci/run --all` collects the skipped tests of all tiers in this file. */
+const skipLogPath = process.env["BLIXARD_SKIP_LOG"];
+const skipLog = skipLogPath === undefined ? [] : [new SkipLog(skipLogPath)];
+
 /** In each project the slowest files run first, so that all processors are busy until the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -137,7 +142,14 @@ export default defineConfig({
     tags: [{ name: "long", description: "system tests that CI runs only with --all, and otherwise counts as skipped" }],
     setupFiles: ["test/times/processor-time.ts"],
     // Tests that pass print nothing. Failed tests print where their data is.
-    reporters: ["default", earlyFailures, otherTiers, fileTimes, ...(proofCache === null ? [] : [proofCache])],
+    reporters: [
+      "default",
+      earlyFailures,
+      otherTiers,
+      fileTimes,
+      ...skipLog,
+      ...(proofCache === null ? [] : [proofCache]),
+    ],
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,

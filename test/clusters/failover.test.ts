@@ -7,6 +7,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, expect, test } from "vitest";
+import { optionalPart } from "../skips/optional-part.ts";
 import { type Cluster, shortLeases } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn, traceLines } from "../system/evidence.ts";
@@ -17,7 +18,7 @@ import { useRun } from "../system/run.ts";
 import type { TestNode } from "../system/test-node.ts";
 
 const run = useRun();
-const withQemu = missingForQemu() === null;
+const withQemu = optionalPart("the watchdog ends a paused VM under QEMU", missingForQemu());
 let cluster: Cluster;
 const leases = shortLeases();
 

@@ -20,8 +20,14 @@ function majorOf([file = "", ...argv]: readonly string[]): number {
   return Number(/version (\d+)/.exec(execFileSync(file, [...argv, "--version"], { encoding: "utf8" }))?.[1]);
 }
 
-const candidates = missingForQemu() === null ? [[program], ...(missingRoot() === null ? [otherQemu()] : [])] : [];
-const qemu = candidates.find((words) => majorOf(words) >= 9);
+/** Returns the command of a QEMU of release 9 or later: that of this machine, or that of the other root. */
+function findNewQemu(): readonly string[] | undefined {
+  if (missingForQemu() !== null) return undefined;
+  const candidates = missingRoot() === null ? [[program], otherQemu()] : [[program]];
+  return candidates.find((words) => majorOf(words) >= 9);
+}
+
+const qemu = findNewQemu();
 
 test.skipIf(qemu === undefined)(
   "a busy guest is slowed down until it arrives, and --wait shows that (needs QEMU 9)",

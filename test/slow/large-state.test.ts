@@ -12,9 +12,11 @@ import { methodName } from "../../src/transport/call-observer.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import * as generated from "../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../src/transport/wire.ts";
+import { optionalPart } from "../skips/optional-part.ts";
 import { type Cluster, patientLeases } from "../system/cluster.ts";
 import { type Row, callEverything, newId, putEach, putMany, uploadImage } from "../system/every-call.ts";
 import { succeeded } from "../system/program.ts";
+import { missingForQemu } from "../system/qemu-here.ts";
 import { useRun } from "../system/run.ts";
 import type { TestNode } from "../system/test-node.ts";
 
@@ -50,6 +52,9 @@ async function times(count: number, atOnce: number, work: (at: number) => Promis
 }
 
 const isMeasurable = existsSync("/proc/thread-self/schedstat");
+
+// Without QEMU, `callEverything` measures how these calls are refused.
+optionalPart("the calls that change the further disks of a VM are measured", missingForQemu());
 
 describe.skipIf(!isMeasurable)("a large state (needs a kernel that counts the time of threads)", () => {
   beforeAll(async () => {

@@ -77,14 +77,20 @@ step("the browser gets 100 of them, and computes little", async () => {
   expect(Math.min(...changes)).toBeLessThan(16);
 });
 
-step("VMs are found, created, changed, moved and used", async () => {
+step("VMs are found, created, changed and moved", async () => {
   all.push(await open({ width: 390, colorScheme: "light" }, site.web.url));
   for (const [at, one] of all.entries()) {
     await one.sees(/./, "h1");
     await one.find("idle-9999");
     await seeRoom(one);
     await manageVm(site, one, `shop-large-${at}`);
-    if (hasQemu) await useGuest(site, one, `large${at}`);
+    await one.press("Overview", "link");
+  }
+});
+
+step.skipIf(!hasQemu)("the console and the screen of a guest are used", async () => {
+  for (const [at, one] of all.entries()) {
+    await useGuest(site, one, `large${at}`);
     await one.press("Overview", "link");
   }
 });

@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { optionalPart } from "../skips/optional-part.ts";
 import { becomes, count, create, threeWorkers, waitMs } from "./bound-vms.ts";
 import { shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -16,7 +17,8 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
 
 const run = useRunWithClusterPerTest();
-const driver = missingForQemu() === null ? "qemu" : "process";
+const withQemu = optionalPart("a VM under QEMU outlives its daemon and is adopted", missingForQemu());
+const driver = withQemu ? "qemu" : "process";
 
 test(`a VM with a disk (${driver}) outlives its daemon, its watchdog and the quorum, and is adopted`, async () => {
   const { cluster, owner, others } = await threeWorkers(run);

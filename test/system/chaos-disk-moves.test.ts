@@ -2,11 +2,14 @@
 
 import { expect, it } from "vitest";
 import type { VolumeReport } from "../chaos/volume-run.ts";
+import { optionalPart } from "../skips/optional-part.ts";
 import { chaos, seed } from "./chaos-program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 
+const withQemu = optionalPart("the disk of a guest under QEMU moves while guests are killed", missingForQemu());
+
 it(`no flushed block is lost if a disk moves while daemons and guests are killed (seed ${seed})`, async () => {
-  const driver = missingForQemu() === null ? "qemu" : "process";
+  const driver = withQemu ? "qemu" : "process";
   // The five deaths are of all kinds. A second VM would add only the processor time of its boots.
   const report = await chaos<VolumeReport>(["--volumes", "--deaths", "5", "--vms", "1", "--driver", driver]);
   expect(report.problems).toEqual([]);

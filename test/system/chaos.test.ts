@@ -5,11 +5,15 @@
  */
 
 import { expect, it } from "vitest";
+import { canSkewClocks } from "../chaos/chaos-node.ts";
 import type { ChaosReport } from "../chaos/chaos-run.ts";
 import { whyNoHosts } from "../chaos/hosts.ts";
+import { optionalPart } from "../skips/optional-part.ts";
 import { chaos, seed } from "./chaos-program.ts";
 
 const why = whyNoHosts();
+// Without the library, the program runs all other faults.
+optionalPart("wrong clocks are among the faults", canSkewClocks ? null : "libfaketime is not installed");
 
 it.skipIf(why !== null)(
   `under faults of every kind no write is lost or repeated${why === null ? ` (seed ${seed})` : ` (skipped: ${why})`}`,

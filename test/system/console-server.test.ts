@@ -284,14 +284,22 @@ function webPid(): number {
   return Number(children.find((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("console-program")));
 }
 
-test("the process has another user, or says that it has not; the daemon outlives it and starts it again", async () => {
+test.skipIf(!isRoot)("under root, the process has another user without privileges", async () => {
   const [{ user, restriction }] = (await site.web()).servers;
   const status = readFileSync(`/proc/${webPid()}/status`, "utf8");
-  if (isRoot) {
-    expect([user, restriction]).toEqual([expect.stringMatching(/^(blixard-web|nobody)$/), ""]);
-    expect(status).toMatch(/^Uid:(\s+[1-9]\d*){4}$[^]*^Gid:(\s+[1-9]\d*){4}$[^]*^Groups:\s*$[^]*^CapPrm:\s+0+$/m);
-    expect(statSync(node.dataDir)).toMatchObject({ uid: 0, mode: 0o40700 });
-  } else expect(restriction).toContain("does not run as root");
+  expect([user, restriction]).toEqual([expect.stringMatching(/^(blixard-web|nobody)$/), ""]);
+  expect(status).toMatch(/^Uid:(\s+[1-9]\d*){4}$[^]*^Gid:(\s+[1-9]\d*){4}$[^]*^Groups:\s*$[^]*^CapPrm:\s+0+$/m);
+  expect(statSync(node.dataDir)).toMatchObject({ uid: 0, mode: 0o40700 });
+});
+
+test.skipIf(isRoot)("without root, the process says that it has no user of its own", async () => {
+  const [{ restriction }] = (await site.web()).servers;
+  expect(restriction).toContain("does not run as root");
+});
+
+test("only the user of the process can open its socket; the daemon outlives it and starts it again", async () => {
+  await site.web();
+  const status = readFileSync(`/proc/${webPid()}/status`, "utf8");
   expect(statSync(webSocketOf(node))).toMatchObject({
     uid: Number(/^Uid:\s+(\d+)/m.exec(status)?.[1]),
     mode: 0o140600,

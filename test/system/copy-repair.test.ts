@@ -9,7 +9,7 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, type TestContext, vi } from "vitest";
 import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
 import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
 import { QemuLink } from "../../src/vm/qemu/qemu-link.ts";
@@ -129,11 +129,18 @@ async function pair(other?: "owner" | "copy") {
 }
 
 describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ? "" : `: skipped, ${reason}`}`, () => {
-  const releases = reason === null && missingRoot() === null ? (["owner", "copy"] as const) : [];
+  /** The party that has another release of QEMU, if any. */
+  const releases = [undefined, "owner", "copy"] as const;
 
-  test.for([undefined, ...releases])(
+  function skipWithoutRelease({ skip }: TestContext, other: (typeof releases)[number]): void {
+    const missing = other === undefined ? null : missingRoot();
+    if (missing !== null) skip(missing);
+  }
+
+  test.for(releases)(
     "sends only the recent writes, also after a power cut of the copy (other release: %s)",
-    async (other) => {
+    async (other, context) => {
+      skipWithoutRelease(context, other);
       const { copy, write, connect, age, link, restartDaemon } = await pair(other);
       expect(await connect()).toBe("all");
       await write(0, 2);
@@ -240,11 +247,12 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
     expect(await both.connect()).toBe("all");
   });
 
-  const ends = [undefined, ...releases].flatMap((other) => [true, false].map((isWhole) => [isWhole, other] as const));
+  const ends = releases.flatMap((other) => [true, false].map((isWhole) => [isWhole, other] as const));
 
   test.for(ends)(
     "is not needed after an end whose last flush works: %s (other release: %s)",
-    async ([isWhole, other]) => {
+    async ([isWhole, other], context) => {
+      skipWithoutRelease(context, other);
       const { write, connect, breakLink, end } = await pair(other);
       await connect();
       await write(0, 2);

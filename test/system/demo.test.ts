@@ -6,6 +6,7 @@ import { lstatSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
+import { optionalPart } from "../skips/optional-part.ts";
 import { hurryChecks, pageWith } from "./browser.ts";
 import { processesIn } from "./own-processes.ts";
 import { expectRefusal, programFile, succeeded } from "./program.ts";
@@ -13,6 +14,7 @@ import { useRun } from "./run.ts";
 import { missingForQemu } from "./qemu-here.ts";
 
 const run = useRun();
+const losesMachine = optionalPart("a demo loses a machine, and its guest keeps its data", missingForQemu("qemu-nbd"));
 
 function newDirectory(name: string): string {
   const directory = join(run.directory, name);
@@ -28,7 +30,6 @@ test("a demo succeeds, and leaves only the requested traces", async () => {
     environment: { TMPDIR: temporary },
   });
   const { ok, driver, steps } = succeeded(outcome).json;
-  const losesMachine = missingForQemu("qemu-nbd") === null;
   expect([ok, steps.length]).toEqual([true, losesMachine ? 18 : 15]);
   if (losesMachine) expect(steps.at(-4).result).toMatch(/^running on n., pid \d+; the guest reads [0-9a-f-]{36}$/);
   expect(["process", "qemu"]).toContain(driver);

@@ -77,11 +77,11 @@ const runsAt = (name: string, node: TestNode): Promise<unknown> =>
     `${name} runs at ${node.name}`,
   );
 
-const drivers = qemuReason === null ? (["process", "qemu"] as const) : (["process"] as const);
-
-test.each(drivers)(
+test.for(["process", "qemu"] as const)(
   "a VM of the driver %s keeps its data when it moves and returns, and the old copy stays until it is forgotten",
-  async (driver) => {
+  { timeout: bootMs * 4 },
+  async (driver, { skip }) => {
+    if (driver === "qemu" && qemuReason !== null) skip(qemuReason);
     const [from, to] = cluster.live as [TestNode, TestNode];
     const name = `db-${driver}`;
     const uuid = await create(name, driver, from);
@@ -104,7 +104,6 @@ test.each(drivers)(
     await cluster.any.json(["vm", "delete", name, "--wait"]);
     expect(existsSync(fileOf(from, uuid))).toBe(false);
   },
-  bootMs * 4,
 );
 
 test(

@@ -6,6 +6,7 @@
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { optionalPart } from "../skips/optional-part.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";
@@ -17,7 +18,6 @@ import type { TestNode } from "./test-node.ts";
 const run = useRun();
 const waitMs = 90_000;
 const bootMs = 180_000;
-const qemuReason = missingForQemu();
 let cluster: Cluster;
 
 beforeAll(async () => {
@@ -69,10 +69,11 @@ const isRunningAt = async (name: string, owner: TestNode): Promise<boolean> => {
   return vm.observed === "running" && vm.ownerId === owner.id;
 };
 
-const drivers = qemuReason === null ? (["process", "qemu"] as const) : (["process"] as const);
+const withQemu = optionalPart("a VM under QEMU waits for its failed worker", missingForQemu());
+const drivers = withQemu ? (["process", "qemu"] as const) : (["process"] as const);
 
 test(
-  `a worker fails: its VMs under the drivers ${drivers.join(" and ")} wait for it, show the reason, and start there again with their data${qemuReason === null ? "" : `: without QEMU, ${qemuReason}`}`,
+  `a worker fails: its VMs under the drivers ${drivers.join(" and ")} wait for it, show the reason, and start there again with their data`,
   async () => {
     const made = await Promise.all(
       drivers.map(async (driver) => ({

@@ -22,6 +22,7 @@ const isSkipped = missing !== undefined;
 const long = { tags: ["long"] };
 
 const formerCommands =
+  // Not a skip: without that release, the tests that use this list are skipped.
   former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
 const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
 /** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */

@@ -164,16 +164,18 @@ function pastDays(untilMs: number): History {
   return history;
 }
 
-step(
+step("the samples of past days on another worker become a part of the day and the week", async () => {
+  const { uuid } = await cluster.vm("shop");
+  mkdirSync(join(n3.dataDir, "samples"), { recursive: true });
+  writeFileSync(fileOf(n3, uuid), pastDays((await top("shop")).points[0].timeMs).encode());
+  await topWith("shop", "n3 has sent the past days", ({ points }) => points.length > 100);
+  expect((await top("shop", "day")).points).toHaveLength(288);
+  expect((await top("shop", "week")).points.length).toBeGreaterThan(6 * 48);
+});
+
+step.skipIf(!hasBrowser)(
   "`blixard web` and, for a viewer, the console draw an hour, a day and a week, and only then load uPlot",
   async () => {
-    const { uuid } = await cluster.vm("shop");
-    mkdirSync(join(n3.dataDir, "samples"), { recursive: true });
-    writeFileSync(fileOf(n3, uuid), pastDays((await top("shop")).points[0].timeMs).encode());
-    await topWith("shop", "n3 has sent the past days", ({ points }) => points.length > 100);
-    expect((await top("shop", "day")).points).toHaveLength(288);
-    expect((await top("shop", "week")).points.length).toBeGreaterThan(6 * 48);
-    if (!hasBrowser) return;
     const site = new ConsoleSite(cluster);
     const [web] = await Promise.all([
       startWebCommand(run.directory, ["--addr", n3.address]),

@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { optionalPart } from "../skips/optional-part.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";
@@ -17,7 +18,7 @@ import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 const reason = missingForMachines();
-const qemu = missingForQemu() === null;
+const qemu = optionalPart("a microVM runs again after its machine has restarted", missingForQemu());
 const attempts = join(run.directory, "attempts");
 let cluster: Cluster;
 

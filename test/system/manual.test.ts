@@ -80,6 +80,7 @@ step("the commands work and print what the page shows", () => {
     // A process replaces the microVM, because QEMU may be missing and its guest takes seconds to boot.
     const printed = type(here(line).replace(/vm create \w+/, "$& --driver process"));
     const forms = printed.split("\n").map(formOf);
+    // Not a skip: the worker lists its drivers, and each line is compared on every machine.
     for (const shown of output) expect(forms, line).toContain(formOf(hasQemu ? shown : shown.replace(/, qemu$/, "")));
   }
 });

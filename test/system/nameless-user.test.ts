@@ -12,6 +12,7 @@ const run = useRun();
 const uid = 54_321;
 const isRoot = process.getuid?.() === 0;
 /** Other users than root can change their id only in a user namespace. */
+// Not a skip: both programs run the command as this user.
 const becomeUser = isRoot
   ? ["setpriv", `--reuid=${uid}`, `--regid=${uid}`, "--clear-groups"]
   : ["unshare", `--map-user=${uid}`, `--map-group=${uid}`];

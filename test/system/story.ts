@@ -13,7 +13,7 @@ interface StoryOptions {
 type AddStep = (name: string, work: () => unknown, deadlineMs?: number) => void;
 
 export interface Steps extends AddStep {
-  /** Leaves the step out if the condition holds. The test prints the name of such a step. */
+  /** Leaves the step out if the condition holds. It then counts as a skipped test of its own. */
   skipIf(condition: boolean): AddStep;
 }
 
@@ -27,7 +27,7 @@ export function story(title: string, { skip = false, stepMs = 1_200_000 }: Story
     for (const step of steps) await step();
   });
   const add: AddStep = (name, work, deadlineMs = stepMs) => void steps.push(() => runStep(name, work, deadlineMs));
-  const omit: AddStep = (name) => void steps.push(async () => void process.stdout.write(`skipped step: ${name}\n`));
+  const omit: AddStep = (name, work) => test(`${title}: ${name}`, { skip: true }, work);
   return Object.assign(add, { skipIf: (condition: boolean) => (condition ? omit : add) });
 }
 

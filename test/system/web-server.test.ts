@@ -66,28 +66,42 @@ test("the server answers only its own page, and refuses bad requests", async () 
   expectRefusal(await run.cli(["web", "--addr", n1.address, "--port", new URL(web.url).port]), 6, "PORT_IN_USE");
 });
 
-test("a viewer and --read-only change nothing, and an action with one id is applied once", async () => {
-  const { n2, n3, web } = site;
-  const { token } = await n2.json(["user", "add", "anna", "--role", "viewer"]);
-  succeeded(await run.cli(["login", n2.address, "--token", token, "--context", "prod"], { environment }));
-  const [viewer, readOnly, other] = await Promise.all([
-    startWebCommand(run.directory, ["--context", "prod"], environment),
+/** Starts a server for a new viewer with this name, and one with --read-only. Each has the reason for its refusals. */
+async function startRestrictedServers(user: string) {
+  const { n2 } = site;
+  const { token } = await n2.json(["user", "add", user, "--role", "viewer"]);
+  succeeded(await run.cli(["login", n2.address, "--token", token, "--context", user], { environment }));
+  const [viewer, readOnly] = await Promise.all([
+    startWebCommand(run.directory, ["--context", user], environment),
     startWebCommand(run.directory, ["--addr", n2.address, "--read-only"]),
-    startWebCommand(run.directory, ["--addr", n3.address]),
   ]);
-  for (const [{ url }, reason] of [
-    [viewer, /You are viewer.*operator/],
-    [readOnly, /--read-only/],
-  ] as const) {
-    for (const name of ["Vm.Stop", "Vm.Type", "Vm.Vnc"])
-      expect(await call(url, name, { name: "mail" })).toMatchObject({ error: { code: "FORBIDDEN" } });
-    expect((await pageWith(url, "/", () => true)).frame.refusals.change).toMatch(reason);
-    if (!hasBrowser) continue;
+  return [
+    { ...viewer, reason: /You are viewer.*operator/ },
+    { ...readOnly, reason: /--read-only/ },
+  ] as const;
+}
+
+test.skipIf(!hasBrowser)("a viewer and --read-only see the console, and why the buttons are disabled", async () => {
+  for (const { url, reason, stop } of await startRestrictedServers("vera")) {
     const tab = await open(wide, url.replace("/#", "/vms/mail#"));
     await tab.sees(reason, ".notice");
     expect(await tab.page.getByRole("button", { name: "Stop" }).isDisabled()).toBe(true);
     await tab.page.frameLocator("iframe").getByText("blixard-guest: ready").waitFor();
     await tab.page.close();
+    expect(await stop()).toBe(0);
+  }
+});
+
+test("a viewer and --read-only change nothing, and an action with one id is applied once", async () => {
+  const { n3, web } = site;
+  const [[viewer, readOnly], other] = await Promise.all([
+    startRestrictedServers("anna"),
+    startWebCommand(run.directory, ["--addr", n3.address]),
+  ]);
+  for (const { url, reason } of [viewer, readOnly]) {
+    for (const name of ["Vm.Stop", "Vm.Type", "Vm.Vnc"])
+      expect(await call(url, name, { name: "mail" })).toMatchObject({ error: { code: "FORBIDDEN" } });
+    expect((await pageWith(url, "/", () => true)).frame.refusals.change).toMatch(reason);
   }
   const { page } = await pageWith(
     viewer.url,
@@ -118,16 +132,20 @@ test("the smaller dialogs make their calls", async () => {
   for (const [name, fields] of [
     ["Vm.Rename", { name: "first", newName: "second" }],
     ["Vm.ChangeSnapshot", { name: "second", snapshot: "before" }],
-    ...(hasQemu ? [["Vm.CreateVolume", { name: "box", disk: "data", size: "2 MiB" }] as const] : []),
     ["Service.Remove", { name: "api", confirm: "api" }],
   ] as const)
     expect(await call(web.url, name, fields), name).toEqual({ value: expect.anything() });
   await pageWith(web.url, "/vms/second", ({ page }) => page.is === "workload" && page.snapshots[0]?.name === "before");
-  if (hasQemu)
-    await pageWith(web.url, "/vms/box", ({ page }) => page.is === "workload" && page.disks[1]?.join() === "data,2 MiB");
   await pageWith(web.url, "/vms/first", ({ page }) => page.is === "missing");
   await n2.json(["vm", "delete", "second", "--yes", "--wait"]);
   await pageWith(web.url, "/services", ({ page }) => page.is === "list" && page.counts.all === 0);
+});
+
+test.skipIf(!hasQemu)("the dialog for a further disk makes its call", async () => {
+  const { url } = site.web;
+  const fields = { name: "box", disk: "data", size: "2 MiB" };
+  expect(await call(url, "Vm.CreateVolume", fields)).toEqual({ value: expect.anything() });
+  await pageWith(url, "/vms/box", ({ page }) => page.is === "workload" && page.disks[1]?.join() === "data,2 MiB");
 });
 
 test.skipIf(!hasBrowser)("a change whose answer is lost is made once; a hidden tab holds no connection", async () => {

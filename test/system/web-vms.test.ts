@@ -16,18 +16,26 @@ beforeAll(async () => {
 });
 
 test.skipIf(!hasBrowser).each([wide, narrow])(
-  "VMs are found, created, changed, moved and used at $width px, $colorScheme",
+  "VMs are found, created, changed and moved at $width px, $colorScheme",
   async (look) => {
     const tab = await open(look, site.web.url);
     await tab.sees("All 3 VMs run", "h1");
     await seeRoom(tab);
     await manageVm(site, tab, `shop-${look.width}`);
-    if (hasQemu) await useGuest(site, tab, look.colorScheme);
     await tab.press("Tasks", "link");
     await tab.sees(/markup\s*completed/, "tr");
     for (const key of ["j", "Enter"]) await tab.page.keyboard.press(key);
     await tab.page.frameLocator("iframe").getByText("<script>alert(1)</script>").waitFor();
     await tab.sees(`echo '${markup}'`, "dd");
+  },
+);
+
+test.skipIf(!hasBrowser || !hasQemu).each([wide, narrow])(
+  "the console and the screen of a guest are used at $width px, $colorScheme",
+  async (look) => {
+    const tab = await open(look, site.web.url);
+    await tab.sees(/VMs? run/, "h1");
+    await useGuest(site, tab, look.colorScheme);
   },
 );
 

@@ -11,9 +11,13 @@ import { Fixture, forced } from "./fixture.ts";
 const fixture = new Fixture("process");
 afterAll(() => fixture.end());
 
-test("the user must exist, and must not be root", async () => {
-  const { username, uid } = userInfo();
-  if (uid !== 0) return expect(findProgramUser(username)).rejects.toThrow("only root can start programs");
+const isRoot = userInfo().uid === 0;
+
+test.skipIf(isRoot)("only root can choose the user (needs another user)", async () => {
+  await expect(findProgramUser(userInfo().username)).rejects.toThrow("only root can start programs");
+});
+
+test.skipIf(!isRoot)("the user must exist, and must not be root (needs root)", async () => {
   await expect(findProgramUser("no-such-user")).rejects.toMatchObject({
     code: "INVALID_CONFIG",
     message: "programs cannot run as user no-such-user: there is no such user",
@@ -21,7 +25,7 @@ test("the user must exist, and must not be root", async () => {
   await expect(findProgramUser("root")).rejects.toThrow("it is root");
 });
 
-describe.skipIf(userInfo().uid !== 0)("programs of another user (needs root)", { timeout: 90_000 }, () => {
+describe.skipIf(!isRoot)("programs of another user (needs root)", { timeout: 90_000 }, () => {
   test("a program has the rights of this user, and an empty directory that is deleted with it", async () => {
     const user = await findProgramUser("nobody");
     const script =

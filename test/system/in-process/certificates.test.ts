@@ -11,7 +11,7 @@ import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
 import { newestLevel as level } from "../../../src/machine/model/level.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import { certifyOwnKey, uriOf } from "../../../src/transport/tls/certificate.ts";
-import { missingProgram } from "../../optional-programs.ts";
+import { skipWithout } from "../../optional-programs.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();
@@ -76,6 +76,17 @@ function expire(name: string): void {
 const isExpired = (name: string): boolean =>
   Date.parse(new X509Certificate(readFileSync(fileOf(name, "node.pem"))).validTo) < Date.now();
 
+test("OpenSSL accepts the certificate of each node", async (context) => {
+  skipWithout(context, "openssl");
+  await cluster();
+  expect(running.size).toBe(3);
+  for (const name of running.keys()) {
+    const options = { cwd: join(root, name, "tls"), encoding: "utf8" } as const;
+    const verify = () => execFileSync("openssl", ["verify", "-CAfile", "ca.pem", "node.pem"], options);
+    expect(await vi.waitFor(verify, { timeout: 60_000 })).toBe("node.pem: OK\n");
+  }
+});
+
 test("nodes have keys that only they can read, and certificates that they renew after a year off", async () => {
   const [n1] = await cluster();
   expect(await tokenFor("n4", n1!)).toMatch(/^[0-9a-f]{12}\.[\w-]{32}\.[\w-]{43}\.[\w-]+$/);
@@ -94,9 +105,6 @@ test("nodes have keys that only they can read, and certificates that they renew 
       (file) => new X509Certificate(readFileSync(fileOf(name, file))),
     );
     expect(own!.checkIssued(authority!) && own!.verify(authority!.publicKey)).toBe(true);
-    if (missingProgram("openssl") !== null) continue;
-    const verified = execFileSync("openssl", ["verify", "-CAfile", "ca.pem", "node.pem"], { cwd: directory });
-    expect(verified.toString()).toBe("node.pem: OK\n");
   }
 
   expect((await n1!.cluster.nodeStatus({})).canSign).toBe(true);

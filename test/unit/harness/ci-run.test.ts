@@ -13,6 +13,7 @@ const standIns = "apt-get chromium flock git micromamba node npm npx rm sudo".sp
 const standIn = `#!/bin/sh
 line="\${0##*/} $*"
 echo "$line" >>"$CALLS"
+[ -z "$BLIXARD_SKIP_LOG" ] || echo "skips of $line go to $BLIXARD_SKIP_LOG" >>"$CALLS.skips"
 case $line in *"$FAILING"*) exit 1 ;; esac
 case $line in
   "git "*) exit 1 ;;
@@ -64,14 +65,19 @@ function run(args: readonly string[], failing = "no command") {
 const requiredLaws = "OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning";
 const verifyTraces = `blixard.js verify traces/ --require ${requiredLaws}`;
 const wholeTiers = ["npm run test:proofs", "npm run test:system", "npm test"];
+const shuffledTier = "npm test -- --sequence.shuffle.tests --sequence.seed=20261120";
 const tiers = wholeTiers.with(1, "npm run test:system -- --tags-filter=!long");
 
-test.for(["bin/setup.js", "tsc -p tsconfig.json", "tsc -p src/web/page", "oxlint", "prettier"])(
-  "a failure of %s ends the run before any test",
-  (failing) => {
-    expect(run([], failing)).toMatchObject({ status: 1, tests: [], lastLine: "0 passed, 1 failed, 0 skipped" });
-  },
-);
+test.for([
+  "bin/setup.js",
+  "tsc -p tsconfig.json",
+  "tsc -p src/web/page",
+  "tsc -p src/verify/report/browser",
+  "oxlint",
+  "prettier",
+])("a failure of %s ends the run before any test", (failing) => {
+  expect(run([], failing)).toMatchObject({ status: 1, tests: [], lastLine: "0 passed, 1 failed, 0 skipped" });
+});
 
 test("the fixed set has the three tiers, one fresh Debian and one installation", () => {
   const { status, stdout, tests, lastLine } = run([]);
@@ -95,9 +101,22 @@ test("--all adds the long tests, both releases of Debian, all installations, and
   const { status, stdout, calls, tests } = run(["--all"]);
   expect(stdout).not.toContain("Skipped:");
   const roots = ["--start 12", "--start 13", "--test 12", "--test 13"].map((words) => `.ci/root ${words}`);
-  expect(tests).toEqual([...roots, verifyTraces, "installations.sh ", ...wholeTiers, "npm test"]);
+  expect(tests).toEqual([...roots, verifyTraces, "installations.sh ", ...wholeTiers, shuffledTier]);
   expect(calls.match(/nodejs.*/g)).toEqual(["nodejs", "nodejs<27"]);
   expect(status).toBe(0);
+});
+
+test("--all has the seed of the shuffled tests in its summary", () => {
+  expect(run(["--all"]).stdout.split("== summary")[1]).toContain(`passed  ${shuffledTier}\n`);
+});
+
+test("--all collects the skips of all tiers, and fails if one has no reason", () => {
+  const log = join(root, "scratch/skips.jsonl");
+  const { status, stdout, lastLine } = run(["--all"], `test/skips/skip-log.ts ${log}`);
+  expect([status, lastLine]).toEqual([1, "6 passed, 1 failed, 0 skipped"]);
+  expect(stdout).toContain("FAILED  each skipped test has a reason");
+  const logged = readFileSync(join(root, "calls.skips"), "utf8");
+  for (const tier of [...wholeTiers, shuffledTier]) expect(logged).toContain(`skips of ${tier} go to ${log}\n`);
 });
 
 test.for([["--quick"], ["--all", "13"], [""]])("the arguments %j are refused", (args) => {

@@ -59,8 +59,10 @@ test("a socket that other users could have made is refused", async () => {
   expect(() => command(address)).toThrow(
     `${socket} is refused, because other users could have made it: its mode is 666`,
   );
-  chmodSync(socket, 0o600);
-  if (!isRoot) return;
+});
+
+test.skipIf(!isRoot)("a socket of another user is refused (needs root)", async () => {
+  const { address, socket } = await serve();
   chownSync(socket, 65534, 65534);
   expect(() => command(address)).toThrow("it belongs to the user with id 65534");
 });
